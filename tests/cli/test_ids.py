@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.service import NAMES_ASKED_MAX
+from lichen.apps.social.names import NAMES_ASKED_MAX
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes

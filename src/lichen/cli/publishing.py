@@ -1,10 +1,11 @@
-"""What all commands that publish share: a dry run, standard input, and what they say afterwards."""
+"""Options, standard input and output shared by the commands that publish."""
 
 import sys
 from collections.abc import Sequence
 from pathlib import Path
 
 import click
+import msgspec
 
 from lichen.cli.again import BATCH_BYTES_MAX, PIPED
 from lichen.cli.command import usage_error
@@ -48,7 +49,7 @@ describe_option = click.option(
 
 
 def check_files(files: Sequence[Path], descriptions: Sequence[str]) -> None:
-    """Refuse files that are not there, before anything is done. Raises ApiError."""
+    """Raise ApiError if an attachment is missing or a description has no attachment."""
     if len(descriptions) > len(files):
         raise usage_error(_("Each --describe needs an --attach."))
     for file in files:
@@ -57,9 +58,9 @@ def check_files(files: Sequence[Path], descriptions: Sequence[str]) -> None:
 
 
 def read_stdin(encoding: str | None, *, is_secret: bool = False) -> str:
-    """Return the text on standard input. Raises ApiError: too much, or in another encoding.
+    """Return the text on standard input. Raises ApiError if it is too long or undecodable.
 
-    If the command is refused, the text is given back on standard error, unless it ``is_secret``.
+    If the command is refused, the text is echoed to standard error, unless ``is_secret``.
     """
     if sys.stdin.isatty():
         sys.stderr.write(_("Reading from the terminal; end with Ctrl-D.") + "\n")
@@ -86,7 +87,7 @@ def read_stdin(encoding: str | None, *, is_secret: bool = False) -> str:
 
 
 def _encoding_error(error: TextError, encoding: str | None) -> ApiError:
-    """Return the fault of standard input in another encoding: what is published stays garbage."""
+    """Return the error for input in another encoding. Garbled text could never be unpublished."""
     convert = _(
         "Nothing was published. Specify its encoding with --encoding, or convert it first: "
         "iconv -f NAME -t UTF-8 FILE"
@@ -106,12 +107,14 @@ def _encoding_error(error: TextError, encoding: str | None) -> ApiError:
     )
 
 
-def report_published(out: Output, answer: JsonValue, next_step: str) -> None:
-    """Say what became of a content: its message, or how it would look, or that it was so already.
+def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step: str) -> None:
+    """Print the result of a method that publishes.
 
-    The answer is that of the ``social`` methods: ``message``, or ``already``, or with a dry run
-    ``content``.
+    The result has ``message``, or ``already``, or after a dry run only ``content``.
     """
+    if isinstance(answer, msgspec.Struct):
+        report_published(out, msgspec.to_builtins(answer), next_step)
+        return
     message = member(answer, "message")
     if message is not None:
         out.value(answer, text_member(message, "key"))

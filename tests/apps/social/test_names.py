@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.queries.people import PeopleKind, people
+from lichen.apps.social.api import PeopleKind
+from lichen.apps.social.queries.people import people
 from lichen.apps.social.search import people as meant
 from lichen.apps.social.search.people import people_called, people_meant
 from lichen.node.errors import ApiError

@@ -266,7 +266,7 @@ def test_nobody_waits_long_for_who_begins_so(
         anna.write(type="post", text="stone")
         await house.receive(anna)
         monkeypatch.setattr(search, "SLOW_S_MAX", 0.5)
-        monkeypatch.setattr(search, "_beginning", never)
+        monkeypatch.setattr(search, "_ids_with_prefix", never)
         assert "<mark>stone</mark>" in await page_of(house, "stone")
 
     visit(scene)
@@ -285,7 +285,7 @@ def test_what_takes_long_can_be_waited_for(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await house.receive(anna)
-        monkeypatch.setattr(search, "answer_question", slow)
+        monkeypatch.setattr(search, "search_messages", slow)
         monkeypatch.setattr(search, "SLOW_S_MAX", 0.01)
         page = await page_of(house, "stone")
         assert "This is taking a while." in page

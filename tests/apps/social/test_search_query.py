@@ -185,7 +185,7 @@ def test_any_text_is_a_question_or_a_complaint(index: apsw.Connection, text: str
         assert query.message
         assert query.hint
         return
-    assert not any(set('"\0') & set(part.text) for part in query.said)
+    assert not any(set('"\0') & set(part.text) for part in query.terms)
     people = {typed: ([ANNA, BERT] if len(typed) % 2 else []) for typed in query.people()}
     match = match_expression(query, people)
     if can_match(query, people) and match is not None:

@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from lichen.apps.social.api import Excerpt
 from lichen.apps.social.search.excerpts import (
     EXCERPT_CHARACTERS,
-    Excerpt,
     excerpt_of,
     find_terms,
     plain_text,

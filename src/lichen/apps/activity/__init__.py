@@ -1,1 +1,1 @@
-"""What concerns the owner: mentions, replies, reactions, follows, names; notifications."""
+"""Activity: mentions, replies, reactions, follows and names, with notifications."""

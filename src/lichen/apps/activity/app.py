@@ -1,4 +1,4 @@
-"""The activity app as the peer takes it: its methods, its pages, the hook."""
+"""The definition of the activity app."""
 
 from lichen.apps.activity.hook import running_hook
 from lichen.node.app import App, Place

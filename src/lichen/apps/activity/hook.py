@@ -1,6 +1,7 @@
-"""The hook: a program of the owner's that is run when there is news.
+"""The hook: a program that the owner has set to run when there is new activity.
 
-No page sets it. Texts of strangers reach it as JSON on standard input only, never in its arguments.
+No web page can set it. Untrusted text reaches it only as JSON on standard input, never in its
+arguments.
 """
 
 import asyncio
@@ -24,28 +25,28 @@ from lichen.words import N_, Words, language_of_environment, words_for
 COMMAND_NOTE, FAILURE_NOTE = "hook", "hook-failure"
 PLACEHOLDER = "{summary}"
 LOOK_S = 2.0
-"""How often it is checked whether the log has grown."""
+"""The interval between checks for new messages."""
 CPU_S_MAX = 10
-"""How long a hook may compute; it is ended after three times as long in any case."""
+"""The CPU time limit of a hook; its wall-clock limit is three times as long."""
 ADDRESS_BYTES_MAX = 1 << 40
-"""Programs in Go and JavaScript reserve far more addresses than they use."""
+"""The address space limit. Go and JavaScript programs reserve far more than they use."""
 OUTPUT_BYTES_MAX = 1 << 20
-"""Bytes that a hook may print; nobody reads them."""
+"""The output limit of a hook; its output is discarded."""
 ERROR_CHARACTERS_MAX = 300
-"""Characters that are kept of what a failed hook said."""
+"""The stored length of a failed hook's error output."""
 
 
 def command_of(peer: Peer) -> list[str]:
-    """Return the program and its arguments; nothing if there is no hook."""
+    """Return the program and its arguments; an empty list if there is no hook."""
     noted = peer.note(COMMAND_NOTE)
     return [str(each) for each in noted] if isinstance(noted, list) else []
 
 
-def set_command(peer: Peer, command: JsonValue) -> None:
+def set_command(peer: Peer, command: Sequence[str]) -> None:
     """Set the hook; an empty list removes it. Raises ApiError."""
-    if not isinstance(command, list) or not all(map(_is_argument, command)):
+    if not all(map(_is_argument, command)):
         raise ApiError("usage", N_("The command is a list of texts: a program and its arguments."))
-    peer.set_note(COMMAND_NOTE, command or None)
+    peer.set_note(COMMAND_NOTE, [*command] or None)
     peer.set_note(FAILURE_NOTE, None)
 
 
@@ -60,7 +61,7 @@ async def try_hook(peer: Peer) -> None:
 
 @asynccontextmanager
 async def running_hook(peer: Peer) -> AsyncIterator[None]:
-    """Run the hook for what arrives while the peer serves."""
+    """Run the hook for new activity while the peer is running."""
     task = asyncio.create_task(_watch(peer, peer.log.last_no))
     try:
         yield
@@ -88,7 +89,7 @@ async def _watch(peer: Peer, after: int) -> None:
 
 
 async def _run(peer: Peer, command: Sequence[str], news: News) -> None:
-    """Run the hook, and note how it failed if it did."""
+    """Run the hook and record whether it failed."""
     try:
         ended = await run_limited(
             [each.replace(PLACEHOLDER, news.summary) for each in command],
@@ -97,20 +98,18 @@ async def _run(peer: Peer, command: Sequence[str], news: News) -> None:
             cpu_s=CPU_S_MAX,
             output_bytes=OUTPUT_BYTES_MAX,
         )
-        code, said = ended.code, ended.errors.decode(errors="replace")
+        code, errors = ended.code, ended.errors.decode(errors="replace")
     except OSError as error:
-        code, said = os.EX_OSERR, str(error)
+        code, errors = os.EX_OSERR, str(error)
     failure: JsonValue = None
     if code != 0:
         log.warning("activity-hook-failed", code=code)
-        failure = {"code": code, "errors": clean_line(said, ERROR_CHARACTERS_MAX)}
+        failure = {"code": code, "errors": clean_line(errors, ERROR_CHARACTERS_MAX)}
     peer.set_note(FAILURE_NOTE, failure)
 
 
-def _is_argument(value: JsonValue) -> bool:
-    return isinstance(value, str) and not any(
-        sign == "\0" or "\ud800" <= sign <= "\udfff" for sign in value
-    )
+def _is_argument(value: str) -> bool:
+    return not any(char == "\0" or "\ud800" <= char <= "\udfff" for char in value)
 
 
 def _words() -> Words:

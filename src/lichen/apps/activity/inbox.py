@@ -1,8 +1,8 @@
-"""The messages that concern the owner, kept in memory.
+"""An in-memory index of the messages that concern the owner.
 
-This is no view: a fold does not know the owner, and would keep a row for every reply and reaction
-of everybody. The base view of links finds the messages when they are first asked for. After that
-only the parts of the log that were folded since are looked at, in whatever order they are.
+This is not a view: a fold does not know the owner, so it would store a row for everybody's replies
+and reactions. The first request finds the messages through the links view. Later ones read only the
+parts of the log that were folded since, in any order.
 """
 
 import asyncio
@@ -28,13 +28,13 @@ from lichen.store.views.intervals import Interval, count, without_interval
 from lichen.store.views.rows import FoldRow, decode_row
 
 EVENTS_MAX = 5_000
-"""Events of one kind that are kept, those received last: some 3 MB."""
+"""The most events retained of each kind, the last received: about 3 MB."""
 BATCH_MESSAGES = 1_000
-"""Messages that are read at once. So few new ones are read without asking for their links."""
+"""The number of messages read at once. Up to this many new ones are read without the links view."""
 RUN_BYTES_MAX = 1 << 20
-"""Bytes of the own feed that are read at once."""
+"""The bytes of the owner's feed that are read at once."""
 MOVED_MS_MIN = 3_600_000
-"""A first own message that came so long after it was written was written on another machine."""
+"""The identity has migrated if its first message arrived this long after it was written."""
 
 NUMBER = attrgetter("received_no")
 
@@ -49,7 +49,10 @@ class Event(msgspec.Struct, frozen=True, gc=False):
 
 
 class Inbox(msgspec.Struct, frozen=True):
-    """The events of each kind, newest first; none that is hidden.
+    """The events of each kind, newest first, without hidden ones.
+
+    ``newest_no``: how far the log was read. ``is_whole``: it was read without gaps. ``moved_ms``:
+    when the identity migrated to this machine; 0 if it was created here.
 
     ``newest_no``: up to where the log was looked at. ``is_whole``: without a gap. ``moved_ms``:
     when the identity came to this machine, 0 if it began here.
@@ -62,20 +65,20 @@ class Inbox(msgspec.Struct, frozen=True):
 
 
 class _Basis(msgspec.Struct, frozen=True):
-    """All that an inbox depends on."""
+    """The inputs of an inbox; it is updated when they change."""
 
     folded: tuple[Interval, ...]
     circle: Circle
     facts_changes: int
     cuts: int
 
-    def leaves_out(self) -> object:
-        """Return what decides which messages are left out; a new follow does not change it."""
+    def filters(self) -> object:
+        """Return the inputs that decide which messages are hidden; follows are not among them."""
         return self.circle.hidden, self.circle.choices, self.cuts
 
 
 class _OwnFeed:
-    """What the owner wrote, and in which threads; see ``Interests``."""
+    """The owner's messages, threads and gatherings; see ``Interests``."""
 
     def __init__(self) -> None:
         self.written: dict[MsgId, MsgId] = {}
@@ -84,8 +87,8 @@ class _OwnFeed:
         self.moved_ms = 0.0
         self._sequence = 0
 
-    def read_on(self, peer: Peer) -> list[MsgId]:
-        """Read the own messages that are new; return them and what they joined or attend."""
+    def read_new(self, peer: Peer) -> list[MsgId]:
+        """Read the owner's new messages; return them and the threads or gatherings joined."""
         found, last = [], peer.log.received(peer.id)
         while run := peer.log.run(peer.id, self._sequence + 1, last, RUN_BYTES_MAX):
             for row in map(decode_row, run):
@@ -114,15 +117,15 @@ class _OwnFeed:
 
 
 class _Collector:
-    """Keeps the inbox of one peer up to date; for one thread at a time."""
+    """Maintains the inbox of one peer. Not thread-safe."""
 
     def __init__(self, owner: FeedId) -> None:
         self.basis = _Basis((), Circle(owner), -1, -1)
         self._own = _OwnFeed()
         self._owner = owner
-        self._begin({})
+        self._reset({})
 
-    def _begin(self, choices: Mapping[MsgId, Choice]) -> None:
+    def _reset(self, choices: Mapping[MsgId, Choice]) -> None:
         followed = {key: each.since_ms for key, each in choices.items() if each.state == FOLLOWED}
         self._choices = choices
         own = self._own
@@ -131,34 +134,32 @@ class _Collector:
         self._events: dict[str, Sequence[Event]] = dict.fromkeys(KINDS, ())
 
     def inbox(self) -> Inbox:
-        """Return what is collected."""
+        """Return a snapshot of the events."""
         folded = self.basis.folded
         newest_no = folded[-1][1] if folded else 0
         return Inbox(dict(self._events), newest_no, count(folded) == newest_no, self._own.moved_ms)
 
     def collect(self, peer: Peer, basis: _Basis) -> None:
-        """Look at what has changed."""
+        """Update the events for a new basis."""
         before, self.basis = self.basis, basis
         seen, fresh = before.folded, basis.folded
         choices = self._choices if before.facts_changes == basis.facts_changes else choices_of(peer)
-        if (before.leaves_out(), self._choices) != (basis.leaves_out(), choices):
-            self._begin(choices)
+        if (before.filters(), self._choices) != (basis.filters(), choices):
+            self._reset(choices)
             seen = ()
-        # After a move the own feed can arrive later than the replies to it.
-        self._take_linking(peer, self._own.read_on(peer), seen)
+        # After a migration, the owner's feed can arrive later than the replies to it.
+        self._add_linking(peer, self._own.read_new(peer), seen)
         for interval in seen:
             fresh = without_interval(fresh, interval)
         if count(fresh) <= BATCH_MESSAGES:
-            self._take(peer, (each for interval in fresh for each in peer.log.between(*interval)))
+            self._add(peer, (each for interval in fresh for each in peer.log.between(*interval)))
         else:
             known = self._interests
             targets = {known.owner, *known.written, *known.joined, *known.followed, *known.attended}
-            self._take_linking(peer, targets, fresh)
+            self._add_linking(peer, targets, fresh)
 
-    def _take_linking(
-        self, peer: Peer, targets: Collection[str], parts: Sequence[Interval]
-    ) -> None:
-        """Take the messages in some parts of the log that link to one of these ids."""
+    def _add_linking(self, peer: Peer, targets: Collection[str], parts: Sequence[Interval]) -> None:
+        """Add the messages in ``parts`` of the log that link to one of ``targets``."""
         if not targets or not parts:
             return
         rows = peer.views.read(
@@ -173,9 +174,9 @@ class _Collector:
             for number in linking[bisect_left(linking, first) : bisect_right(linking, last)]
         ]
         for start in range(0, len(numbers), BATCH_MESSAGES):
-            self._take(peer, peer.log.at_numbers(numbers[start : start + BATCH_MESSAGES]))
+            self._add(peer, peer.log.at_numbers(numbers[start : start + BATCH_MESSAGES]))
 
-    def _take(self, peer: Peer, messages: Iterable[Stored]) -> None:
+    def _add(self, peer: Peer, messages: Iterable[Stored]) -> None:
         changed = set()
         for event in filter(None, map(self._event_of, messages)):
             if event.concern.kind == GATHERING and not _is_change(peer, event):
@@ -206,7 +207,7 @@ class _Collector:
 
 
 def announcement_of(peer: Peer, key: MsgId | None) -> list[FoldRow]:
-    """Return the first message of a gathering and, if it is here, the next with its details."""
+    """Return a gathering's first message and, if present, the next one with its details."""
     root = None if key is None else peer.log.get(key)
     if root is None or (first := decode_row(root)).type != GATHERING:
         return []
@@ -218,20 +219,20 @@ def announcement_of(peer: Peer, key: MsgId | None) -> list[FoldRow]:
 
 
 def _is_change(peer: Peer, event: Event) -> bool:
-    """Tell whether an event is about a gathering, and not a part of its announcement."""
+    """Return whether an event changes a gathering rather than announcing it."""
     first = announcement_of(peer, event.concern.subject)
     return bool(first) and event.received_no not in map(NUMBER, first)
 
 
 _collectors: WeakKeyDictionary[asyncio.Lock, _Collector] = WeakKeyDictionary()
-"""By the lock that guards it, which every ``Peer`` of one running peer shares."""
+"""Keyed by the guarding lock, which all ``Peer`` objects of one running peer share."""
 
 
 async def inbox_of(peer: Peer, *, shows_hidden: bool = False) -> Inbox:
-    """Return the inbox as it is now. Nothing is read if nothing has changed."""
+    """Return the current inbox. Nothing is read if nothing has changed."""
     await peer.folded(IndexView.name)
     await peer.private.folded(FactsView.name)
-    # A page does not wait long for its number. The work goes on, so that the next one has it.
+    # A page waits only briefly for its count. The work continues, so that the next page has it.
     return await finish(_collected(peer, shows_hidden))
 
 
@@ -244,7 +245,7 @@ async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
             peer.private.views.changes(FactsView.name),
             peer.log.cuts,
         )
-        # Taken out while it works: one that fails halfway is not used again.
+        # Removed while it works, so that a collector that fails halfway is not reused.
         collector = _collectors.pop(lock, None) or _Collector(peer.id)
         if collector.basis != basis:
             await asyncio.to_thread(collector.collect, peer, basis)

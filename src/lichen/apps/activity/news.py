@@ -1,10 +1,11 @@
-"""What is worth a notification: all that came since the last one, as one piece of news."""
+"""Notifications: everything that arrived since the last one, combined into one."""
 
 import asyncio
 
 import msgspec
 
 from lichen.apps.activity import queries, sentences
+from lichen.apps.activity.api import Item
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS
 from lichen.node.peer import Peer
@@ -18,29 +19,32 @@ from lichen.store.views.rows import decode_row
 from lichen.words import Words
 
 AGE_S_MAX = 3 * 86_400
-"""What was written longer ago is only listed: a first sync brings years of it."""
+"""Older messages are listed but cause no notification: a first sync brings years of them."""
 ITEMS_MAX = 20
-"""Items that one piece of news holds; the others are counted."""
+"""The most items in one notification; the rest are only counted."""
 PAUSE_S_MIN = 30.0
-"""Time between two notifications, however much arrives."""
+"""The shortest time between two notifications."""
 PRIVATE_MAX = 100
-"""Private messages that are looked at for one piece of news, the newest."""
+"""The number of newest private messages examined for one notification."""
 SHORT_ID_CHARACTERS = 8
 
 
 class News(msgspec.Struct, frozen=True):
-    """One notification. ``title`` and ``body`` hold texts of strangers, ``summary`` does not."""
+    """One notification. ``title`` and ``body`` contain untrusted text; ``summary`` does not."""
 
     count: int
     summary: str
     title: str
     body: str = ""
     path: str = "/activity"
-    items: tuple[queries.Item, ...] = ()
+    items: tuple[Item, ...] = ()
 
 
 async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[News | None, int]:
-    """Return the news after a ``received_no``, and the number to ask with next time.
+    """Return the notification for messages after a ``received_no``, and the next cursor.
+
+    It is delayed until the log is indexed and the signatures of its items are verified. Private
+    messages are only counted.
 
     News waits until the log is indexed and the signatures of its items are checked. Of private
     messages it holds only their number.
@@ -57,7 +61,7 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
         kind: [
             each
             for each in queries.unread(peer, inbox, kind, after)
-            if each.shown_ms > oldest_ms or kind == GATHERING  # it may still lie ahead
+            if each.shown_ms > oldest_ms or kind == GATHERING  # it may not have happened yet
         ]
         for kind in KINDS
     }
@@ -78,14 +82,14 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
     last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
     name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
-    said = sentences.sentence(words, last.kind, last.detail).format(name=name, detail=last.detail)
+    line = sentences.sentence(words, last.kind, last.detail).format(name=name, detail=last.detail)
     if count == 1:
-        return News(count, summary, said, last.text, last.path, items), inbox.newest_no
-    return News(count, summary, summary, said, items=items), inbox.newest_no
+        return News(count, summary, line, last.text, last.path, items), inbox.newest_no
+    return News(count, summary, summary, line, items=items), inbox.newest_no
 
 
 def _private_posts(peer: Peer, part: Page, oldest_ms: float) -> list[Opened]:
-    """Return the recent private posts of others in a part of the log; none of hidden people."""
+    """Return others' recent private posts in a part of the log, except hidden people's."""
     left_out = circle_of(peer, peer.id).hidden | {peer.id}
     opened = (
         peer.private.get(stored.key)

@@ -1,4 +1,4 @@
-"""Activity in a browser: the list, the choice for a thread, notifications."""
+"""The activity pages: the list, the settings of a thread, and notifications."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -9,7 +9,6 @@ import msgspec
 from lichen.apps.activity import hook, queries, sentences, threads
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.news import PAUSE_S_MIN, news_after
-from lichen.apps.activity.queries import PAGE_ITEMS
 from lichen.apps.activity.rules import DEFAULT, KINDS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -22,14 +21,15 @@ from lichen.node.paths import message_of, segment_of
 from lichen.people.circle import circle_of
 from lichen.words import N_
 
+PAGE_ITEMS = 30
 COUNTED_MAX = 100
-"""Unread events that are counted for the navigation, which shows "99+" from there on."""
+"""The navigation counts unread events up to this number, then shows "99+"."""
 NUMBER_DIGITS_MAX = 18
-"""Digits of a number in an address: more than any ``received_no`` has."""
+"""The most digits of a number in a URL: more than any ``received_no`` has."""
 
 
 async def show_activity(visit: Visit) -> Answer:
-    """Show a page of events. If all that are unread are on it, they count as read from now on."""
+    """Show a page of events. If it includes all unread ones, mark them as read."""
     peer, kind = visit.peer, visit.query.get("kind", "")
     kinds, before = queries.parse_kinds(kind), _number_in(visit.query, "before")
     shows_hidden = "hidden" in visit.query
@@ -46,7 +46,7 @@ async def show_activity(visit: Visit) -> Answer:
     unread = sum(counts[each] for each in kinds)
     if inbox.is_whole and unread == sum(each.is_unread for each in items):
         queries.mark_read(peer, kinds, inbox.newest_no)
-        # Counted again: for a script the marks have not moved.
+        # Count again: a script's request does not move the read marks.
         counts |= {each: len(list(queries.unread(peer, inbox, each, 0))) for each in kinds}
         unread = sum(counts[each] for each in kinds)
     return Shown(
@@ -71,14 +71,14 @@ async def show_activity(visit: Visit) -> Answer:
 
 
 async def mark_read(visit: Visit) -> Answer:
-    """Count as read what came up to a message: what came since was on no page yet."""
+    """Mark events as read up to the newest one that the page showed."""
     kind = visit.form.get("kind", "")
     queries.mark_read(visit.peer, queries.parse_kinds(kind), _number_in(visit.form, "newest") or 0)
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
 
 async def show_settings(visit: Visit) -> Answer:
-    """Show how one is notified, and the followed and muted threads."""
+    """Show the notification settings, and the followed and muted threads."""
     peer, first = visit.peer, _number_in(visit.query, "after") or 0
     await peer.private.folded(FactsView.name)
     choices = await asyncio.to_thread(threads.choices_of, peer)
@@ -98,7 +98,7 @@ async def show_settings(visit: Visit) -> Answer:
     )
 
 
-async def show_choice(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_choice(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show whether a thread is followed or muted, with the form that changes it."""
     thread = _thread_at(visit)
     state = await threads.state_of(visit.peer, thread)
@@ -111,39 +111,39 @@ async def show_choice(visit: Visit, fault: ApiError | None = None) -> Answer:
             "text": texts.get(thread, ""),
             "state": visit.form.get("state", state),
             "terms": {**terms_of(mute), **visit.form},
-            "fault": fault,
+            "fault": error,
             "saved": sentences.state_words(visit.words, state) if "saved" in visit.query else "",
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
 
 
 async def choose(visit: Visit) -> Answer:
-    """Follow or mute a thread, or neither."""
+    """Follow, mute or reset a thread."""
     thread = _thread_at(visit)
     try:
-        await threads.choose(visit.peer, thread, visit.form)
-    except ApiError as fault:
-        return await show_choice(visit, fault)
+        await threads.choose(visit.peer, thread, visit.form.get("state", ""), visit.form)
+    except ApiError as error:
+        return await show_choice(visit, error)
     return Moved(f"/activity/thread/{segment_of(thread)}?saved")
 
 
 async def send_news(visit: Visit) -> Answer:
-    """Tell a browser what to notify of; without ``after``, only where the log ends."""
+    """Send the browser its next notification; without ``after``, only the cursor."""
     asked = _number_in(visit.query, "after")
     after = visit.peer.log.last_no if asked is None else asked
     news, after = await news_after(visit.peer, visit.words, after, visit.now)
-    told = {"news": news, "after": after, "pauseMs": PAUSE_S_MIN * 1000 if news else 0}
-    return Sent(msgspec.json.encode(told), "application/json", {"cache-control": "no-store"})
+    body = {"news": news, "after": after, "pauseMs": PAUSE_S_MIN * 1000 if news else 0}
+    return Sent(msgspec.json.encode(body), "application/json", {"cache-control": "no-store"})
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
-    """Tell how many events are unread."""
+    """Return the number of unread events."""
     return await _count(visit, KINDS, 0)
 
 
 async def watch_fresh(visit: Visit) -> JsonValue:
-    """Tell how many events came since a page was made; null for none."""
+    """Return a label for the events since the page was rendered; null if there are none."""
     kind = visit.query.get("kind", "")
     after = _number_in(visit.query, "after") or 0
     count = await _count(visit, (kind,) if kind in KINDS else KINDS, after)
@@ -154,7 +154,7 @@ async def watch_fresh(visit: Visit) -> JsonValue:
 
 
 async def watch_thread(visit: Visit) -> JsonValue:
-    """Tell that a thread is followed or muted; null if it is neither."""
+    """Return a label for a followed or muted thread; null for any other."""
     thread = visit.query.get("thread")
     state = await threads.state_of(visit.peer, thread) if is_msg_id(thread) else DEFAULT
     return None if state == DEFAULT else {"text": sentences.state_words(visit.words, state)}
@@ -188,7 +188,7 @@ PAGES = (
     Page("/activity/thread/{message}", choose, "POST"),
 )
 PRIVATE_PAGES = ("/activity/settings", "/activity/thread/{message}")
-"""They show facts of the person."""
+"""These pages show private facts."""
 WATCHES = (
     Watch("activity.unread", watch_unread),
     Watch("activity.fresh", watch_fresh),

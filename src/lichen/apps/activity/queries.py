@@ -1,7 +1,7 @@
-"""Events as they are shown, and which of them are unread.
+"""Queries on the inbox: pages of items, and read marks.
 
-Each kind has a read mark on this machine. A mention or reply is also read once its thread is. What
-was written before the identity came to this machine counts as read.
+Each kind has a read mark on this machine. A mention or reply is also read once its thread is.
+Messages written before the identity migrated to this machine count as read.
 """
 
 import heapq
@@ -9,56 +9,25 @@ from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
-import msgspec
-
+from lichen.apps.activity.api import Item
 from lichen.apps.activity.inbox import NUMBER, Event, Inbox, announcement_of
 from lichen.apps.activity.rules import GATHERING, KINDS, MENTION, REPLY, excerpt_of
-from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.people.circle import Circle, circle_of
 from lichen.people.hiding.rules import Cause
 from lichen.store.views.rows import decode_row
 from lichen.words import N_
 
-PAGE_ITEMS = 30
-"""Items of one page."""
 
-
-class Item(msgspec.Struct, frozen=True, rename="camel"):
-    """An event as it is shown. ``text``: the first words of ``subject``; see ``Concern``."""
-
-    kind: str
-    key: MsgId
-    author: FeedId
-    received_no: int
-    shown_ms: float = msgspec.field(name="timestamp")
-    subject: MsgId | None
-    thread: MsgId | None
-    detail: str
-    text: str
-    is_unread: bool
-    is_checked: bool
-
-    @property
-    def path(self) -> str:
-        """Return the page that shows the message, or else its author."""
-        if self.subject is None:
-            return f"/people/{segment_of(self.author)}"
-        if self.kind == GATHERING:
-            return f"/gatherings/{segment_of(self.subject)}"
-        return f"/thread/{segment_of(self.subject)}#m-{segment_of(self.subject)}"
-
-
-def parse_kinds(kind: JsonValue) -> Sequence[str]:
-    """Return the kind that is asked for; all if none is. Raises ApiError."""
-    if kind in (None, ""):
+def parse_kinds(kind: str | None) -> Sequence[str]:
+    """Return the requested kind, or all kinds if none is given. Raises ApiError."""
+    if not kind:
         return KINDS
     if kind not in KINDS:
         raise ApiError("usage", N_("The kind is one of: {kinds}.", kinds=", ".join(KINDS)))
-    return (str(kind),)
+    return (kind,)
 
 
 def unread(peer: Peer, inbox: Inbox, kind: str, after: int = 0) -> Iterator[Event]:
@@ -80,7 +49,7 @@ def unread_by_kind(peer: Peer, inbox: Inbox) -> dict[str, list[Event]]:
 
 
 def mark_read(peer: Peer, kinds: Iterable[str], received_no: int) -> None:
-    """Count the events of these kinds as read, up to a message."""
+    """Mark the events of these kinds as read, up to a ``received_no``."""
     for kind in kinds:
         peer.desk.mark_read(_mark_of(peer, kind), min(received_no, peer.log.last_no))
 
@@ -93,7 +62,8 @@ def newest(
 ) -> list[Event]:
     """Return the newest events of some kinds, or those before a ``received_no``."""
     runs = [
-        islice(events[kind], _place(events[kind], before) if before else 0, None) for kind in kinds
+        islice(events[kind], _index_before(events[kind], before) if before else 0, None)
+        for kind in kinds
     ]
     return list(islice(heapq.merge(*runs, key=NUMBER, reverse=True), limit))
 
@@ -105,7 +75,7 @@ def items_of(
     *,
     shows_hidden: bool = False,
 ) -> list[Item]:
-    """Read the messages of events; ``fresh`` holds the unread ones."""
+    """Return the items for events; ``fresh`` holds the unread events."""
     messages = {each.received_no: each for each in peer.log.at_numbers([*map(NUMBER, events)])}
     subjects = {each.concern.subject for each in events if each.concern.subject}
     texts = excerpts(peer, subjects, shows_hidden=shows_hidden)
@@ -120,7 +90,7 @@ def items_of(
             thread=event.concern.thread,
             detail=event.concern.detail,
             text=texts.get(event.concern.subject or stored.key, ""),
-            is_unread=_holds(fresh[event.concern.kind], event),
+            is_unread=_contains(fresh[event.concern.kind], event),
             is_checked=peer.log.is_checked(stored),
         )
         for event in events
@@ -143,7 +113,7 @@ def causes_of(peer: Peer, items: Sequence[Item]) -> dict[MsgId, Cause]:
 def excerpts(
     peer: Peer, keys: Collection[MsgId], *, shows_hidden: bool = False
 ) -> dict[MsgId, str]:
-    """Return the first words of those messages that are here, unless they are hidden."""
+    """Return the first words of each message that is stored and not hidden."""
     circle = Circle(peer.id) if shows_hidden else circle_of(peer, peer.id)
     return {
         row.key: excerpt_of(row.content)
@@ -154,20 +124,20 @@ def excerpts(
 
 
 def _title_of(peer: Peer, key: MsgId) -> str:
-    """Return the first title of a gathering; other apps give it in its second message."""
+    """Return a gathering's original title; other clients put it in the second message."""
     contents = (row.content for row in announcement_of(peer, key)[1:])
     titles = (each.get("title") for each in contents if isinstance(each, dict))
     return excerpt_of({"title": next(titles, None)})
 
 
-def _place(events: Sequence[Event], before: int) -> int:
-    """Return where the events begin that came before a ``received_no``."""
+def _index_before(events: Sequence[Event], before: int) -> int:
+    """Return the index of the first event before a ``received_no``."""
     return bisect_right(events, -before, key=lambda each: -each.received_no)
 
 
-def _holds(events: Sequence[Event], event: Event) -> bool:
-    place = _place(events, event.received_no)
-    return place > 0 and events[place - 1] is event
+def _contains(events: Sequence[Event], event: Event) -> bool:
+    index = _index_before(events, event.received_no)
+    return index > 0 and events[index - 1] is event
 
 
 def _mark_of(peer: Peer, kind: str) -> MsgId:

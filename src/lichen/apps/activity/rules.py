@@ -1,4 +1,4 @@
-"""Which public messages concern the owner, and as what. Anything may be in a content."""
+"""Decides which public messages concern the owner, and how. Contents are untrusted."""
 
 from collections.abc import Mapping
 from functools import lru_cache
@@ -18,15 +18,15 @@ MENTION, REPLY, REACTION, FOLLOW, NAME = "mention", "reply", "reaction", "follow
 GATHERING = "gathering"
 KINDS = (MENTION, REPLY, REACTION, FOLLOW, NAME, GATHERING)
 TIME, PLACE, TIME_AND_PLACE, TEXT = "time", "place", "time and place", "text"
-"""What was changed of a gathering."""
+"""What changed in a gathering."""
 FOLLOWED, MUTED, DEFAULT = "followed", "muted", "default"
 STATES = (FOLLOWED, MUTED, DEFAULT)
 """What the owner can choose for a thread."""
 
 EXPRESSION_CHARACTERS_MAX = 32
-"""Characters of a reaction: real ones are a word or an emoji."""
+"""The maximum length of a reaction; real ones are a word or an emoji."""
 EXCERPTS_KEPT = 300
-"""Excerpts that are kept: those of the first page of every kind."""
+"""The size of the excerpt cache: enough for the first page of every kind."""
 _PLAIN_LIKES = frozenset({"like", "yup", "dig", "dug", "upvote"})
 _first_words = lru_cache(maxsize=EXCERPTS_KEPT)(first_words)
 
@@ -34,7 +34,11 @@ Content = dict[str, JsonValue]
 
 
 class Interests(msgspec.Struct, frozen=True):
-    """What a message is compared with.
+    """The owner's messages, threads and gatherings, against which messages are matched.
+
+    ``written`` maps each of the owner's messages to its thread. ``joined`` and ``followed`` map a
+    thread to the time in ms at which the owner first posted in it or followed it. ``attended`` maps
+    a gathering to the time at which the owner announced it or agreed to attend.
 
     ``written``: each own message to its thread. ``joined`` and ``followed``: a thread to the time
     in ms at which the owner first wrote in it, or chose to follow it. ``attended``: a gathering
@@ -51,6 +55,10 @@ class Interests(msgspec.Struct, frozen=True):
 class Concern(msgspec.Struct, frozen=True, gc=False):
     """How a message concerns the owner.
 
+    ``subject`` is the message to show. For each author, kind and subject only the latest counts,
+    even if it ``is_withdrawn``. ``detail`` is the given name, the reaction unless it is a like, or
+    what changed in a gathering.
+
     ``subject``: the message to look at. Of one author, kind and subject the latest counts; that may
     be one that ``is_withdrawn``. ``detail``: the name given, the reaction unless it is a like, or
     what was changed of a gathering.
@@ -64,14 +72,17 @@ class Concern(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def topic(self) -> object:
-        """Return what a later message replaces; a new title does not hide a new time."""
+        """Return the key under which a later message replaces this one.
+
+        It includes the detail for gatherings, so that a new title does not hide a new time.
+        """
         return (self.subject, self.detail) if self.kind == GATHERING else self.subject
 
 
 def concern_of(
     key: MsgId, content: Content, received_ms: float, interests: Interests
 ) -> Concern | None:
-    """Return how a message of somebody else concerns the owner; None if it does not."""
+    """Return how another person's message concerns the owner; None if it does not."""
     match content.get("type"):
         case "post" | "blog":
             return _post(key, content, received_ms, interests)
@@ -86,7 +97,7 @@ def concern_of(
 
 
 def thread_of(key: MsgId, content: JsonValue) -> MsgId:
-    """Return the thread that a message is in: its own if it replies to nothing."""
+    """Return the root of a message's thread: the message itself unless it is a reply."""
     root = link_of(content.get("root")) if isinstance(content, dict) else None
     return root if is_msg_id(root) else key
 
@@ -102,11 +113,11 @@ def answer_of(content: JsonValue, author: FeedId) -> tuple[MsgId, bool] | None:
 
 
 def excerpt_of(content: JsonValue) -> str:
-    """Return the first words of a public message; if it has a content warning, that alone."""
+    """Return the first words of a public message, or of its content warning if it has one."""
     if not isinstance(content, dict):
         return ""
-    said = map(content.get, ("contentWarning", "text", "title"))
-    return next((_first_words(text) for text in said if isinstance(text, str) and text), "")
+    texts = map(content.get, ("contentWarning", "text", "title"))
+    return next((_first_words(text) for text in texts if isinstance(text, str) and text), "")
 
 
 def _post(key: MsgId, content: Content, received_ms: float, interests: Interests) -> Concern | None:
@@ -127,8 +138,8 @@ def _reaction(vote: JsonValue, interests: Interests) -> Concern | None:
     subject = MsgId(link_of(vote.get("link")) or "")
     if subject not in interests.written:
         return None
-    value, said = vote.get("value"), vote.get("expression")
-    expression = clean_line(said, EXPRESSION_CHARACTERS_MAX) if isinstance(said, str) else ""
+    value, given = vote.get("value"), vote.get("expression")
+    expression = clean_line(given, EXPRESSION_CHARACTERS_MAX) if isinstance(given, str) else ""
     return Concern(
         REACTION,
         subject,
@@ -146,7 +157,7 @@ def _change(content: Content, received_ms: float, interests: Interests) -> Conce
     has_place, *has_texts = (
         content.get(name) is not None for name in ("location", "title", "description")
     )
-    # Without a thread: who mutes the discussion still wants to know when and where to go.
+    # No thread is set: somebody who mutes the discussion still needs the time and place.
     if has_time:
         return Concern(GATHERING, key, detail=TIME_AND_PLACE if has_place else TIME)
     if has_place or any(has_texts):

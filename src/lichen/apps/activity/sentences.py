@@ -1,4 +1,4 @@
-"""Events in words, the same on the page, in the terminal and in a notification."""
+"""Sentences that describe events, shared by pages, commands and notifications."""
 
 from collections.abc import Mapping
 
@@ -37,7 +37,7 @@ def sentence(words: Words, kind: str, detail: str) -> str:
 
 
 def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
-    """Return how many events there are of each kind. No text of a stranger is in it."""
+    """Return a sentence with the number of events of each kind. It has no untrusted text."""
     forms = {
         MENTION: words.ngettext("{n} mention", "{n} mentions", counts[MENTION]),
         REPLY: words.ngettext("{n} reply", "{n} replies", counts[REPLY]),
@@ -54,7 +54,7 @@ def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
 
 
 def state_words(words: Words, state: str) -> str:
-    """Return what the owner chose for a thread."""
+    """Return the sentence for the state of a thread."""
     if state == FOLLOWED:
         return words.gettext("You follow this thread.")
     if state == MUTED:

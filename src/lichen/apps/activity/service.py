@@ -1,102 +1,89 @@
-"""What local programs may ask and do about activity: the ``activity.`` methods."""
+"""The ``activity.`` methods."""
 
 import asyncio
 
+import msgspec
+
 from lichen.apps.activity import hook, queries, threads
+from lichen.apps.activity.api import (
+    ActivityPage,
+    ChosenThread,
+    Hook,
+    HookFailure,
+    HookStatus,
+    ListActivity,
+    ListThreads,
+    MarkRead,
+    SetThread,
+    ThreadState,
+)
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import DEFAULT, thread_of
-from lichen.feed.canonical import JsonValue
-from lichen.feed.refs import is_msg_id
-from lichen.node.app import Call, Method, answer, to_json
 from lichen.node.errors import ApiError
 from lichen.node.facts import FactsView
 from lichen.node.hub import content_of
+from lichen.node.peer import Peer
+from lichen.node.posts.asking import message_id
+from lichen.sdk.methods import method_table
 from lichen.words import N_
 
 LIMIT_MAX = 200
-"""Items that are given at once."""
+"""The most items in one answer."""
 
 
-async def list_items(call: Call) -> JsonValue:
-    """Return what concerns the owner, newest first: ``{kind, unread, limit, before}``.
-
-    Answers ``{items, unread, upTo}``: ``unread`` counts by kind, ``upTo`` is for ``markRead``.
-    """
-    peer, options = call.peer, call.options()
-    kinds, before = queries.parse_kinds(options.get("kind")), _number(call, "before", 0)
-    limit = _number(call, "limit", queries.PAGE_ITEMS)
-    if not 1 <= limit <= LIMIT_MAX:
+async def list_items(peer: Peer, request: ListActivity) -> ActivityPage:
+    """Return a page of activity."""
+    kinds, before = queries.parse_kinds(request.kind), _checked("before", request.before)
+    if not 1 <= request.limit <= LIMIT_MAX:
         raise ApiError("usage", N_("limit is a whole number up to {most}.", most=LIMIT_MAX))
     inbox = await inbox_of(peer)
     fresh = queries.unread_by_kind(peer, inbox)
-    events = queries.newest(fresh if options.get("unread") else inbox.events, kinds, limit, before)
-    return {
-        "items": to_json(await asyncio.to_thread(queries.items_of, peer, events, fresh)),
-        "unread": {kind: len(each) for kind, each in fresh.items()},
-        "upTo": inbox.newest_no,
-    }
+    events = queries.newest(fresh if request.unread else inbox.events, kinds, request.limit, before)
+    items = await asyncio.to_thread(queries.items_of, peer, events, fresh)
+    return ActivityPage(items, {kind: len(each) for kind, each in fresh.items()}, inbox.newest_no)
 
 
-async def mark_read(call: Call) -> JsonValue:
-    """Mark everything as read, or a part: ``{kind, upTo}``. Answers null."""
-    kinds = queries.parse_kinds(call.options().get("kind"))
-    queries.mark_read(call.peer, kinds, _number(call, "upTo", call.peer.log.last_no))
-    return None
+async def mark_read(peer: Peer, request: MarkRead) -> None:
+    """Mark activity as read."""
+    kinds, up_to = queries.parse_kinds(request.kind), _checked("upTo", request.up_to)
+    queries.mark_read(peer, kinds, peer.log.last_no if up_to is None else up_to)
 
 
-async def list_threads(call: Call) -> JsonValue:
-    """Return the followed and muted threads: ``[{thread, state, text}]``."""
-    await call.peer.private.folded(FactsView.name)
-    choices = await asyncio.to_thread(threads.choices_of, call.peer)
-    texts = await asyncio.to_thread(queries.excerpts, call.peer, choices)
-    return [
-        {"thread": key, "state": each.state, "text": texts.get(key, "")}
-        for key, each in choices.items()
-    ]
+async def list_threads(peer: Peer, _request: ListThreads) -> list[ChosenThread]:
+    """Return the followed and muted threads."""
+    await peer.private.folded(FactsView.name)
+    choices = await asyncio.to_thread(threads.choices_of, peer)
+    texts = await asyncio.to_thread(queries.excerpts, peer, choices)
+    return [ChosenThread(key, each.state, texts.get(key, "")) for key, each in choices.items()]
 
 
-async def set_thread(call: Call) -> JsonValue:
-    """Follow or mute a thread: ``{id, state, reason, until}``.
-
-    Answers ``{thread, state, changed}``.
-    A reply stands for its thread, unless a side thread that is followed or muted begins at it.
-    """
-    key, state = call.options().get("id"), call.options().get("state")
-    if not is_msg_id(key):
-        raise ApiError("usage", N_("{id} is not a message id.", id=repr(key)))
-    thread, stored = key, call.peer.log.get(key)
-    if stored is not None and await threads.state_of(call.peer, key) == DEFAULT:
-        thread = thread_of(key, content_of(stored))
-    is_changed = await threads.choose(call.peer, thread, call.options())
-    return {"thread": thread, "state": state, "changed": is_changed}
+async def set_thread(peer: Peer, request: SetThread) -> ThreadState:
+    """Follow, mute or reset the thread of a message."""
+    thread = message_id(request.id)
+    stored = peer.log.get(thread)
+    if stored is not None and await threads.state_of(peer, thread) == DEFAULT:
+        thread = thread_of(thread, content_of(stored))
+    terms = {"reason": request.reason, "until": request.until}
+    is_changed = await threads.choose(peer, thread, request.state, terms)
+    return ThreadState(thread, request.state, is_changed)
 
 
-async def use_hook(call: Call) -> JsonValue:
-    """Show, set or try the hook: ``{command, test}``. Answers ``{command, failure}``.
-
-    ``failure``: ``{code, errors}`` if its last run failed; ``code`` is null if a limit ended it.
-    """
-    peer, options = call.peer, call.options()
-    if "command" in options:
-        hook.set_command(peer, options["command"])
-    if options.get("test"):
+async def use_hook(peer: Peer, request: Hook) -> HookStatus:
+    """Return, set or test the hook."""
+    if request.command is not None:
+        hook.set_command(peer, request.command)
+    if request.test:
         await hook.try_hook(peer)
-    return {"command": [*hook.command_of(peer)], "failure": peer.note(hook.FAILURE_NOTE)}
+    failure = peer.note(hook.FAILURE_NOTE)
+    return HookStatus(
+        hook.command_of(peer), None if failure is None else msgspec.convert(failure, HookFailure)
+    )
 
 
-def _number(call: Call, name: str, default: int) -> int:
-    number = call.options().get(name)
-    if number is None:
-        return default
-    if not isinstance(number, int) or number < 0:
+def _checked(name: str, number: int | None) -> int | None:
+    if number is not None and number < 0:
         raise ApiError("usage", N_("{name} is a whole number, 0 or more.", name=name))
     return number
 
 
-METHODS: dict[str, Method] = {
-    "activity.list": answer(list_items),
-    "activity.markRead": answer(mark_read),
-    "activity.threads": answer(list_threads),
-    "activity.setThread": answer(set_thread),
-    "activity.hook": answer(use_hook),
-}
+METHODS = method_table(list_items, mark_read, list_threads, set_thread, use_hook)

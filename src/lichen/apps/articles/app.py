@@ -1,4 +1,4 @@
-"""The app of articles as the peer takes it: its methods, its pages, its type."""
+"""The definition of the articles app."""
 
 from lichen.apps.articles.content import TYPE, title_of
 from lichen.node.app import App, Kind

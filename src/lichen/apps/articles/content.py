@@ -1,6 +1,6 @@
 """``{type: "blog", title, summary, blog, thumbnail, mentions}``, as in Patchwork and Patchfox.
 
-``blog`` is a blob of Markdown. Strangers wrote the content: anything may be in it.
+``blog`` is a blob of Markdown. Contents are untrusted.
 """
 
 from collections.abc import Mapping
@@ -13,9 +13,9 @@ from lichen.text.lines import clean_line
 
 TYPE = "blog"
 LINES = {"title": 200, "summary": 500, "contentWarning": 200}
-"""The members that are one line each, and their characters at most: they stand in lists."""
+"""The one-line members, with their maximum lengths in characters."""
 TEXT_BYTES_MAX = 256_000
-"""Bytes of a text that is published or shown: some 40,000 words, like a page of long posts."""
+"""The size limit of a text that is published or shown: about 40,000 words."""
 
 
 def line_of(content: Mapping[str, JsonValue], name: str) -> str:
@@ -25,7 +25,7 @@ def line_of(content: Mapping[str, JsonValue], name: str) -> str:
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the title; if there is a content warning, that alone."""
+    """Return the content warning if there is one, else the title."""
     return line_of(content, "contentWarning") or line_of(content, "title")
 
 

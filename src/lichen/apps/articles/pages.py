@@ -2,6 +2,7 @@
 
 import asyncio
 
+from lichen.apps.articles.api import PublishArticle
 from lichen.apps.articles.service import (
     cause_of,
     find_article,
@@ -45,7 +46,7 @@ async def show_articles(visit: Visit) -> Answer:
 
 
 async def show_article(visit: Visit) -> Answer:
-    """Show an article; with ``?anyway`` also that of a stranger or of somebody hidden."""
+    """Show an article. ``?anyway`` also fetches a stranger's text and shows a hidden one."""
     peer, asks = visit.peer, "anyway" in visit.query
     article = await find_article(peer, message_at(visit))
     cause = cause_of(circle_of(peer, peer.id), article)
@@ -58,7 +59,7 @@ async def show_article(visit: Visit) -> Answer:
 
 
 async def watch_text(visit: Visit) -> JsonValue:
-    """Tell a page that waits for a text whether it still has to."""
+    """Return whether the text of an article is still missing, as a version."""
     try:
         blob = (await find_article(visit.peer, visit.query.get("id"))).blob
     except ApiError:
@@ -75,14 +76,15 @@ async def send_article(visit: Visit) -> Answer:
     """Preview, publish or discard an article."""
 
     async def publish(options: Options) -> str:
-        return path_of(str((await publish_article(visit.peer, options))["id"]))
+        result = await publish_article(visit.peer, PublishArticle.parse([{**options}]))
+        return path_of(str(result.id))
 
     sent = await _form(visit).send(publish, "/articles")
     return sent if isinstance(sent, Moved) else await _show_form(visit, sent)
 
 
 async def save_draft(visit: Visit) -> Answer:
-    """Keep what is typed so far."""
+    """Save the form as a draft."""
     return _form(visit).save()
 
 

@@ -1,1 +1,1 @@
-"""Finding messages again: private bookmarks and public tags."""
+"""Private bookmarks and public tags."""

@@ -1,4 +1,4 @@
-"""The app of bookmarks and tags as the peer takes it."""
+"""The definition of the bookmarks app."""
 
 from lichen.apps.bookmarks.view import TYPE, TagsView
 from lichen.node.app import App, Kind

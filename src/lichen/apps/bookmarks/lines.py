@@ -1,36 +1,14 @@
-"""Messages as one line each, in the lists of bookmarks and of a tag."""
+"""One-line summaries of messages, for the lists of bookmarks and of a tag."""
 
 from collections.abc import Sequence
-from typing import Literal
 
-import msgspec
-
-from lichen.feed.message import FeedId, MsgId
+from lichen.apps.bookmarks.api import Line
+from lichen.feed.message import MsgId
 from lichen.node.peer import Peer
 from lichen.node.posts.entries import read_entry, title_of
 from lichen.people.circle import circle_of
-from lichen.words import N_
 
 PAGE_LINES = 50
-REASONS = {
-    "shown": N_("A message without text."),
-    "missing": N_("A message that you do not have."),
-    "hidden": N_("A message of somebody who is hidden."),
-    "private": N_("An encrypted message."),
-    "deleted": N_("Deleted by its author."),
-}
-"""What stands for a message without a title."""
-
-
-class Line(msgspec.Struct, frozen=True):
-    """A message in a list. ``state`` says why it has no title."""
-
-    id: MsgId
-    state: Literal["shown", "missing", "hidden", "private", "deleted"]
-    author: FeedId | None = None
-    timestamp: float | None = None
-    type: str | None = None
-    title: str = ""
 
 
 def lines_of(peer: Peer, keys: Sequence[MsgId]) -> list[Line]:

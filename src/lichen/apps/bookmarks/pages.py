@@ -3,7 +3,8 @@
 import asyncio
 
 from lichen.apps.bookmarks import tags
-from lichen.apps.bookmarks.lines import PAGE_LINES, REASONS, Line, lines_of
+from lichen.apps.bookmarks.api import REASONS, Line
+from lichen.apps.bookmarks.lines import PAGE_LINES, lines_of
 from lichen.apps.bookmarks.service import bookmarks_of, is_bookmarked, set_bookmark
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import segment_of
@@ -41,7 +42,7 @@ async def send_bookmark(visit: Visit) -> Answer:
 
 
 async def show_tags(visit: Visit) -> Answer:
-    """List own tags, and those that others used lately."""
+    """List the owner's tags, and those that others used recently."""
     await visit.peer.folded()
     own = [each for each in await asyncio.to_thread(tags.own_tags, visit.peer) if each.count]
     recent = await asyncio.to_thread(tags.recent_tags, visit.peer)
@@ -58,9 +59,9 @@ async def show_tag(visit: Visit) -> Answer:
 
 
 async def send_tag(visit: Visit) -> Answer:
-    """Add the tag of the field ``name`` to a message, or remove that of ``remove``."""
+    """Add the tag in the field ``name`` to a message, or remove the one in ``remove``."""
     key, removed = message_at(visit), visit.form.get("remove")
-    await tags.set_tag(visit.peer, key, removed or visit.form.get("name"), is_set=not removed)
+    await tags.set_tag(visit.peer, key, removed or visit.form.get("name", ""), is_set=not removed)
     return Moved(f"/message/{segment_of(key)}#tags")
 
 

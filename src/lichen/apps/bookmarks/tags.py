@@ -1,12 +1,11 @@
-"""Reading and giving tags. What hidden people tagged does not count."""
+"""Querying and publishing tags. Tags added by hidden people are ignored."""
 
 import asyncio
 from collections.abc import Sequence
 from typing import cast
 
-import msgspec
-
-from lichen.apps.bookmarks.lines import PAGE_LINES, Line, lines_of
+from lichen.apps.bookmarks.api import Line, Tag
+from lichen.apps.bookmarks.lines import PAGE_LINES, lines_of
 from lichen.apps.bookmarks.view import TYPE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -23,18 +22,9 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 NAME_CHARACTERS_MAX = 40
-"""Characters of a name: it has to fit on a phone."""
+"""The maximum length of a name, which has to fit on a phone."""
 USES_MAX = 200
-"""Uses of tags by other people that one list is made of, the latest."""
-
-
-class Tag(msgspec.Struct, frozen=True, rename="camel"):
-    """A tag, how often it is used in what was asked, and whether by the owner."""
-
-    id: MsgId
-    name: str
-    count: int
-    is_mine: bool
+"""The number of latest uses by other people from which a list is built."""
 
 
 def own_tags(peer: Peer) -> list[Tag]:
@@ -44,7 +34,7 @@ def own_tags(peer: Peer) -> list[Tag]:
 
 
 def recent_tags(peer: Peer) -> list[Tag]:
-    """Return the tags that other people used lately."""
+    """Return the tags that other people used recently."""
     rows = peer.views.read(
         "SELECT tag, count(*), 0 FROM (SELECT tag FROM bookmarks_tags WHERE is_tagged = 1"
         " AND feed != ? AND feed NOT IN (SELECT value FROM json_each(?))"
@@ -55,7 +45,7 @@ def recent_tags(peer: Peer) -> list[Tag]:
 
 
 def tags_on(peer: Peer, key: MsgId) -> list[Tag]:
-    """Return the tags of a message, each with the number of people who gave it."""
+    """Return the tags of a message, each with the number of people who added it."""
     rows = peer.views.read(
         "SELECT tag, count(*), max(feed = ?) FROM bookmarks_tags WHERE message = ? AND is_tagged"
         " AND feed NOT IN (SELECT value FROM json_each(?)) GROUP BY +tag"
@@ -71,7 +61,7 @@ def name_of(peer: Peer, tag: MsgId) -> str:
 
 
 def tagged_with(peer: Peer, tag: MsgId, before: int | None) -> tuple[list[Line], int | None]:
-    """Return a page of a tag's messages, last tagged first, and where the next one begins."""
+    """Return a page of a tag's messages, last tagged first, and the cursor of the next page."""
     found = peer.views.read(
         "SELECT message, received_no FROM bookmarks_tags t WHERE tag = ?1 AND received_no < ?2"
         " AND received_no = (SELECT max(+received_no) FROM bookmarks_tags"
@@ -85,16 +75,16 @@ def tagged_with(peer: Peer, tag: MsgId, before: int | None) -> tuple[list[Line],
     return lines_of(peer, [key for key, _number in rows]), older
 
 
-def find_tag(tags: Sequence[Tag], given: JsonValue) -> MsgId | None:
-    """Return the tag with this id, or the first with this name in any case. Raises ApiError."""
+def find_tag(tags: Sequence[Tag], given: str) -> MsgId | None:
+    """Return the tag with this id, or the first with this name, ignoring case. Raises ApiError."""
     if is_msg_id(given):
         return given
     name = _parse_name(given).casefold()
     return next((tag.id for tag in tags if tag.name.casefold() == name), None)
 
 
-async def set_tag(peer: Peer, key: MsgId, given: JsonValue, *, is_set: bool) -> Stored | None:
-    """Add or remove a tag, by id or name; a new name makes a new tag. None: it was so already."""
+async def set_tag(peer: Peer, key: MsgId, given: str, *, is_set: bool) -> Stored | None:
+    """Add or remove a tag by id or name; a new name creates one. None if nothing changed."""
     if is_set and (await find_entry(peer, key)).is_private:
         raise ApiError(
             "usage", N_("This message is private, and a tag would be public. Use a bookmark.")
@@ -131,9 +121,8 @@ def _last_use(peer: Peer, tag: MsgId) -> MsgId:
     return found[0].key if found else tag
 
 
-def _parse_name(given: JsonValue) -> str:
-    typed = given.strip().removeprefix("#") if isinstance(given, str) else ""
-    name = clean_line(typed, 2 * NAME_CHARACTERS_MAX)
+def _parse_name(given: str) -> str:
+    name = clean_line(given.strip().removeprefix("#"), 2 * NAME_CHARACTERS_MAX)
     if not 0 < len(name) <= NAME_CHARACTERS_MAX:
         raise ApiError("usage", N_("A tag has 1 to {most} characters.", most=NAME_CHARACTERS_MAX))
     return name

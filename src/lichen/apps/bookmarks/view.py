@@ -1,4 +1,4 @@
-"""Who gave which message which tag, in the messages of ssb-tags.
+"""The view of tags, in the message format of ssb-tags.
 
 ``{type: "tag", version: 1}`` creates a tag, and an ``about`` names it. ``{type: "tag", version: 1,
 root, message, tagged, branch}`` adds the tag ``root`` to a message or removes it, for its author.
@@ -22,7 +22,7 @@ WHERE excluded.received_no > received_no
 
 
 class TagsView:
-    """What each author last said of a message and a tag. Numbers follow the order of a feed."""
+    """Each author's latest use of a tag on a message. Receipt order follows feed order."""
 
     name = "bookmarks_tags"
     title = N_("Tags")
@@ -39,7 +39,7 @@ class TagsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Take over what authors say later than what is there."""
+        """Store each use unless a later one is already stored."""
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
             message, tag, is_tagged = map(content.get, ("message", "root", "tagged"))

@@ -1,1 +1,1 @@
-"""Moderation: mutes, blocks, block lists of others, and what they hide."""
+"""Moderation: mutes, blocks, other people's block lists, and what they hide."""

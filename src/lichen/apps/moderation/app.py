@@ -1,4 +1,4 @@
-"""The moderation app as the peer takes it: its methods and its pages."""
+"""The definition of the moderation app."""
 
 from lichen.node.app import App
 from lichen.node.later import later

@@ -1,10 +1,10 @@
-"""Moderation in a browser: what is hidden, one person, a block list, and what feeds take."""
+"""The moderation pages: hidden items, one person, a block list, and disk usage."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
-from lichen.apps.moderation import queries, service
+from lichen.apps.moderation import api, queries, service
 from lichen.feed.message import FeedId
 from lichen.node.app import finish
 from lichen.node.errors import ApiError
@@ -16,36 +16,16 @@ from lichen.people.hiding.rules import threshold
 from lichen.words import N_
 
 PAGE_PEOPLE = 40
-"""People on one page."""
 NAMED_MAX = 8
-"""People by whom something without a name is told."""
+"""The most people listed to identify a nameless conversation or account."""
 MEGABYTE = 1_000_000
 
-
-async def _set_limit(peer: Peer, form: service.Options) -> None:
-    typed = str(form.get("megabytes", "")).strip()
-    is_number = typed.isdecimal() and len(typed) < 10
-    await peer.storage.limit.change(int(typed) * MEGABYTE if is_number else None)
-
-
-ACTS: dict[str, Callable[[Peer, service.Options], Awaitable[object]]] = {
-    "mute": service.mute,
-    "unmute": service.unmute,
-    "block": service.block,
-    "unblock": service.unblock,
-    "remove": service.remove,
-    "limit": _set_limit,
-    "compact": lambda peer, _form: finish(peer.storage.compact()),
-    "list": service.set_list,
-    "shown": service.set_shown,
-    "threshold": service.set_threshold,
-}
 
 Show = Callable[[Visit, ApiError | None], Awaitable[Answer]]
 
 
-async def show_all(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show who and what is hidden, and whose blocks count."""
+async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show who and what is hidden, and whose blocks apply."""
     peer, part = visit.peer, _part(visit)
     circle = await queries.own_circle(peer)
     chosen, causes = circle.choices, await asyncio.to_thread(queries.causes_in, circle)
@@ -59,10 +39,10 @@ async def show_all(visit: Visit, fault: ApiError | None = None) -> Answer:
         "threshold": threshold(len(circle.follows)),
         "faces": await peer.faces(named | chosen.lists | chosen.shown),
     }
-    return _shown(visit, "moderation/all.html", data, fault)
+    return _shown(visit, "moderation/all.html", data, error)
 
 
-async def show_person(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show by whom and why somebody is hidden, and the forms to mute or block them."""
     peer, feed = visit.peer, _feed_at(visit)
     circle = await queries.own_circle(peer)
@@ -77,10 +57,10 @@ async def show_person(visit: Visit, fault: ApiError | None = None) -> Answer:
         "is_shown": feed in circle.choices.shown,
         "faces": await peer.faces([feed, *(cause.by if cause else ())]),
     }
-    return _shown(visit, "moderation/person.html", data, fault)
+    return _shown(visit, "moderation/person.html", data, error)
 
 
-async def show_list(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show whom somebody's block list would hide, and the form to subscribe to it."""
     peer, feed, part = visit.peer, _feed_at(visit), _part(visit)
     circle = await queries.own_circle(peer)
@@ -98,11 +78,11 @@ async def show_list(visit: Visit, fault: ApiError | None = None) -> Answer:
         "is_kept": peer.is_kept(feed),
         "faces": await peer.faces([feed, *(each.feed for each in listed)]),
     }
-    return _shown(visit, "moderation/list.html", data, fault)
+    return _shown(visit, "moderation/list.html", data, error)
 
 
-async def show_removal(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show what goes with somebody's feed, and the forms to block and remove it."""
+async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show what removing a feed would delete, and the forms to block and remove it."""
     peer, feed = visit.peer, _feed_at(visit)
     await queries.own_circle(peer)  # refuses a public token
     if feed == peer.id:
@@ -115,11 +95,11 @@ async def show_removal(visit: Visit, fault: ApiError | None = None) -> Answer:
         "named_max": NAMED_MAX,
         "faces": await peer.faces([feed, *named]),
     }
-    return _shown(visit, "moderation/remove.html", data, fault)
+    return _shown(visit, "moderation/remove.html", data, error)
 
 
-async def show_storage(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show the largest feeds, the limit per feed, and the space that can be given back."""
+async def show_storage(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show the largest feeds, the limit per feed, and the disk space that can be reclaimed."""
     peer, part = visit.peer, _part(visit)
     await queries.own_circle(peer)  # refuses a public token
     feeds = await peer.storage.largest(part.stop + 1)
@@ -131,27 +111,50 @@ async def show_storage(visit: Visit, fault: ApiError | None = None) -> Answer:
         "unused_bytes": peer.storage.unused_bytes(),
         "faces": await peer.faces(each.id for each in feeds[part]),
     }
-    return _shown(visit, "moderation/storage.html", data, fault)
+    return _shown(visit, "moderation/storage.html", data, error)
 
 
 async def decide(path: str, show: Show, visit: Visit) -> Answer:
-    """Do what a form of a page asks; if that fails, show the page with what was typed."""
-    act = ACTS.get(visit.form.get("act", ""))
-    if act is None:
+    """Perform the action of a form; on failure, show the page again with the input."""
+    act = visit.form.get("act", "")
+    feed = _feed_at(visit) if "feed" in visit.path else visit.form.get("id", "")
+    action = _actions(visit.peer, feed, visit.form).get(act)
+    if action is None:
         raise ApiError("usage", N_("This form could not be read."))
-    about = {"id": _feed_at(visit)} if "feed" in visit.path else {}
     try:
-        await act(visit.peer, {**visit.form, **about})
-    except ApiError as fault:
-        return await show(visit, fault)
+        await action()
+    except ApiError as error:
+        return await show(visit, error)
     return Moved(f"{path.format_map(visit.path)}?saved")
 
 
+def _actions(
+    peer: Peer, feed: str, form: Mapping[str, str]
+) -> dict[str, Callable[[], Awaitable[object]]]:
+    """Return the action for each value of a form's ``act``."""
+    word, reason, until = form.get("word"), form.get("reason", ""), form.get("until", "")
+    is_on, is_private = bool(form.get("on", True)), bool(form.get("private"))
+    size = form.get("megabytes", "").strip()
+    limit = int(size) * MEGABYTE if size.isdecimal() and len(size) < 10 else None
+    return {
+        "mute": lambda: service.mute(peer, api.Mute(feed, word, reason, until)),
+        "unmute": lambda: service.unmute(peer, api.Unmute(feed, word)),
+        "block": lambda: service.block(peer, api.Block(feed, reason, is_private)),
+        "unblock": lambda: service.unblock(peer, api.Unblock(feed)),
+        "remove": lambda: service.remove(peer, service.Remove(feed, reason, is_private)),
+        "list": lambda: service.set_list(peer, api.SetList(feed, is_on)),
+        "shown": lambda: service.set_shown(peer, api.SetShown(feed, is_on)),
+        "threshold": lambda: service.set_threshold(peer, api.SetThreshold(is_on)),
+        "limit": lambda: peer.storage.limit.change(limit),
+        "compact": lambda: finish(peer.storage.compact()),
+    }
+
+
 def _shown(
-    visit: Visit, template: str, data: Mapping[str, object], fault: ApiError | None
+    visit: Visit, template: str, data: Mapping[str, object], error: ApiError | None
 ) -> Shown:
-    state = {"fault": fault, "typed": visit.form, "is_saved": "saved" in visit.query}
-    return Shown(template, {**data, **state}, 400 if fault else 200)
+    state = {"fault": error, "typed": visit.form, "is_saved": "saved" in visit.query}
+    return Shown(template, {**data, **state}, 400 if error else 200)
 
 
 def _feed_at(visit: Visit) -> FeedId:

@@ -1,10 +1,11 @@
-"""Who and what is hidden, with the reasons that were given."""
+"""Queries for who and what is hidden, and for the reasons given."""
 
 import asyncio
 from collections.abc import Sequence
 
 import msgspec
 
+from lichen.apps.moderation.api import Listed, Person
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.facts import FactsView
 from lichen.node.moderating.blocks import said_by_owner, said_publicly
@@ -17,40 +18,22 @@ from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 100
-"""Characters by which a muted thread is recognised."""
+"""The length of the title shown for a muted thread."""
 ORDER = (MUTE, BLOCK, CIRCLE, LIST)
-"""Own decisions are listed first: a list may hide thousands."""
+"""The owner's decisions are listed first, because a block list may hide thousands."""
 NEW, HIDDEN, SPARED = "new", "hidden", "spared"
-"""What a list does to somebody: hides them; nothing, as they are hidden; nothing, by own choice."""
-
-
-class Person(msgspec.Struct, frozen=True, rename="camel"):
-    """Somebody who is hidden. ``reasons``: what each of those who decided it gave as a reason."""
-
-    feed: FeedId
-    cause: Cause
-    reasons: dict[FeedId, str]
-    is_private: bool = False
-    until_ms: float | None = msgspec.field(default=None, name="until")
-
-
-class Listed(msgspec.Struct, frozen=True):
-    """Somebody on a block list, and what the list does to them here."""
-
-    feed: FeedId
-    effect: str
-    reason: str
+"""The effects of a block list on a person; see ``Listed.effect``."""
 
 
 async def own_circle(peer: Peer) -> Circle:
-    """Return the owner's circle with the latest choices. Raises ApiError without private data."""
+    """Return the owner's network with the latest choices. Raises ApiError without private data."""
     await peer.private.folded(FactsView.name, PrivateView.name)
     await peer.folded("contacts")
     return await asyncio.to_thread(circle_of, peer, peer.id)
 
 
 def causes_in(circle: Circle) -> list[Cause]:
-    """Return the cause of everybody who is hidden, in the order of the list."""
+    """Return the cause for each hidden person, in display order."""
     causes = filter(None, map(circle.cause_of, sorted(circle.hidden)))
     return sorted(causes, key=lambda each: ORDER.index(each.kind))
 
@@ -69,16 +52,16 @@ def explain(peer: Peer, circle: Circle, causes: Sequence[Cause]) -> list[Person]
         elif feed in own:
             people.append(Person(feed, cause, {peer.id: own[feed].reason}, own[feed].is_private))
         else:
-            said = said_publicly(peer, cause.by, [feed])
-            people.append(Person(feed, cause, {each.source: each.reason for each in said}))
+            contacts = said_publicly(peer, cause.by, [feed])
+            people.append(Person(feed, cause, {each.source: each.reason for each in contacts}))
     return people
 
 
 def effects_of(peer: Peer, circle: Circle, owner: FeedId) -> dict[FeedId, str]:
-    """Return what somebody's list does, or would do, to each on it; those it hides come first."""
+    """Return the effect of somebody's block list on each person in it, newly hidden first."""
     blockers = public_blockers(peer, [owner])
-    alone = msgspec.structs.replace(circle.choices, lists=frozenset({owner}))
-    hidden = hidden_people(circle.viewer, circle.follows, alone, blockers)
+    only_this = msgspec.structs.replace(circle.choices, lists=frozenset({owner}))
+    hidden = hidden_people(circle.viewer, circle.follows, only_this, blockers)
 
     def effect(feed: FeedId) -> str:
         if circle.cause_of(feed) not in {None, Cause(LIST, feed, (owner,))}:
@@ -90,9 +73,9 @@ def effects_of(peer: Peer, circle: Circle, owner: FeedId) -> dict[FeedId, str]:
 
 
 def with_reasons(peer: Peer, owner: FeedId, effects: Sequence[tuple[FeedId, str]]) -> list[Listed]:
-    """Read why the owner of a list blocks these people."""
-    said = said_publicly(peer, [owner], [feed for feed, _ in effects])
-    reasons = {each.target: each.reason for each in said if each.value == BLOCKS}
+    """Add the list owner's reason to each effect."""
+    contacts = said_publicly(peer, [owner], [feed for feed, _ in effects])
+    reasons = {each.target: each.reason for each in contacts if each.value == BLOCKS}
     return [Listed(feed, effect, reasons.get(feed, "")) for feed, effect in effects]
 
 
@@ -102,7 +85,7 @@ def muted_threads(peer: Peer, circle: Circle) -> list[tuple[MsgId, str, Mute]]:
     for key, stored in peer.log.with_keys(circle.choices.threads).items():
         content = decode_row(stored).content
         if isinstance(content, dict) and not circle.cause_of(stored.feed, content):
-            said = map(content.get, ("contentWarning", "title", "text"))
-            title = next((each for each in said if isinstance(each, str) and each), "")
+            texts = map(content.get, ("contentWarning", "title", "text"))
+            title = next((each for each in texts if isinstance(each, str) and each), "")
             titles[key] = clean_line(title, TITLE_CHARACTERS_MAX)
     return [(key, titles.get(key, ""), mute) for key, mute in circle.choices.threads.items()]

@@ -1,1 +1,1 @@
-"""The social app: posts and threads, who is called what, whom one follows."""
+"""The social app: posts, threads, channels, profiles, follows and search."""

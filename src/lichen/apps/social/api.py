@@ -1,17 +1,335 @@
-"""Why a thread is on Home, in words: the same on the page and in the terminal."""
+"""Requests and results of the ``social.`` methods.
+
+A stored message appears in results as ``{key, value, timestamp}``.
+"""
+
+import json
+from typing import Literal, get_args
 
 import msgspec
+from msgspec import UNSET, UnsetType
 
-from lichen.feed.message import FeedId
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.people.hiding.rules import Cause
+from lichen.sdk.requests import Json, Request, StreamRequest
 from lichen.words import Words
 
 ALL, FOLLOWING, NEARBY, CHANNELS = "all", "following", "nearby", "channels"
 FILTERS = (ALL, FOLLOWING, NEARBY, CHANNELS)
-"""What Home can show. ``all`` is the other three together; ``nearby``: friends of friends."""
+"""The filters of Home. ``all`` combines the other three; ``nearby`` means friends of friends."""
+PeopleKind = Literal[
+    "follows",
+    "followers",
+    "nearby",
+    "blocked",
+    "friends",
+    "suggested",
+    "kept",
+    "mutual",
+    "introducers",
+]
+PEOPLE_KINDS: dict[str, PeopleKind] = {kind: kind for kind in get_args(PeopleKind)}
+
+
+def lossless_json(result: msgspec.Struct) -> JsonValue:
+    """Return a result as JSON. Stored messages may have lone surrogates, which msgspec refuses."""
+    value: JsonValue = json.loads(json.dumps(msgspec.to_builtins(result, enc_hook=str)))
+    return value
+
+
+class Published(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The outcome of a method that publishes."""
+
+    message: dict[str, Json] | None = None
+    """The new message; absent if nothing was published."""
+    already: bool = False
+    """The change was already in effect."""
+    content: dict[str, Json] | None = None
+    """The content, if it was not published."""
+    people: list[Json] | None = None
+    """In a dry run, the names in the text: ``{name, id, isOpen, candidates}``. A name with
+    ``isOpen`` needs a choice. A candidate is ``{id, name, image, known, by}``, where ``known`` is
+    ``named``, ``followed``, ``thread`` or ``nearby``."""
+    unknown: list[str] | None = None
+    """In a dry run, the names in the text that match nobody."""
+
+
+class PublishRequest(Request[Published], kw_only=True):
+    """The members of every request that publishes a public message."""
+
+    dry_run: bool = False
+    """Check and return the content, but publish nothing."""
+    recps: Json = None
+    """Refused, even as an empty list: the message would not be encrypted."""
+
+
+class Post(PublishRequest):
+    """Publish a post or a reply.
+
+    ``@Name`` becomes a mention of the one person whom the owner knows by that name. If several
+    match, nothing is published and the error lists them under ``people``. A public reply to a
+    private message is refused.
+    """
+
+    METHOD = "social.post"
+    text: str
+    root: str | None = None
+    """Any message of the thread to reply in."""
+    branch: str | list[str] = msgspec.field(default_factory=list)
+    """Up to 20 messages that the post replies to; by default the heads of the thread."""
+    fork: bool = False
+    """Start a side thread at ``root`` instead of continuing its thread."""
+    answers: str | None = None
+    """The one message that is answered: ``branch`` names it first, and ``reply`` its author."""
+    channel: str | None = None
+    content_warning: str = ""
+    """A line that readers see instead of the text until they open it."""
+    people: dict[str, str | None] = msgspec.field(default_factory=dict)
+    """The feed that each name in the text means; null for nobody."""
+    as_written: bool = False
+    """Leave the names in the text unlinked."""
+
+
+class Edit(PublishRequest):
+    """Replace the text of one of the owner's public posts, unless it was deleted.
+
+    Publishes ``{type: "edit", original, text, mentions}``.
+    """
+
+    METHOD = "social.edit"
+    POSITIONAL = ("id",)
+    id: str
+    text: str
+    people: dict[str, str | None] = msgspec.field(default_factory=dict)
+    """The feed that each name in the text means; null for nobody."""
+
+
+class Delete(PublishRequest):
+    """Ask everybody to hide one of the owner's public posts or articles.
+
+    Publishes ``{type: "drop-content-request", sequence, hash}``.
+    """
+
+    METHOD = "social.delete"
+    POSITIONAL = ("id",)
+    id: str
+
+
+class Vote(PublishRequest):
+    """Like a public message, or withdraw the like."""
+
+    METHOD = "social.vote"
+    LOCK = "social.vote"
+    POSITIONAL = ("id",)
+    id: str
+    value: int | None = 1
+    """1 to like, 0 to withdraw; anything else is refused."""
+    expression: str = ""
+    """A word or an emoji of at most 32 characters."""
+
+
+class ContactRequest(PublishRequest):
+    """A request that changes the owner's relation to another feed."""
+
+    LOCK = "social.relation"
+    POSITIONAL = ("id",)
+    id: str
+
+
+class Follow(ContactRequest):
+    """Follow a feed."""
+
+    METHOD = "social.follow"
+
+
+class Unfollow(ContactRequest):
+    """Stop following or blocking a feed. A private block ends privately."""
+
+    METHOD = "social.unfollow"
+
+
+class Block(ContactRequest):
+    """Block a feed publicly. For a reason or a private block, use ``moderation.block``."""
+
+    METHOD = "social.block"
+
+
+class Subscribe(PublishRequest):
+    """Subscribe to a channel publicly, as Patchwork and Manyverse do, or unsubscribe."""
+
+    METHOD = "social.subscribe"
+    channel: str
+    subscribed: bool = True
+
+
+class SetName(PublishRequest):
+    """Give a feed, message or blob a public name."""
+
+    METHOD = "social.setName"
+    LOCK = "social.about"
+    POSITIONAL = ("id",)
+    id: str
+    name: str
+
+
+class SetProfile(PublishRequest):
+    """Publish a name, description or picture, all changes in one message.
+
+    An absent field is left unchanged, and null removes what the owner had published.
+    """
+
+    METHOD = "social.setProfile"
+    LOCK = "social.about"
+    POSITIONAL = ("id",)
+    id: str | UnsetType | None = UNSET
+    """A feed, message or blob; the owner if absent. Null is refused."""
+    name: str | UnsetType | None = UNSET
+    description: str | UnsetType | None = UNSET
+    image: str | dict[str, Json] | UnsetType | None = UNSET
+    """A blob id, or ``{link, type, size, width, height}``."""
+
+
+class SetPrivateName(Request[Published]):
+    """Give a feed, message or blob a name that only the owner sees."""
+
+    METHOD = "social.setPrivateName"
+    LOCK = "social.about"
+    POSITIONAL = ("id",)
+    IS_PRIVATE = True
+    id: str
+    name: str | None
+    """Null removes the name."""
+    dry_run: bool = False
+
+
+class GetName(Request[str | None]):
+    """Return the name that the owner sees for a feed, message or blob; null if it has none.
+
+    The name may be private. To publish a name, take the first of ``social.namesOf`` whose source is
+    not ``private``.
+    """
+
+    METHOD = "social.name"
+    READS = "always"
+    POSITIONAL = ("id",)
+    id: str
+
+
+class GetNames(Request[dict[str, str]]):
+    """Return ``social.name`` for up to 1,000 ids. Invalid and nameless ones are left out."""
+
+    METHOD = "social.names"
+    READS = "always"
+    ids: list[Json]
+
+
+class Named(msgspec.Struct, frozen=True):
+    """An id with the name that the owner sees for it."""
+
+    id: str
+    name: str
+
+
+class FeedsByName(Request[list[Named]]):
+    """Return the feeds known by a name, ordered by id. Names given by the owner take precedence."""
+
+    METHOD = "social.byName"
+    READS = "always"
+    POSITIONAL = ("name",)
+    name: str
+    limit: int | None = None
+    """At most 1,000, which is the default."""
+    after: str = ""
+    """Continue after this id."""
+
+
+class ThingsByName(Request[list[Named]]):
+    """Return the messages and blobs known by a name."""
+
+    METHOD = "social.thingsByName"
+    READS = "always"
+    POSITIONAL = ("name",)
+    name: str
+
+
+class UsedName(msgspec.Struct, frozen=True):
+    """One name of a subject, and who uses it."""
+
+    name: str
+    source: str
+    """Who gave it; ``private`` for the owner's private name."""
+    count: int
+    by: list[FeedId]
+    """Up to 12 of its ``count`` users, nearest first."""
+
+
+class SubjectNames(msgspec.Struct, frozen=True):
+    """The names of a feed, message or blob."""
+
+    id: str
+    names: list[UsedName]
+    """Up to 30 names; the owner sees the first."""
+    lookalikes: list[FeedId]
+    """Other feeds with almost the same name."""
+
+
+class NamesOf(Request[SubjectNames]):
+    """Return who uses which name for a feed, message or blob."""
+
+    METHOD = "social.namesOf"
+    READS = "always"
+    id: str
+
+
+class ListedPerson(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
+    """A person in a list."""
+
+    id: FeedId
+    name: str | None
+    mine: str
+    """The owner's relation to them: ``follows``, ``blocks`` or ``none``."""
+    theirs: str
+    """Their relation to the owner."""
+    introduced_by: list[FeedId]
+    """Some of their followers whom the owner follows."""
+    looks_like: FeedId | None = None
+    """The person for whom they can be mistaken."""
+    is_blocked_privately: bool = False
+    message_bytes: int | None = None
+    """Only in the list ``kept``, like ``fileBytes``."""
+    file_bytes: int | None = None
+
+
+class PeoplePage(msgspec.Struct, frozen=True):
+    """A page of a list of people."""
+
+    people: list[ListedPerson]
+    before: int | None
+    """The cursor of the next page; null after the last."""
+
+
+class ListPeople(Request[PeoplePage]):
+    """Return a page of a list of people, the most recently followed or blocked first."""
+
+    METHOD = "social.people"
+    READS = "always"
+    kind: str = "follows"
+    """``follows``, ``followers``, ``friends``, ``nearby``, ``blocked``, ``suggested`` or ``kept``.
+    With ``of``: the first three, ``mutual`` or ``introducers``."""
+    of: str | None = None
+    """Whose list it is; by default the owner's."""
+    name: str = ""
+    """Only people with a word in their name that starts with this."""
+    limit: int = 50
+    """At most 200."""
+    before: int | None = None
 
 
 class Reason(msgspec.Struct, frozen=True):
-    """Why a card is there: ``wrote``, ``replied`` (``feeds``, newest first) or ``channel``.
+    """Why a thread is shown: ``wrote``, ``replied`` (``feeds``, newest first) or ``channel``.
+
+    For a friend of friends, ``by`` lists their followers whom the owner follows.
 
     ``by``: the followed people who follow a friend of friends.
     """
@@ -22,7 +340,7 @@ class Reason(msgspec.Struct, frozen=True):
     by: tuple[FeedId, ...] = ()
 
     def sentence(self, words: Words, viewer: str) -> str:
-        """Return it in words, with ``{people}``, ``{by}`` and ``{channel}`` to be filled in."""
+        """Return a sentence with ``{people}``, ``{by}`` and ``{channel}`` to be filled in."""
         if self.channel:
             return words.gettext("You subscribe to {channel}")
         if self.kind == "replied" and self.by:
@@ -34,3 +352,182 @@ class Reason(msgspec.Struct, frozen=True):
         if self.feeds == (viewer,):
             return words.gettext("You began this thread")
         return words.gettext("You follow the author")
+
+
+class HomeThread(msgspec.Struct, frozen=True):
+    """A thread on Home."""
+
+    thread: MsgId
+    root: dict[str, Json] | None
+    """Its first message; null if that is missing."""
+    reason: Reason
+    replies: int
+    hidden: Cause | None
+    """Why it is normally hidden."""
+
+
+class HomePage(msgspec.Struct, frozen=True, rename="camel"):
+    """A page of Home."""
+
+    threads: list[HomeThread]
+    older_before: int | None
+    """The ``before`` of the next page; null after the last."""
+
+
+class Home(Request[HomePage]):
+    """Return the threads of follows, friends of friends and subscribed channels, newest first."""
+
+    METHOD = "social.home"
+    show: str = ALL
+    """``all``, ``following``, ``nearby`` or ``channels``."""
+    hidden: bool = False
+    """Include hidden threads."""
+    limit: int | None = None
+    """12 by default; at most 100 are returned."""
+    before: int | None = None
+    since: float | None = None
+    """Only threads with a post from this time on, in milliseconds since 1970."""
+
+
+class Channel(msgspec.Struct, frozen=True, rename="camel"):
+    """A channel in a list. ``posts`` counts up to 100 posts of people who are not hidden."""
+
+    name: str
+    posts: int
+    is_subscribed: bool
+
+
+class Channels(msgspec.Struct, frozen=True, rename="camel"):
+    """A page of channels. Only the first page has ``subscribed`` ones."""
+
+    subscribed: list[Channel]
+    others: list[Channel]
+    older_before: int | None
+
+
+class ListChannels(Request[Channels]):
+    """Return the owner's channels, then the others by their newest post."""
+
+    METHOD = "social.channels"
+    before: int | None = None
+    """The ``olderBefore`` of the previous page."""
+
+
+class Thread(StreamRequest[dict[str, Json]]):
+    """Stream the messages of a thread in reading order.
+
+    A missing message is ``{key, isMissing: true}``. Messages of blocked feeds are left out, and
+    other hidden ones are ``{key, hidden: cause}``. A message has ``looksLike`` if its author can be
+    mistaken for somebody. The root has ``title`` if its author gave it one in a later message, as
+    for a gathering.
+    """
+
+    METHOD = "social.thread"
+    READS = "always"
+    POSITIONAL = ("id",)
+    id: str
+    """Any message of the thread."""
+    hidden: bool = False
+    """Include hidden and blocked messages in full."""
+
+
+class Timeline(StreamRequest[dict[str, Json]]):
+    """Stream the posts that start a thread, newest first, except those of hidden feeds."""
+
+    METHOD = "social.timeline"
+    READS = "always"
+    limit: int = 30
+    """At most 1,000."""
+    lt: float | None = None
+    """Only posts received before this time; pass the ``timestamp`` of the last one."""
+
+
+class Version(msgspec.Struct, frozen=True, rename="camel"):
+    """One version of the text of a post."""
+
+    key: MsgId
+    """The post itself, or the edit that set this text."""
+    received_no: int
+    timestamp: float
+    text: str
+
+
+class History(StreamRequest[Version]):
+    """Stream the versions of a public post, newest first; none if it was deleted."""
+
+    METHOD = "social.history"
+    READS = "always"
+    id: str
+
+
+class Excerpt(msgspec.Struct, frozen=True):
+    """A part of a text. Each mark is the ``[start, end)`` of a match, in code points."""
+
+    text: str
+    marks: tuple[tuple[int, int], ...] = ()
+
+    @property
+    def pieces(self) -> list[tuple[str, bool]]:
+        """Return the text in pieces, each with whether it is a match."""
+        pieces = []
+        end = 0
+        for first, last in self.marks:
+            pieces += [(self.text[end:first], False), (self.text[first:last], True)]
+            end = last
+        return [piece for piece in (*pieces, (self.text[end:], False)) if piece[0]]
+
+
+class SearchHit(msgspec.Struct, frozen=True, rename="camel"):
+    """A message that matches a query."""
+
+    message: dict[str, Json]
+    excerpt: Excerpt
+    care: str
+    """Its content warning, or an empty text."""
+    thread: MsgId
+    thread_title: str
+
+
+class SearchPage(msgspec.Struct, frozen=True, rename="camel"):
+    """A page of search results."""
+
+    found: list[SearchHit]
+    after: str | None
+    """The cursor of the next page; null after the last."""
+    count: int | None
+    """The number of matches, on the first page only. There are more unless ``isCountWhole``."""
+    is_count_whole: bool
+    folded: int
+    """How many of the ``total`` messages in the log are indexed."""
+    total: int
+    people: dict[str, tuple[FeedId, ...]]
+    """The feeds that each name in the query means."""
+    has_private: bool | None
+    """Whether a private post matches, too; null if that was not checked."""
+    notes: list[Json]
+    """Remarks for the user, as translatable phrases."""
+
+
+class Search(Request[SearchPage]):
+    """Search messages, newest first. An invalid query is refused with a hint."""
+
+    METHOD = "social.search"
+    READS = "always"
+    query: str
+    limit: int = 20
+    """At most 200."""
+    after: str = ""
+
+
+class UndoSetting(msgspec.Struct, frozen=True):
+    """How long a post from the web app can be undone."""
+
+    seconds: int
+
+
+class UndoTime(Request[UndoSetting]):
+    """Return or set how long a post from the web app is held before it is signed."""
+
+    METHOD = "social.undoTime"
+    seconds: int | None = None
+    """The new time, from 0 to 300."""

@@ -1,9 +1,9 @@
-"""The social app as the peer takes it: its views, its methods, its pages, its types of messages."""
+"""The definition of the social app."""
 
 from collections import ChainMap
 from collections.abc import Mapping
 
-from lichen.apps.social.holds import UNDO_METHODS, hold_posts
+from lichen.apps.social.holds import hold_posts
 from lichen.apps.social.rules import first_words
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
@@ -14,9 +14,9 @@ from lichen.words import N_
 
 
 def _title(content: Mapping[str, JsonValue]) -> str:
-    """Return the first words of what is said; where the author asks for care, that alone."""
-    said = map(content.get, ("contentWarning", "text", "name", "description"))
-    return next((first_words(text) for text in said if isinstance(text, str) and text), "")
+    """Return the first words of a content, or of its content warning if it has one."""
+    texts = map(content.get, ("contentWarning", "text", "name", "description"))
+    return next((first_words(text) for text in texts if isinstance(text, str) and text), "")
 
 
 APP = App(
@@ -29,10 +29,9 @@ APP = App(
     work=hold_posts,
     methods=ChainMap(
         later("lichen.apps.social.service:METHODS"),
-        later("lichen.apps.social.people:PEOPLE_METHODS"),
-        later("lichen.apps.social.search.service:SEARCH_METHODS"),
-        later("lichen.apps.social.home:HOME_METHODS"),
-        UNDO_METHODS,
+        later("lichen.apps.social.people:METHODS"),
+        later("lichen.apps.social.search.service:METHODS"),
+        later("lichen.apps.social.home:METHODS"),
     ),
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),
@@ -54,4 +53,4 @@ APP = App(
     ),
 )
 SOCIAL_APP = APP
-"""Its name in the first release."""
+"""The released name of ``APP``."""

@@ -1,9 +1,8 @@
-"""The messages people write to each other: post, about, contact, vote.
+"""Parsing and encoding of posts and votes.
 
-The shapes are those of ssb-typescript and of what JavaScript clients publish. Reading is tolerant:
-other people's programs wrote these messages, so a member of the wrong kind counts as absent and an
-unknown member as none of our business. None means: this content is not of that type. A link is a
-reference, or an object whose ``link`` is one.
+The formats are those of ssb-typescript and of the JavaScript clients. Parsing is tolerant: a member
+of the wrong type counts as absent, and unknown members are ignored. A parser returns None for a
+content of another type. A link is an id, or an object whose ``link`` is one.
 """
 
 from collections.abc import Mapping
@@ -37,7 +36,9 @@ from lichen.text.references import Target, channels_meant
 
 
 class Post(msgspec.Struct, frozen=True):
-    """A text somebody wrote. ``root``, ``branch`` and ``fork`` place it in a thread.
+    """A post. ``root``, ``branch`` and ``fork`` place it in a thread.
+
+    ``reply`` lists the messages that it answers, each with its author.
 
     ``reply`` says which messages are answered, and who wrote each.
     """
@@ -52,7 +53,7 @@ class Post(msgspec.Struct, frozen=True):
 
 
 class Vote(msgspec.Struct, frozen=True):
-    """An author's opinion of a message: above 0 likes it, anything else takes the like back."""
+    """A vote on a message: a value above 0 is a like, and any other withdraws it."""
 
     link: str
     value: int
@@ -60,7 +61,7 @@ class Vote(msgspec.Struct, frozen=True):
 
 
 def parse_post(content: JsonValue) -> Post | None:
-    """Read a post."""
+    """Parse a post."""
     if not isinstance(content, dict) or content.get("type") != "post":
         return None
     text = content.get("text")
@@ -78,7 +79,7 @@ def parse_post(content: JsonValue) -> Post | None:
 
 
 def encode_post(post: Post) -> dict[str, JsonValue]:
-    """Return the content of a post, leaving out what it does not say."""
+    """Return the content of a post, without empty members."""
     content: dict[str, JsonValue] = {"type": "post", "text": post.text}
     if post.channel:
         content["channel"] = post.channel
@@ -101,7 +102,9 @@ def encode_post(post: Post) -> dict[str, JsonValue]:
 
 
 def mentions_in(text: str) -> tuple[Mention, ...]:
-    """Return what a Markdown text points at, each once, in order; code is not looked at.
+    """Return the targets that a Markdown text links to, each once, in order; code is skipped.
+
+    A channel keeps its author's spelling, because other peers normalize names differently.
 
     A channel is written as its author did: other peers compare the names in their own ways.
     """
@@ -122,7 +125,7 @@ def channels_of(post: Post) -> tuple[str, ...]:
 
 
 def parse_vote(content: JsonValue) -> Vote | None:
-    """Read a vote."""
+    """Parse a vote."""
     if not isinstance(content, dict) or content.get("type") != "vote":
         return None
     vote = content.get("vote")
@@ -150,7 +153,10 @@ def encode_vote(vote: Vote) -> dict[str, JsonValue]:
 
 
 def post_size(content: Mapping[str, JsonValue], sequence: int = 9_999_999) -> tuple[int, int]:
-    """Return how long the message with this content will be, and how long it may be.
+    """Return the size of the message with this content, and the size limit.
+
+    Both are in UTF-16 units of the signed text, as the classic format counts. The size is exact if
+    ``sequence`` is the message's own; the default overestimates it slightly.
 
     Both count UTF-16 units of the text that is signed, which is what the classic format limits. It
     is exact for the sequence that the message gets, else some too much.

@@ -1,111 +1,165 @@
 """Methods that look up and publish names and profiles."""
 
 import asyncio
-from collections.abc import Mapping
 
-from lichen.apps.social.publish import Options, Published, acting
+from msgspec import UNSET
+
+from lichen.apps.social.api import (
+    FeedsByName,
+    GetName,
+    GetNames,
+    Named,
+    NamesOf,
+    Published,
+    SetName,
+    SetPrivateName,
+    SetProfile,
+    SubjectNames,
+    ThingsByName,
+    UsedName,
+)
+from lichen.apps.social.publish import check_id, folded, message_json, publish
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_blob_id, is_feed_id
-from lichen.node.app import Call, Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.abouts import encode_profile, is_link, link_of
+from lichen.people import names as known_names
+from lichen.people.abouts import encode_name, encode_profile, is_link, link_of
 from lichen.people.circle import circle_of
 from lichen.people.faces import lookalikes
-from lichen.people.names import ranked_names, things_named
+from lichen.people.names import ranked_names
 from lichen.people.rules import NAME_CHARACTERS_MAX, Name
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.words import N_
 
+NAMES_ASKED_MAX = 1000
 NAMES_MAX = 30
-"""Names of one subject that are listed, those that count most."""
+"""The most names listed for one subject, highest ranked first."""
 USERS_MAX = 12
-"""People who are listed for one name, the nearest."""
+"""The most users listed for one name, nearest first."""
 IMAGE_MEMBERS = {"link": str, "type": str, "size": int, "width": int, "height": int}
-"""What is said of a picture beside its blob, and of which kind it is."""
+"""The allowed members of an image object, with their types."""
 
 
 async def all_names(peer: Peer, subject: str) -> list[Name]:
-    """Return the names of a subject, first the one that counts."""
+    """Return the names of a subject, starting with the one that is shown."""
     await peer.folded(NamesView.name)
     circle = await asyncio.to_thread(circle_of, peer, peer.id)
     found = await asyncio.to_thread(ranked_names, peer, circle, [subject], is_complete=True)
     return found[subject][:NAMES_MAX]
 
 
-async def list_names(call: Call) -> JsonValue:
-    """Answer ``{id}`` with ``{id, names: [{name, source, count, by}], lookalikes: [id]}``."""
-    peer, subject = call.peer, parse_subject(call.options().get("id"))
-    names: list[JsonValue] = [
-        {"name": n.text, "source": n.source, "count": len(n.by), "by": [*n.by[:USERS_MAX]]}
-        for n in await all_names(peer, subject)
+async def get_name(peer: Peer, request: GetName) -> str | None:
+    """Return the name of one subject."""
+    subject = parse_subject(request.id)
+    await folded(peer)
+    return known_names.names_of(peer, peer.id, [subject]).get(subject)
+
+
+async def get_names(peer: Peer, request: GetNames) -> dict[str, str]:
+    """Return the names of several subjects."""
+    if len(request.ids) > NAMES_ASKED_MAX:
+        message = N_(
+            "{method} takes a list of at most {most} ids.", method="names", most=NAMES_ASKED_MAX
+        )
+        raise ApiError("usage", message)
+    wanted = [ref for ref in request.ids if isinstance(ref, str) and is_link(ref)]
+    await folded(peer)
+    return dict(known_names.names_of(peer, peer.id, wanted))
+
+
+async def list_names(peer: Peer, request: NamesOf) -> SubjectNames:
+    """Return who uses which name for a subject."""
+    subject = parse_subject(request.id)
+    names = [
+        UsedName(name.text, name.source, len(name.by), [*name.by[:USERS_MAX]])
+        for name in await all_names(peer, subject)
     ]
     twins = (
         await asyncio.to_thread(lookalikes, peer, peer.id, subject) if is_feed_id(subject) else []
     )
-    return {"id": subject, "names": names, "lookalikes": [twin.feed for twin in twins]}
+    return SubjectNames(subject, names, [twin.feed for twin in twins])
 
 
-async def things_by_name(call: Call) -> JsonValue:
-    """Return the messages and blobs known by a name, ``[{id, name}]``."""
-    wanted = call.args[0] if call.args else None
-    if not isinstance(wanted, str):
-        raise ApiError("usage", N_("{method} takes a name.", method="thingsByName"))
-    await call.peer.folded(NamesView.name)
-    found = await asyncio.to_thread(things_named, call.peer, call.peer.id, wanted)
-    return [{"id": thing, "name": name} for thing, name in found.items()]
+async def feeds_by_name(peer: Peer, request: FeedsByName) -> list[Named]:
+    """Return the feeds known by a name."""
+    most = known_names.NAMESAKES_MAX
+    limit = most if request.limit is None else request.limit
+    if not 1 <= limit <= most:
+        raise ApiError("usage", N_("limit must be a whole number up to {most}.", most=most))
+    await folded(peer)
+    found = known_names.feeds_named(peer, peer.id, request.name, after=request.after, limit=limit)
+    return [Named(*each) for each in found.items()]
 
 
-async def set_private_name(peer: Peer, options: Options) -> Published:
-    """Give a name that only you see: ``{id, name, dryRun}``; null takes it back."""
-    subject, given = parse_subject(options.get("id")), options.get("name", "")
+async def things_by_name(peer: Peer, request: ThingsByName) -> list[Named]:
+    """Return the messages and blobs known by a name."""
+    await peer.folded(NamesView.name)
+    found = await asyncio.to_thread(known_names.things_named, peer, peer.id, request.name)
+    return [Named(*each) for each in found.items()]
+
+
+async def set_name(peer: Peer, request: SetName) -> Published:
+    """Publish a name for a subject. Raises ApiError."""
+    subject, name = parse_subject(request.id), _name(request.name)
+    await folded(peer)
+    is_already = known_names.own_name_for(peer, peer.id, subject) == name
+    return await publish(peer, encode_name(subject, name), request, is_already=is_already)
+
+
+async def set_profile(peer: Peer, request: SetProfile) -> Published:
+    """Publish the fields of a profile that have changed. Raises ApiError."""
+    subject = peer.id if request.id is UNSET else parse_subject(request.id)
+    wanted = _profile_fields(request)
+    await folded(peer)
+    current = known_names.own_fields_for(peer, peer.id, subject)
+    changed = {
+        key: value
+        for key, value in wanted.items()
+        if current.get(key) != (link_of(value) if key == "image" else value)
+    }
+    content = encode_profile(subject, changed or wanted)
+    return await publish(peer, content, request, is_already=not changed)
+
+
+async def set_private_name(peer: Peer, request: SetPrivateName) -> Published:
+    """Set or remove a private name. Raises ApiError."""
+    subject = parse_subject(request.id)
     if subject == peer.id:
         raise ApiError("usage", N_("Your own name is always public."))
-    name = None if given is None else profile_name(given)
+    name = None if request.name is None else _name(request.name)
     content: dict[str, JsonValue] = {**encode_profile(subject, {"name": name}), "recps": [peer.id]}
     await peer.private.folded(PrivateNamesView.name)
     is_already = peer.private_names().get(subject) == name
-    if is_already or options.get("dryRun"):
-        return Published(content, is_already=is_already)
+    if is_already or request.dry_run:
+        return Published(already=is_already, content=content)
     stored = await peer.private.publish(content, ())
     await peer.private.folded(PrivateNamesView.name)
-    return Published(content, stored)
+    return Published(message_json(peer, stored))
 
 
-def parse_subject(given: JsonValue) -> str:
+def parse_subject(given: str | None) -> str:
     """Return the id of a feed, message or blob. Raises ApiError."""
-    if not isinstance(given, str) or not is_link(given):
-        words = N_("{id} is not the id of a {kind}.", id=repr(given), kind=N_("feed or message"))
-        raise ApiError("usage", words)
-    return given
+    return check_id(given, is_link, N_("feed or message"))
 
 
-NAMING_METHODS: dict[str, Method] = {
-    "social.namesOf": answer(list_names, reads="always"),
-    "social.thingsByName": answer(things_by_name, reads="always"),
-    "social.setPrivateName": acting(set_private_name, lock="social.about"),
-}
+def _profile_fields(request: SetProfile) -> dict[str, JsonValue]:
+    """Return the fields that a request sets, None for those it removes. Raises ApiError.
 
-
-
-
-
-
-def profile_fields(options: Mapping[str, JsonValue]) -> dict[str, JsonValue]:
-    """Return the fields that a call sets, None for what it takes back. Raises ``ApiError``."""
+    This is stricter than parsing, so that every client can read what is published.
+    """
     fields: dict[str, JsonValue] = {}
-    for key, read in (("name", profile_name), ("description", _description), ("image", _image)):
-        if key in options:
-            value = options[key]
-            fields[key] = None if value is None else read(value)
+    for key, check in (("name", _name), ("description", _description), ("image", _image)):
+        if (value := getattr(request, key)) is not UNSET:
+            fields[key] = None if value is None else check(value)
     if not fields:
         raise ApiError("usage", N_("Give a name, a description or an image."))
     return fields
 
 
-def profile_name(given: JsonValue) -> str:
-    """Return a name as it is published. Raises ``ApiError``."""
-    name = " ".join(given.split()) if isinstance(given, str) else ""
+def _name(given: str) -> str:
+    """Return a name with normalized white space. Raises ApiError."""
+    name = " ".join(given.split())
     if not name.isprintable() or not 0 < len(name) <= NAME_CHARACTERS_MAX:
         raise ApiError(
             "usage",
@@ -117,14 +171,14 @@ def profile_name(given: JsonValue) -> str:
     return name
 
 
-def _description(given: JsonValue) -> str:
-    if not isinstance(given, str) or not given.strip():
+def _description(given: str) -> str:
+    if not given.strip():
         raise ApiError("usage", N_("The description must be text."), N_("Use null to remove it."))
     return given.strip()
 
 
 def _image(given: JsonValue) -> JsonValue:
-    """Return a picture as it is published: the blob's id, or an object that says more of it."""
+    """Check an image: a blob id, or an object that describes the blob."""
     if not is_blob_id(link_of(given)):
         raise ApiError(
             "usage",

@@ -1,68 +1,49 @@
-"""The method ``social.people`` for local programs: lists of people, page by page."""
+"""The method ``social.people``."""
 
 import asyncio
-from typing import TypeGuard, get_args
 
-from lichen.apps.social.names import NAMING_METHODS
+from lichen.apps.social.api import PEOPLE_KINDS, ListedPerson, ListPeople, PeopleKind, PeoplePage
 from lichen.apps.social.queries.people import (
     KINDS_OF_OTHERS,
     PEOPLE_PAGE_MAX,
-    PeopleKind,
     Person,
     people,
 )
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Call, Method, answer
 from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
 from lichen.people.view import NamesView
+from lichen.sdk.methods import method_table
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
 
-LIMIT_DEFAULT = 50
-KINDS: dict[JsonValue, PeopleKind] = {kind: kind for kind in get_args(PeopleKind)}
 
-
-async def list_people(call: Call) -> JsonValue:
-    """Answer ``{kind, of, name, limit, before}``, which are as for ``people``.
-
-    The answer is ``{people: [{id, name, mine, theirs, introducedBy}], before}``; ``before`` is
-    where the next page goes on, null after the last. Where they apply, a person also has
-    ``looksLike``, ``isBlockedPrivately``, ``messageBytes`` and ``fileBytes``.
-    """
-    options = call.options()
-    kind, limit = (
-        KINDS.get(str(options.get("kind", "follows"))),
-        options.get("limit", LIMIT_DEFAULT),
-    )
-    name, before = options.get("name", ""), options.get("before")
+async def list_people(peer: Peer, request: ListPeople) -> PeoplePage:
+    """Return a page of a list of people."""
+    kind, limit, before = PEOPLE_KINDS.get(request.kind), request.limit, request.before
     if kind is None:
-        raise ApiError(
-            "usage", N_("kind must be one of: {names}.", names=", ".join(map(str, KINDS)))
-        )
-    if not isinstance(name, str):
-        raise ApiError("usage", N_("{name} must be a text.", name="name"))
-    if not _is_number(limit) or not 1 <= limit <= PEOPLE_PAGE_MAX:
+        raise ApiError("usage", N_("kind must be one of: {names}.", names=", ".join(PEOPLE_KINDS)))
+    if not 1 <= limit <= PEOPLE_PAGE_MAX:
         raise ApiError(
             "usage", N_("limit must be a whole number up to {most}.", most=PEOPLE_PAGE_MAX)
         )
-    if before is not None and not (_is_number(before) and 0 <= before < EVERYTHING):
+    if before is not None and not 0 <= before < EVERYTHING:
         raise ApiError(
             "usage",
             N_("This is not a valid position in a list."),
             N_("Use “before” from the previous response, or omit it."),
         )
-    of = _whose(kind, options.get("of"))
-    await call.peer.folded("contacts", NamesView.name)
+    of = _whose(kind, request.of)
+    await peer.folded("contacts", NamesView.name)
     page = await asyncio.to_thread(
-        people, call.peer, call.peer.id, kind, of=of, name=name, before=before, limit=limit
+        people, peer, peer.id, kind, of=of, name=request.name, before=before, limit=limit
     )
-    return {"people": [_encode(each) for each in page.people], "before": page.older_before}
+    return PeoplePage([*map(_listed, page.people)], page.older_before)
 
 
-def _whose(kind: PeopleKind, of: JsonValue) -> FeedId | None:
-    """Return whose list is asked for, None for one's own. Raises ApiError."""
+def _whose(kind: PeopleKind, of: str | None) -> FeedId | None:
+    """Return whose list is requested; None for the owner's. Raises ApiError."""
     if of is None:
         if kind in {"mutual", "introducers"}:
             raise ApiError("usage", N_("The list {kind} needs a person: use --of.", kind=kind))
@@ -75,28 +56,18 @@ def _whose(kind: PeopleKind, of: JsonValue) -> FeedId | None:
     return of
 
 
-def _is_number(value: JsonValue) -> TypeGuard[int]:
-    return isinstance(value, int) and not isinstance(value, bool)
+def _listed(person: Person) -> ListedPerson:
+    return ListedPerson(
+        person.feed,
+        person.face.name,
+        person.relation.mine,
+        person.relation.theirs,
+        list(person.introduced_by),
+        person.face.looks_like,
+        person.is_blocked_privately,
+        person.storage.message_bytes if person.storage else None,
+        person.storage.file_bytes if person.storage else None,
+    )
 
 
-def _encode(person: Person) -> JsonValue:
-    found: dict[str, JsonValue] = {
-        "id": person.feed,
-        "name": person.face.name,
-        "mine": person.relation.mine,
-        "theirs": person.relation.theirs,
-        "introducedBy": list(person.introduced_by),
-    }
-    if person.face.looks_like:
-        found["looksLike"] = person.face.looks_like
-    if person.is_blocked_privately:
-        found["isBlockedPrivately"] = True
-    if used := person.storage:
-        found |= {"messageBytes": used.message_bytes, "fileBytes": used.file_bytes}
-    return found
-
-
-PEOPLE_METHODS: dict[str, Method] = {
-    "social.people": answer(list_people, reads="always"),
-    **NAMING_METHODS,
-}
+METHODS = method_table(list_people)

@@ -1,12 +1,13 @@
 """Publishing a post: its place in a thread, and whom it mentions."""
 
 import asyncio
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 
 import msgspec
 
 from lichen.apps.social import content as social
-from lichen.apps.social.publish import Options, Published, folded, publish
+from lichen.apps.social.api import Post, Published
+from lichen.apps.social.publish import folded, publish
 from lichen.apps.social.queries import threads
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
@@ -23,56 +24,40 @@ from lichen.store.records import Records
 from lichen.words import N_
 
 BRANCH_MAX = 20
-"""Messages that a post says it answers at once."""
+"""The most messages in the ``branch`` of a post."""
 WRITERS_MAX = 500
-"""People of one thread who are known by it."""
+"""The most authors of a thread who can be mentioned because they wrote in it."""
 
 
-async def post(peer: Peer, options: Options) -> Published:
-    """Publish a post: ``{text, root, branch, fork, answers, channel, people, asWritten, dryRun}``.
-
-    ``root``: any message of a thread. ``branch``: what is answered, else the heads of the thread.
-    ``fork: true``: begin a side thread at that message instead of continuing its thread.
-    ``answers``: the one message of the thread that is answered; ``branch`` names it first, and
-    ``reply`` says who wrote it. ``contentWarning``: a line that readers see instead of the text
-    until they open it.
-
-    ``@Name`` becomes a mention of the one person you know by that name. If several fit, nothing is
-    published: the fault has ``people`` in its details. ``people`` as an option says who is meant:
-    ``{Name: id}``, or null for nobody. With ``asWritten: true`` the text stays as it is.
-    A dry run of a text with names answers ``people`` as well, ``[{name, id, isOpen, candidates:
-    [{id, name, image, known, by}]}]``, and ``unknown``, the names that nobody has. Whoever has
-    ``isOpen`` must be chosen; ``known`` is ``named``, ``followed``, ``thread`` or ``nearby``.
-    """
-    text = options.get("text")
-    if not isinstance(text, str) or not text.strip():
+async def post(peer: Peer, request: Post) -> Published:
+    """Publish a post or a reply. Raises ApiError."""
+    if not request.text.strip():
         raise ApiError("usage", N_("A post needs text."))
-    place = await _place(peer, options)
-    resolved = await _resolved(peer, options, text, place)
-    answers = options.get("answers")
+    place = await _place(peer, request)
+    resolved = await _resolved(peer, request, place)
     content = post_content(
         peer,
         resolved.text,
         await asyncio.to_thread(file_mentions, peer.blobs, resolved.text),
         place,
-        answers=MsgId(answers) if is_msg_id(answers) else None,
-        channel=_channel(options.get("channel")),
-        warning=parse_warning(options.get("contentWarning")),
+        answers=MsgId(request.answers) if request.answers else None,
+        channel=_channel(request.channel),
+        warning=parse_warning(request.content_warning),
     )
-    if not options.get("dryRun"):
-        if resolved.open_names:
-            raise SeveralFit(resolved.open_names)
-        published = await publish(peer, content, options)
+    if resolved.open_names and not request.dry_run:
+        raise SeveralFit(resolved.open_names)
+    result = await publish(peer, content, request)
+    if not request.dry_run:
         share_files(peer.blobs, resolved.text)
-        return published
-    made = await publish(peer, content, options)
-    if not (resolved.named or resolved.unknown):
-        return made
-    more: dict[str, JsonValue] = {
-        "people": [each.to_json() for each in resolved.named],
-        "unknown": list(resolved.unknown),
-    }
-    return msgspec.structs.replace(made, more=more)
+    elif resolved.named or resolved.unknown:
+        return with_names(result, resolved)
+    return result
+
+
+def with_names(result: Published, resolved: Resolved) -> Published:
+    """Return the result of a dry run with the names that were found in its text."""
+    people = [each.to_json() for each in resolved.named]
+    return msgspec.structs.replace(result, people=people, unknown=list(resolved.unknown))
 
 
 def post_content(
@@ -85,7 +70,9 @@ def post_content(
     channel: str | None,
     warning: str = "",
 ) -> dict[str, JsonValue]:
-    """Return the content of a post at its place; ``answers`` is the one message that it answers.
+    """Return the content of a post.
+
+    ``answers`` is the one message that it replies to. ``files`` are the mentions of its files.
 
     ``files``: what its mentions say of the files in the text.
     """
@@ -110,33 +97,27 @@ def post_content(
     return content
 
 
-def threads_of(place: social.Place) -> list[MsgId]:
-    """Return the threads whose people an answer at a place may call by name."""
-    return [thread for thread in (place.root, place.fork) if thread is not None]
-
-
-async def _resolved(peer: Peer, options: Options, text: str, place: social.Place) -> Resolved:
-    choices = parse_choices(options.get("people"))
-    if options.get("asWritten") or "@" not in text:
+async def _resolved(peer: Peer, request: Post, place: social.Place) -> Resolved:
+    text, choices = request.text, parse_choices({**request.people})
+    if request.as_written or "@" not in text:
         resolved = Resolved(text)
     else:
         await folded(peer, "contacts")
-        resolved = await asyncio.to_thread(
-            resolve_post, peer, peer.id, text, choices, threads_of(place)
-        )
+        answered = [thread for thread in (place.root, place.fork) if thread is not None]
+        resolved = await asyncio.to_thread(resolve_post, peer, peer.id, text, choices, answered)
     check_choices(choices, resolved)
     return resolved
 
 
-async def _place(peer: Peer, options: Options) -> social.Place:
-    root = options.get("root")
+async def _place(peer: Peer, request: Post) -> social.Place:
+    root = request.root
     if root is None:
-        if any(options.get(name) for name in ("fork", "branch", "answers")):
+        if request.fork or request.branch or request.answers:
             raise ApiError(
                 "usage", N_("Only a reply has a branch or a fork."), N_("Give root as well.")
             )
         return social.NOWHERE
-    for ref in (root, options.get("answers")):
+    for ref in (root, request.answers):
         if ref is not None and not is_msg_id(ref):
             raise ApiError(
                 "usage",
@@ -144,8 +125,8 @@ async def _place(peer: Peer, options: Options) -> social.Place:
                 N_("Expected format: %…=.sha256"),
             )
     await folded(peer)
-    place = _reply_place(peer, MsgId(str(root)), options)
-    for key in (root, options.get("answers"), *place.branch):
+    place = _reply_place(peer, MsgId(root), request)
+    for key in (root, request.answers, *place.branch):
         if is_msg_id(key):
             _refuse_public_reply(peer, key)
     return place
@@ -168,43 +149,37 @@ def _refuse_public_reply(peer: Peer, key: MsgId) -> None:
     )
 
 
-def _reply_place(store: Records, root: MsgId, options: Mapping[str, JsonValue]) -> social.Place:
-    """Return where a reply belongs, by the options ``branch``, ``answers`` and ``fork``."""
-    given = options.get("branch", [])
-    chosen = given if isinstance(given, list) else [given]
+def _reply_place(store: Records, root: MsgId, request: Post) -> social.Place:
+    """Return the place of a reply, given ``branch``, ``answers`` and ``fork``."""
+    chosen = request.branch if isinstance(request.branch, list) else [request.branch]
     if len(chosen) > BRANCH_MAX or not all(is_msg_id(key) for key in chosen):
         raise ApiError(
             "usage", N_("branch must be a list of at most {most} message ids.", most=BRANCH_MAX)
         )
-    branch, is_fork = [MsgId(str(key)) for key in chosen], bool(options.get("fork"))
-    answers = options.get("answers")
+    branch, is_fork, answers = [*map(MsgId, chosen)], request.fork, request.answers
     if not branch and is_msg_id(answers):
         thread = root if is_fork else threads.thread_root(store, root)
         branch = threads.branch_to(store, thread, answers)
     place = threads.reply_place(store, root, branch, is_fork=is_fork)
-    # A thread whose root has not come, or is out of reach, can be answered all the same.
+    # A reply needs only some message of the thread; its root may be missing.
     if place is None:
         raise ApiError(
             "not-found",
             N_("The message {id} is not available here, so you cannot reply to it yet.", id=root),
             N_("Connect to a peer that has it."),
         )
-    # Every message of a side thread names the main one, not only the first.
+    # Every message of a side thread names the main thread, not only the first message.
     outer = threads.thread_root(store, place.root or root)
     return place if outer == place.root else msgspec.structs.replace(place, fork=outer)
 
 
-def _channel(given: JsonValue) -> str | None:
+def _channel(given: str | None) -> str | None:
     if given is None:
         return None
-    channel = normalize_channel(given) if isinstance(given, str) else None
+    channel = normalize_channel(given)
     if channel is None:
         raise ApiError("usage", N_("{name} is not a valid channel name.", name=repr(given)))
     return channel
-
-
-
-
 
 
 def resolve_post(
@@ -214,7 +189,10 @@ def resolve_post(
     choices: Choices | None = None,
     threads: Collection[MsgId] = (),
 ) -> Resolved:
-    """Return a text with links to the people whom it names, as far as it is clear who is meant.
+    """Return a text with its unambiguous names turned into links.
+
+    ``choices`` take precedence over the names that the viewer knows. The authors in ``threads``,
+    which the text replies to, can be mentioned as well.
 
     ``choices`` go before what the viewer knows. ``threads``: those that are answered.
     """
@@ -222,7 +200,7 @@ def resolve_post(
 
 
 def _writers(store: Records, threads: Collection[MsgId]) -> frozenset[FeedId]:
-    """Return who wrote in threads."""
+    """Return the authors in some threads."""
     if not threads:
         return frozenset()
     rows = store.views.read(

@@ -1,82 +1,86 @@
-"""What the methods of this app have in common: they wait for the views, and they publish.
+"""Helpers that the methods of this app share, above all publishing a content.
 
-A content is looked at before it is signed, and a dry run refuses what publishing would.
+A content is checked before it is signed, so a dry run refuses whatever publishing would.
 """
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 import msgspec
 
 from lichen.apps.social import content as social
+from lichen.apps.social.api import Published, PublishRequest, lossless_json
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
-from lichen.node.app import Call, Method, answer
+from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.people.view import NamesView
+from lichen.sdk.requests import BaseRequest, StreamRequest
 from lichen.store.log import Stored
 from lichen.words import N_, N_many, Phrase
 
 VIEWS = (ThreadsView.name, ChannelsView.name, NamesView.name, VotesView.name)
 
-Options = Mapping[str, JsonValue]
-"""What an action is asked with: those of its method."""
+
+def message_json(peer: Peer, stored: Stored) -> dict[str, JsonValue]:
+    """Return a stored message as local programs receive it."""
+    message = parse_json(encode_for_program(peer.log, stored))
+    assert isinstance(message, dict), "a message is an object"
+    return message
 
 
-class Published(msgspec.Struct, frozen=True):
-    """What came of an action: a message, or a content that was so already, or a dry run's."""
+def lossless_method(
+    request: type[BaseRequest[Any]], handler: Callable[[Peer, Any], Any]
+) -> dict[str, Method]:
+    """Return a method table for a handler whose results contain other people's messages.
 
-    content: dict[str, JsonValue]
-    stored: Stored | None = None
-    is_already: bool = False
-    more: dict[str, JsonValue] = {}
-    """What a dry run says besides."""
+    Unlike ``method_table``, it passes streamed items on unchanged and accepts lone surrogates.
+    """
+
+    def run(call: Call) -> Any:
+        return handler(call.peer, request.parse(call.args))
+
+    async def one(call: Call) -> JsonValue:
+        return lossless_json(await run(call))
+
+    reads, is_stream = request.READS, issubclass(request, StreamRequest)
+    method = source(run, reads=reads) if is_stream else answer(one, reads=reads)
+    return {request.METHOD: msgspec.structs.replace(method, request=request)}
 
 
-Action = Callable[[Peer, Options], Awaitable[Published]]
-
-
-def acting(action: Action, *, lock: str = "") -> Method:
-    """Make a method of an action: it answers as ``apps/social/service.py`` says."""
-
-    async def handler(call: Call) -> JsonValue:
-        first = call.args[0] if call.args else None
-        made = await action(call.peer, first if isinstance(first, dict) else {"id": first})
-        if made.stored is not None:
-            return {"message": parse_json(encode_for_program(call.peer.log, made.stored))}
-        if made.is_already:
-            return {"already": True, "content": made.content}
-        return {"content": made.content, **made.more}
-
-    return answer(handler, lock=lock)
+def check_id(given: str | None, is_valid: Callable[[str], bool], kind: str) -> str:
+    """Return an id if it is valid. Raises ApiError, naming the expected ``kind``."""
+    if given is None or not is_valid(given):
+        raise ApiError("usage", N_("{id} is not the id of a {kind}.", id=repr(given), kind=kind))
+    return given
 
 
 async def folded(peer: Peer, *others: str) -> None:
-    """Wait until the views of this app, and ``others``, hold what the log got last."""
+    """Wait until this app's views, and ``others``, have caught up with the log."""
     await peer.folded("index", *VIEWS, *others)
 
 
 async def publish(
-    peer: Peer, content: dict[str, JsonValue], options: Options, *, is_already: bool = False
+    peer: Peer, content: dict[str, JsonValue], request: PublishRequest, *, is_already: bool = False
 ) -> Published:
-    """Publish a content, unless it is so already or ``dryRun`` is asked for."""
-    _check_content(content, options)
+    """Publish a content, unless it is already in effect or the request is a dry run."""
+    _check_content(content, request.recps)
     if is_already:
-        return Published(content, is_already=True)
+        return Published(already=True, content=content)
     _check_size(peer, content)
     peer.key_guard.check([content])
-    if options.get("dryRun"):
-        return Published(content)
+    if request.dry_run:
+        return Published(content=content)
     (stored,) = await peer.publish([content])
-    return Published(content, stored)
+    return Published(message_json(peer, stored))
 
 
-def _check_content(content: Mapping[str, JsonValue], options: Options) -> None:
-    """Refuse what must not be signed, in the words of publishing; ``recps`` is an option, too."""
-    recps = options.get("recps")
+def _check_content(content: Mapping[str, JsonValue], recps: JsonValue) -> None:
+    """Refuse an unpublishable content, or ``recps``, with the same errors as ``publish``."""
     try:
         check_publishable({**content, "recps": recps})
     except ContentError as error:

@@ -3,35 +3,24 @@
 import asyncio
 from collections.abc import AsyncIterator
 
-import msgspec
-
-from lichen.apps.social.publish import Options, Published, acting, publish
-from lichen.feed.message import MsgId
+from lichen.apps.social.api import Delete, Edit, History, Published, Version
+from lichen.apps.social.posts import with_names
+from lichen.apps.social.publish import publish
 from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
-from lichen.node.app import Call, Item, Method, source, to_json
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import find_entry
+from lichen.node.posts.asking import Options, find_entry
 from lichen.node.posts.entries import Entry, read_entry
 from lichen.node.posts.linking import link_text
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
 
 PAGE_VERSIONS = 10
-"""Edits that are read at once; each may fill a screen."""
-
-
-class Version(msgspec.Struct, frozen=True, rename="camel"):
-    """A text that a post had. ``key``: the post itself, or the edit that gave it this text."""
-
-    key: MsgId
-    received_no: int
-    timestamp: float
-    text: str
+"""The number of versions read at once; each may fill a screen."""
 
 
 def check_revisable(peer: Peer, entry: Entry, kind: str) -> None:
-    """Raise ApiError unless the owner can edit a message, or delete it."""
+    """Raise ApiError unless the owner may publish this ``kind`` of revision for a message."""
     if entry.feed != peer.id:
         raise ApiError("refused", N_("Only the author can edit or delete a message."))
     if entry.type not in REVISES[kind]:
@@ -45,35 +34,35 @@ def check_revisable(peer: Peer, entry: Entry, kind: str) -> None:
         raise ApiError("refused", N_("This post was deleted, so it cannot be edited."))
 
 
-async def edit(peer: Peer, options: Options) -> Published:
-    """Replace the text of an own post: ``{id, text, people, dryRun}``."""
-    text = options.get("text")
-    if not isinstance(text, str) or not text.strip():
+async def edit(peer: Peer, request: Edit) -> Published:
+    """Replace the text of one of the owner's posts. Raises ApiError."""
+    if not request.text.strip():
         raise ApiError("usage", N_("A post needs text."))
     async with peer.lock("social.revision"):
-        entry = await find_entry(peer, options.get("id"))
+        entry = await find_entry(peer, request.id)
         check_revisable(peer, entry, EDIT)
-        linked = await link_text(peer, text, options)
+        options: Options = {"people": {**request.people}, "dryRun": request.dry_run}
+        linked = await link_text(peer, request.text, options)
         content: Content = {"type": EDIT, "original": entry.key, "text": linked.said.text}
         if linked.mentions:
             content["mentions"] = linked.mentions
-        made = await publish(peer, content, options, is_already=linked.said.text == entry.text)
-    if made.stored is not None:
+        result = await publish(peer, content, request, is_already=linked.said.text == entry.text)
+    if result.message:
         linked.share(peer)
-    return msgspec.structs.replace(made, more=linked.describe())
+    return result if result.message or result.already else with_names(result, linked.said)
 
 
-async def delete(peer: Peer, options: Options) -> Published:
-    """Ask everybody to hide an own post or article: ``{id, dryRun}``."""
+async def delete(peer: Peer, request: Delete) -> Published:
+    """Publish a request to delete one of the owner's posts or articles. Raises ApiError."""
     async with peer.lock("social.revision"):
-        entry = await find_entry(peer, options.get("id"))
+        entry = await find_entry(peer, request.id)
         check_revisable(peer, entry, DELETION)
         content: Content = {"type": DELETION, "sequence": entry.sequence, "hash": entry.key}
-        return await publish(peer, content, options, is_already=entry.change == "deleted")
+        return await publish(peer, content, request, is_already=entry.change == "deleted")
 
 
 def versions_of(peer: Peer, entry: Entry, before: int | None = None) -> list[Version]:
-    """Return a page of the texts of a post, newest first; the last page ends with the original."""
+    """Return a page of a post's versions, newest first; the last page ends with the original."""
     if entry.type != "post" or entry.change == "deleted":
         return []
     rows = peer.views.read(
@@ -91,20 +80,13 @@ def versions_of(peer: Peer, entry: Entry, before: int | None = None) -> list[Ver
     ]
 
 
-async def history(call: Call) -> AsyncIterator[Item]:
-    """Stream the texts of the post ``{id}``, newest first: ``{key, timestamp, text}``."""
-    entry, before = await find_entry(call.peer, call.options().get("id")), None
+async def history(peer: Peer, request: History) -> AsyncIterator[Version]:
+    """Stream the versions of a post, newest first."""
+    entry, before = await find_entry(peer, request.id), None
     while before != entry.received_no:
-        versions = await asyncio.to_thread(versions_of, call.peer, entry, before)
+        versions = await asyncio.to_thread(versions_of, peer, entry, before)
         if not versions:
             return
         for version in versions:
-            yield to_json(version)
+            yield version
         before = versions[-1].received_no
-
-
-REVISING_METHODS: dict[str, Method] = {
-    "social.edit": acting(edit),
-    "social.delete": acting(delete),
-    "social.history": source(history, reads="always"),
-}

@@ -1,10 +1,8 @@
-"""What follows from messages: the order of a thread, its heads and gaps, which name counts.
+"""Pure rules for the order and heads of a thread, and for the expressions of votes.
 
-Thread order and heads are those of ssb-sort: a message stands after everything of the thread that
-it links to, directly or through others; where that says nothing, the time of receipt decides, then
-the claimed time, then the key, descending. Names are chosen as in ssb-about: what I say, else what
-the subject says, else what most people say. Texts of strangers are made fit for one line of a page.
-Everything here is a pure function of its arguments.
+Order and heads are those of ssb-sort: a message comes after every message of the thread that it
+links to, directly or indirectly. Ties are broken by time of receipt, then by claimed time, then by
+descending key.
 """
 
 import heapq
@@ -20,7 +18,7 @@ from lichen.text.titles import TITLE_CHARACTERS_MAX, TITLE_SOURCE_CHARACTERS, TI
 from lichen.text.titles import first_words as first_words  # noqa: PLC0414 (released here)
 
 EXPRESSION_CHARACTERS_MAX = 32
-"""Characters of a vote's expression that are kept: real ones are a word or an emoji."""
+"""The maximum length of a vote's expression; real ones are a word or an emoji."""
 
 _PICTOGRAPH = "[\u2190-\u2bff\U0001f000-\U0001faff]\ufe0f?"
 _is_emoji = re.compile(
@@ -35,7 +33,7 @@ def sort_thread(messages: Iterable[ThreadMessage]) -> list[ThreadMessage]:
     ranked = sorted(by_key.values(), key=lambda message: message.key, reverse=True)
     ranked.sort(key=lambda message: (message.received_ms, message.timestamp))
     if _has_causes_first(ranked, by_key):
-        return ranked  # as nearly all threads were received
+        return ranked  # true for nearly all threads
     rank = {message.key: place for place, message in enumerate(ranked)}
     waiting_for = {
         message.key: {link for link in message.links if link in rank and link != message.key}
@@ -55,7 +53,7 @@ def sort_thread(messages: Iterable[ThreadMessage]) -> list[ThreadMessage]:
             waiting_for[waiter].discard(message.key)
             if not waiting_for[waiter]:
                 heapq.heappush(ready, rank[waiter])
-    # A circle of hashes cannot be made; if one is given all the same, nothing may get lost.
+    # Hash links cannot form a cycle, but if the input has one, no message may be lost.
     placed = {message.key for message in ordered}
     return ordered + [message for message in ranked if message.key not in placed]
 
@@ -88,12 +86,14 @@ def roots(messages: Collection[ThreadMessage]) -> list[MsgId]:
 def clean_expression(text: str) -> str:
     """Return a vote's expression as one short line.
 
+    Emoji are not cleaned, because Python considers regional flags and newer emoji unprintable.
+
     Emoji stay whole: Python counts flags of regions, and emoji newer than itself, as unprintable.
     """
     return text if _is_emoji(text) else clean_line(text, EXPRESSION_CHARACTERS_MAX)
 
 
 def plain_expression(expression: str) -> str:
-    """Return a vote's expression, empty for the words by which clients mean a plain like."""
+    """Return a vote's expression; empty for the words that clients use for a plain like."""
     cleaned = clean_expression(expression)
     return "" if cleaned.casefold() in _PLAIN_LIKES else cleaned

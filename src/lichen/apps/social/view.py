@@ -1,18 +1,16 @@
-"""Three views folded from the log: threads, channels, and who likes what.
+"""Three views folded from the log: threads, channels and votes.
 
-``ThreadsView``   one row for each thread a message is in: its own if it begins one, else those it
-                  names as root and fork; and the messages of other types that may begin one
-``ChannelsView``  channel to the posts in it: those that name it, and those with its tag;
-                  and who subscribes to it
+``ThreadsView``   one row for each thread a message is in: its own if it starts one, else those it
+                  names as root and fork; also messages of other types that may start one
+``ChannelsView``  the posts that name or tag each channel, and its subscribers
 ``VotesView``     the latest vote of each author on each target
 
-Threads, targets of votes and authors stand by their marks (``store/log/marks.py``).
+Threads, vote targets and authors are stored as marks (``store/log/marks.py``).
 
-All folds are commutative and idempotent: rows are only added, or replaced or removed by what the
-same author said later in the same feed.
+All folds are commutative and idempotent: a row is only added, or replaced or removed by a later
+message in the same feed.
 
-Private messages are not folded here. Votes belong to a message, not to the reading order of its
-thread, and are in no thread.
+Private messages are not folded here. Votes belong to a message and are in no thread.
 """
 
 from collections.abc import Iterator, Sequence
@@ -31,11 +29,11 @@ from lichen.text.references import channel_meant
 from lichen.words import N_
 
 BEGINS, ANSWERS, BESIDE = 0, 1, 2
-"""What a message is to a thread: its root, in it by ``root``, or in a side thread of it."""
+"""A message's role in a thread: its root, a reply by ``root``, or a message in a side thread."""
 CHANNELS_OF_POST_MAX = 20
-"""Channels that one post can be in: so many that nobody means more, and a bound to its rows."""
+"""The most channels of one post: more than is ever meant, and a bound on its rows."""
 NO_STARTS = frozenset({"post", "vote", "contact", "about", "channel", "pub", None})
-"""Types without a row in ``social_starts``: most of a log, and never the card of another app."""
+"""Types without a row in ``social_starts``: most of a log, and never another app's card."""
 
 _InChannel = tuple[str, int, bytes, int]
 _ADD_START = "INSERT INTO social_starts VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
@@ -69,7 +67,11 @@ WHERE excluded.sequence > sequence
 
 
 class ThreadsView:
-    """Thread to the messages in it. A post that names no thread begins its own.
+    """Maps each thread to its messages. A post that names no thread starts its own.
+
+    The partial indexes serve the timelines: one feed's latest posts, everybody's latest posts, and
+    the threads that a feed started. ``social_starts`` also has types that no app knows, so that
+    installing an app needs no new fold.
 
     The partial indexes are the questions of a timeline: what somebody wrote last in threads, what
     anybody did, and which threads somebody began. ``social_starts`` also has types that no app
@@ -97,7 +99,7 @@ class ThreadsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add the places of messages."""
+        """Add messages to their threads."""
         places = [
             (message_mark(thread), row.received_no, feed_mark(row.feed), role, row.type == "post")
             for row in rows
@@ -112,14 +114,16 @@ class ThreadsView:
             if row.type not in NO_STARTS
             and isinstance(row.content, dict)
             and row.content.get("root") is None
-            and row.content.get("partial") is not True  # the last message of a push stands for it
+            and row.content.get("partial") is not True  # a push is shown by its last message
         ]
         if starts:
             db.executemany(_ADD_START, starts)
 
 
 class ChannelsView:
-    """Normalized channel to the posts that are in it, each with the thread it belongs to.
+    """Maps each normalized channel to its posts, each with its thread.
+
+    A deleted post is in no channel; ``social_channels_deleted`` excludes it if it is folded later.
 
     A deleted post is in none; ``social_channels_deleted`` keeps it out if it is folded later.
     """
@@ -143,7 +147,7 @@ class ChannelsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add posts to their channels, remove deleted ones, and take over subscriptions."""
+        """Add posts to their channels, remove deleted ones, and store subscriptions."""
         found: list[_InChannel] = []
         for row in rows:
             if row.type == "channel":
@@ -160,7 +164,7 @@ class ChannelsView:
 
 
 class VotesView:
-    """Target and author to the latest vote; one that takes an earlier one back is kept as 0."""
+    """Maps a target and an author to the latest vote; a withdrawal is stored as 0."""
 
     name = "social_votes"
     title = N_("Likes")
@@ -174,7 +178,7 @@ class VotesView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Take over what authors say later than what is there."""
+        """Store each vote unless a later one is already stored."""
         votes = []
         for row in rows:
             vote = parse_vote(row.content)
@@ -214,7 +218,7 @@ def _not_deleted(db: apsw.Connection, found: list[_InChannel]) -> list[_InChanne
 
 
 def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
-    """Return the channels of a post, and read no more of it than that takes."""
+    """Return the channels of a post, parsing only the members that this needs."""
     channel, mentions = content.get("channel"), content.get("mentions")
     if not (channel or mentions) or content.get("type") != "post":
         return ()
@@ -224,7 +228,7 @@ def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
 
 
 def _places(row: FoldRow, content: dict[str, JsonValue]) -> Iterator[tuple[MsgId, int]]:
-    """Yield the threads a message is in and as what; by ``root`` counts before by ``fork``."""
+    """Yield a message's threads with its role in each; ``root`` takes precedence over ``fork``."""
     root, fork = content.get("root"), content.get("fork")
     if root is None and fork is None:
         if row.type == "post":

@@ -1,4 +1,4 @@
-"""Activity in a terminal."""
+"""The commands of the activity app."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

@@ -1,22 +1,32 @@
-"""``activity``: what concerns the owner, and the threads that are followed or muted."""
+"""``activity``: list activity, and follow or mute threads."""
 
 from typing import TYPE_CHECKING
 
 import click
+from msgspec.structs import replace
 
 from lichen.apps.activity import sentences
+from lichen.apps.activity.api import (
+    ActivityPage,
+    ChosenThread,
+    Item,
+    ListActivity,
+    ListThreads,
+    MarkRead,
+    SetThread,
+    ThreadState,
+)
 from lichen.apps.activity.rules import DEFAULT, FOLLOWED, KINDS, MUTED
-from lichen.cli.command import OPENS_DATA, command, limit_option, usage_error
+from lichen.cli.command import OPENS_DATA, PAGE_MAX, command, limit_option, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.output import Output
 from lichen.cli.rendering import indented, local_time
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
@@ -53,95 +63,101 @@ LIMIT_DEFAULT = 30
 )
 @since_option
 async def activity_command(
-    session: Session, since: Since, is_marking: bool, lists_threads: bool, **options: JsonValue
+    session: Session,
+    since: Since,
+    kind: str | None,
+    unread: bool,
+    limit: int,
+    before: int | None,
+    is_marking: bool,
+    lists_threads: bool,
+    **states: str | None,
 ) -> None:
     """List what concerns you, newest first: mentions, replies, reactions, follows and names.
 
     Replies are those in threads that you wrote in or follow. Hidden people and private messages
     are left out. With --json there is a line for each item.
     """
-    given = {state: options.pop(state) for state in (FOLLOWED, MUTED, DEFAULT)}
-    chosen = [(state, str(text)) for state, text in given.items() if text is not None]
-    is_listing = is_marking or any(options[name] for name in ("kind", "unread", "before"))
+    chosen = [(state, text) for state, text in states.items() if text is not None]
+    is_listing = bool(is_marking or kind or unread or before)
     if len(chosen) + lists_threads + (is_listing or since.ms is not None) > 1:
         raise usage_error(_("Use an option for threads on its own."))
     async with session.client() as client:
         if chosen:
             ((state, text),) = chosen
             key = await resolve(client, text, MESSAGE)
-            answer = await client.call("activity.setThread", {"id": key, "state": state})
-            session.out.value(answer, _thread_lines(answer))
+            answer = await SetThread(key, state).call(client)
+            session.out.value(answer, _thread_line(answer))
         elif lists_threads:
             await _show_threads(session.out, client)
         else:
-            await _show_items(session.out, client, options, since, is_marking=is_marking)
+            request = ListActivity(kind, unread, limit, before)
+            await _show_items(session.out, client, request, since, is_marking=is_marking)
 
 
 async def _show_items(
-    out: Output, client: "Client", options: dict[str, JsonValue], since: Since, *, is_marking: bool
+    out: Output, client: "Client", request: ListActivity, since: Since, *, is_marking: bool
 ) -> None:
-    answer: JsonValue = None
-
-    async def read(asked: dict[str, JsonValue]) -> list[JsonValue]:
-        nonlocal answer
-        page = await client.call("activity.list", asked)
-        answer = answer or page
-        return _listed(member(page, "items"))
-
-    items, names = await since.fill(read, options, "timestamp"), Names(client)
-    await names.learn(text_member(each, "author") for each in items)
+    page, names = await _read_since(client, request, since), Names(client)
+    items = page.items
+    await names.learn(each.author for each in items)
     for each in items:
         out.value(each, _item_lines(each, names, out))
     out.flush()
     if not items:
         out.words(_("There is no such activity."))
-    elif len(items) == options["limit"]:
-        out.words(_("For older items add: --before {n}").format(n=member(items[-1], "receivedNo")))
-    counts = {kind: int(number_member(answer, "unread", kind)) for kind in KINDS}
+    elif len(items) == request.limit:
+        out.words(_("For older items add: --before {n}").format(n=items[-1].received_no))
     if is_marking:
-        await client.call(
-            "activity.markRead", {"kind": options["kind"], "upTo": member(answer, "upTo")}
-        )
-    elif any(counts.values()):
-        out.words(_("Unread: {summary}").format(summary=sentences.summary(WORDS, counts)))
+        await MarkRead(request.kind, page.up_to).call(client)
+    elif any(page.unread.values()):
+        out.words(_("Unread: {summary}").format(summary=sentences.summary(WORDS, page.unread)))
         out.words(_("Next: lichen activity --mark-read"))
     await tell_missing(out, client)
 
 
+async def _read_since(client: "Client", request: ListActivity, since: Since) -> ActivityPage:
+    """Return a page of recent items. An old item does not end it: it may have arrived late."""
+    if since.ms is None:
+        return await request.call(client)
+    paged = replace(request, limit=PAGE_MAX)
+    first = page = await paged.call(client)
+    items: list[Item] = []
+    while page.items:
+        items += [each for each in page.items if since.holds(each.shown_ms)]
+        if len(items) >= request.limit:
+            break
+        page = await replace(paged, before=page.items[-1].received_no).call(client)
+    return replace(first, items=items[: request.limit])
+
+
 async def _show_threads(out: Output, client: "Client") -> None:
-    threads = _listed(await client.call("activity.threads"))
+    threads = await ListThreads().call(client)
     for each in threads:
-        out.value(each, _thread_lines(each))
+        out.value(each, _with_text(_thread_line(each), each.text))
     if not threads:
         out.words(_("You have not followed or muted a thread."))
 
 
-def _item_lines(item: JsonValue, names: Names, out: Output) -> str:
-    detail = clean_line(text_member(item, "detail"))
-    name = out.style(names.name(text_member(item, "author")), "bold")
+def _item_lines(item: Item, names: Names, out: Output) -> str:
+    detail = clean_line(item.detail)
+    name = out.style(names.name(item.author), "bold")
     head = [
-        out.style(local_time(number_member(item, "timestamp")), "dim"),
-        sentences.sentence(WORDS, text_member(item, "kind"), detail).format(
-            name=name, detail=detail
-        ),
-        out.style(short_id(text_member(item, "subject") or text_member(item, "key")), "dim"),
+        out.style(local_time(item.shown_ms), "dim"),
+        sentences.sentence(WORDS, item.kind, detail).format(name=name, detail=detail),
+        out.style(short_id(item.subject or item.key), "dim"),
     ]
-    if member(item, "isUnread"):
+    if item.is_unread:
         head.append(out.style(_("new"), "yellow"))
-    if not member(item, "isChecked"):
+    if not item.is_checked:
         head.append(_("not checked yet"))
-    return _with_text("  ".join(head), item)
+    return _with_text("  ".join(head), item.text)
 
 
-def _thread_lines(thread: JsonValue) -> str:
-    state = sentences.state_words(WORDS, text_member(thread, "state"))
-    return _with_text(f"{short_id(text_member(thread, 'thread'))}  {state}", thread)
+def _thread_line(thread: ChosenThread | ThreadState) -> str:
+    return f"{short_id(thread.thread)}  {sentences.state_words(WORDS, thread.state)}"
 
 
-def _with_text(head: str, value: JsonValue) -> str:
-    text = clean_line(text_member(value, "text"))
+def _with_text(head: str, text: str) -> str:
+    text = clean_line(text)
     return f"{head}\n{indented(text)}" if text else head
-
-
-def _listed(value: JsonValue) -> list[JsonValue]:
-    return value if isinstance(value, list) else []

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import click
 
+from lichen.apps.activity.api import Hook, HookFailure
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.session import Session
 from lichen.cli.terminal import clean_block
 from lichen.cli.words import _
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
 
@@ -38,13 +38,11 @@ async def notify_command(
     """
     if is_off and (arguments or is_test):
         raise usage_error(_("Use --off on its own."))
-    request: dict[str, JsonValue] = {"test": is_test}
+    request = Hook(test=is_test)
     if arguments or is_off:
-        request["command"] = [_program(arguments[0]), *arguments[1:]] if arguments else []
-    async with session.client() as client:
-        answer = await client.call("activity.hook", request)
-    kept, failure = member(answer, "command"), member(answer, "failure")
-    line = clean_block(shlex.join(map(str, kept))) if isinstance(kept, list) else ""
+        request.command = [_program(arguments[0]), *arguments[1:]] if arguments else []
+    answer = await request.call(session)
+    line, failure = clean_block(shlex.join(answer.command)), answer.failure
     session.out.value(answer, line or _("No notification command is set."))
     session.out.flush()
     if failure is not None:
@@ -57,7 +55,7 @@ async def notify_command(
 
 
 def _program(name: str) -> str:
-    """Return the whole path of a program: the peer may have another PATH and working folder."""
+    """Return a program's absolute path: the peer may have another PATH and working folder."""
     found = shutil.which(name)
     if found is None:
         raise ApiError(
@@ -68,9 +66,8 @@ def _program(name: str) -> str:
     return str(Path(found).absolute())
 
 
-def _failure_words(failure: JsonValue) -> str:
-    code = member(failure, "code")
-    if code is None:
+def _failure_words(failure: HookFailure) -> str:
+    if failure.code is None:
         return _("The last run was stopped: it took too long or printed too much.")
-    words = _("The last run failed with code {code}.").format(code=code)
-    return f"{words} {text_member(failure, 'errors')}".strip()
+    words = _("The last run failed with code {code}.").format(code=failure.code)
+    return f"{words} {failure.errors}".strip()

@@ -1,7 +1,7 @@
-// Desktop notifications, for whoever has turned them on in this browser.
+// Desktop notifications, if they are turned on in this browser.
 //
-// A tab that is out of sight has no live line, so the peer is asked from time to time. All tabs
-// share one record of how far the log was told, and take turns, so that nothing is told twice.
+// A background tab has no live connection, so it polls the peer. All tabs
+// share one cursor into the log, and take turns, so that no notification is repeated.
 
 const ASK_MS = 10_000;
 const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
@@ -10,7 +10,7 @@ function record() {
   try {
     return JSON.parse(localStorage.getItem(KEY));
   } catch {
-    return null; // the browser keeps nothing for this site
+    return null; // the browser blocks storage for this site
   }
 }
 

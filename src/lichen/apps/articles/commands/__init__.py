@@ -1,4 +1,4 @@
-"""Articles in a terminal."""
+"""The commands of the articles app."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

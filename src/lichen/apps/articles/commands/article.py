@@ -3,7 +3,9 @@
 from pathlib import Path
 
 import click
+import msgspec
 
+from lichen.apps.articles.api import Article, GetArticle, ListArticles, PublishArticle
 from lichen.cli.attaching import with_files
 from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.exits import Exit
@@ -20,14 +22,13 @@ from lichen.cli.publishing import (
     report_published,
 )
 from lichen.cli.rendering import local_time
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line, short_id
 from lichen.cli.words import _
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
-_FAULTS = {
+_ERRORS = {
     "asked": (Exit.UNREACHABLE, _("The text of this article is not here yet.")),
     "large": (Exit.LIMIT, _("This article is too long to show.")),
     "unreadable": (Exit.INVALID, _("This article has no readable text.")),
@@ -40,9 +41,11 @@ _FAULTS = {
 async def list_command(session: Session, since: Since) -> None:
     """List articles, last received first."""
     async with session.client() as client:
-        found = since.keep([each async for each in client.source("articles.list")], "timestamp")
+        found = [
+            each async for each in ListArticles().stream(client) if since.holds(each.timestamp)
+        ]
         names = Names(client)
-        await names.learn(text_member(each, "author") for each in found)
+        await names.learn(each.author for each in found)
         await tell_missing(session.out, client)
     for article in found:
         session.out.value(article, _head(article, names))
@@ -59,15 +62,15 @@ async def list_command(session: Session, since: Since) -> None:
 async def show_command(session: Session, message: str) -> None:
     """Print the Markdown of an article. A running peer asks others for a missing text."""
     async with session.client() as client:
-        found = await client.call("articles.get", {"id": await resolve(client, message, MESSAGE)})
-        article, names = member(found, "article"), Names(client)
-        await names.learn([text_member(article, "author")])
-    if fault := _FAULTS.get(text_member(found, "state")):
-        blob = text_member(article, "blob")
+        found = await GetArticle(await resolve(client, message, MESSAGE)).call(client)
+        article, names = found.article, Names(client)
+        await names.learn([article.author])
+    if error := _ERRORS.get(found.state):
+        blob = article.blob
         hint = _("To get its file: lichen blob get '{id}'").format(id=blob) if blob else ""
-        raise ApiError(fault[0].slug, fault[1], hint)
+        raise ApiError(error[0].slug, error[1], hint)
     session.out.words(_head(article, names))
-    session.out.value(found, clean_block(text_member(found, "text")).rstrip("\n"))
+    session.out.value(found, clean_block(found.text).rstrip("\n"))
 
 
 @command(
@@ -96,29 +99,18 @@ async def publish_command(
     text = read_stdin(encoding)
     check_files(files, descriptions)
     async with session.client() as client:
-        request: dict[str, JsonValue] = {
-            "title": title,
-            "summary": summary,
-            "text": await with_files(
-                session.out,
-                client,
-                text,
-                files,
-                descriptions,
-                is_private=False,
-                is_dry_run=is_dry_run,
-            ),
-            "people": await parse_mentions(client, mentions),
-            "dryRun": is_dry_run,
-        }
-        answer = await say(session, client, request, is_piped=True, way=Way("articles.publish"))
+        text = await with_files(
+            session.out, client, text, files, descriptions, is_private=False, is_dry_run=is_dry_run
+        )
+        request = PublishArticle(title, text, summary or "", dry_run=is_dry_run)
+        members = msgspec.to_builtins(request) | {"people": await parse_mentions(client, mentions)}
+        answer = await say(session, client, members, is_piped=True, way=Way(request.METHOD))
     report_published(session.out, answer, _("Manyverse may not show articles."))
 
 
-def _head(article: JsonValue, names: Names) -> str:
-    time, key = local_time(number_member(article, "timestamp")), text_member(article, "id")
-    title = clean_line(text_member(article, "contentWarning") or text_member(article, "title"))
-    return f"{time}  {names.name(text_member(article, 'author'))}  {title}  {short_id(key)}"
+def _head(article: Article, names: Names) -> str:
+    time, title = local_time(article.timestamp), article.content_warning or article.title
+    return f"{time}  {names.name(article.author)}  {clean_line(title)}  {short_id(article.id)}"
 
 
 article_command = section(

@@ -1,4 +1,4 @@
-"""An article in a few words."""
+"""The one-line form of an article in the terminal."""
 
 from lichen.apps.articles.content import title_of
 from lichen.cli.app import Content, Naming
@@ -6,5 +6,5 @@ from lichen.cli.words import _
 
 
 def blog_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell that it is an article, and below it the title."""
+    """Return the word "article", and the title below it."""
     return (_("article") + "\n" + title_of(content)).strip()

@@ -1,4 +1,4 @@
-"""Bookmarks and tags in a terminal."""
+"""The commands of the bookmarks app."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

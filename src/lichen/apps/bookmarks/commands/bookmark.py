@@ -2,11 +2,12 @@
 
 import click
 
+from lichen.apps.bookmarks.api import ListBookmarks, SetBookmark
 from lichen.apps.bookmarks.commands.lines import show_lines
 from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.exits import Exit
 from lichen.cli.ids import MESSAGE, resolve
-from lichen.cli.session import Session, member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
 
@@ -17,7 +18,7 @@ FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
 @since_option
 async def list_command(session: Session, since: Since) -> None:
     """List your bookmarks, the one added last first."""
-    await show_lines(session, "bookmarks.list", {}, since)
+    await show_lines(session, ListBookmarks(), since)
 
 
 @command("add", examples=("lichen bookmark add %Kwa6Ey",), exits=FINDS)
@@ -37,9 +38,9 @@ async def remove_command(session: Session, message: str) -> None:
 async def _set(session: Session, message: str, done: str, *, removes: bool) -> None:
     async with session.client() as client:
         key = await resolve(client, message, MESSAGE)
-        answer = await client.call("bookmarks.set", {"id": key, "remove": removes})
+        answer = await SetBookmark(key, removes).call(client)
     same = _("Nothing to change; nothing was published.")
-    session.out.value(answer, same if member(answer, "already") else done)
+    session.out.value(answer, same if answer.already else done)
 
 
 bookmark_command = section(

@@ -2,13 +2,14 @@
 
 import click
 
+from lichen.apps.bookmarks.api import ListTagged, ListTags, SetTag
 from lichen.apps.bookmarks.commands.lines import show_lines
 from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, resolve
 from lichen.cli.publishing import report_published
-from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import _
@@ -22,11 +23,10 @@ async def list_command(session: Session, message: str | None) -> None:
     """List your tags and those that others used lately, or the tags of a message."""
     async with session.client() as client:
         key = None if message is None else await resolve(client, message, MESSAGE)
-        found = [each async for each in client.source("tags.list", {"id": key})]
+        found = [each async for each in ListTags(key).stream(client)]
         await tell_missing(session.out, client)
     for tag in found:
-        name, count = clean_line(text_member(tag, "name")), int(number_member(tag, "count"))
-        session.out.value(tag, f"{text_member(tag, 'id')}  {name} ({count})")
+        session.out.value(tag, f"{tag.id}  {clean_line(tag.name)} ({tag.count})")
     if not found:
         session.out.words(_("This list is empty"))
 
@@ -36,7 +36,7 @@ async def list_command(session: Session, message: str | None) -> None:
 @since_option
 async def show_command(session: Session, since: Since, tag: str) -> None:
     """List the messages with a tag, given by its name or its whole id."""
-    await show_lines(session, "tags.messages", {"tag": tag}, since)
+    await show_lines(session, ListTagged(tag), since)
 
 
 @command("add", examples=("lichen tag add %Kwa6Ey recipes",), exits=FINDS)
@@ -58,7 +58,7 @@ async def remove_command(session: Session, message: str, tag: str) -> None:
 async def _set(session: Session, message: str, tag: str, *, removes: bool) -> None:
     async with session.client() as client:
         key = await resolve(client, message, MESSAGE)
-        answer = await client.call("tags.set", {"id": key, "tag": tag, "remove": removes})
+        answer = await SetTag(key, tag, removes).call(client)
     report_published(session.out, answer, "")
 
 

@@ -1,4 +1,4 @@
-"""Moderation in a terminal."""
+"""The commands of the moderation app."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

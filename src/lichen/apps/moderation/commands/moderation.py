@@ -4,22 +4,22 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 import click
+import msgspec
 
+from lichen.apps.moderation import api
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import ANY, FEED, Names, resolve
 from lichen.cli.rendering import indented, local_time
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
-from lichen.people.hiding.rules import BLOCK, NAMED_MAX, Cause
+from lichen.people.hiding.rules import BLOCK, NAMED_MAX
 
 EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
 word_option = click.option("--word", metavar="TEXT", help=_("A word, phrase or #channel."))
 if TYPE_CHECKING:
     from lichen.node.client import Client
-
 
 
 @command(
@@ -35,12 +35,14 @@ if TYPE_CHECKING:
 @word_option
 @click.option("--reason", metavar="TEXT", help=_("Why; only you can read it."))
 @click.option("--until", metavar="END", help=_("The last day, or a span such as 12h, 7d or 2w."))
-async def mute_command(session: Session, what: str | None, **options: JsonValue) -> None:
+async def mute_command(
+    session: Session, what: str | None, word: str | None, reason: str | None, until: str | None
+) -> None:
     """Hide a person, the thread of a message, or messages with a word.
 
     The messages are still fetched and passed on. The mute is an encrypted message to yourself.
     """
-    await _mute(session, "moderation.mute", what, options)
+    await _mute(session, what, api.Mute(word=word, reason=reason or "", until=until or ""))
 
 
 @command("unmute", examples=("lichen unmute @anna", "lichen unmute --word finale"), exits=EXITS)
@@ -48,7 +50,7 @@ async def mute_command(session: Session, what: str | None, **options: JsonValue)
 @word_option
 async def unmute_command(session: Session, what: str | None, word: str | None) -> None:
     """End the mute of a person, a thread or a word."""
-    await _mute(session, "moderation.unmute", what, {"word": word})
+    await _mute(session, what, api.Unmute(word=word))
 
 
 @command("unblock", examples=("lichen unblock @anna",), exits=EXITS)
@@ -56,29 +58,23 @@ async def unmute_command(session: Session, what: str | None, word: str | None) -
 async def unblock_command(session: Session, who: str) -> None:
     """End a block. A private one ends privately, and an earlier follow returns."""
     async with session.client() as client:
-        answer = await client.call("moderation.unblock", {"id": await resolve(client, who, FEED)})
-    report_choice(session, answer)
+        answer = await api.Unblock(await resolve(client, who, FEED)).call(client)
+    _report_choice(session, answer)
 
 
-def report_choice(session: Session, answer: JsonValue) -> None:
-    """Say whether a decision changed anything."""
+def _report_choice(session: Session, answer: api.Changed) -> None:
+    """Print whether a decision changed anything."""
     same = _("Nothing to change; nothing was published.")
-    session.out.value(answer, _("Your choice is saved.") if member(answer, "changed") else same)
+    session.out.value(answer, _("Your choice is saved.") if answer.changed else same)
 
 
-async def _mute(
-    session: Session, method: str, what: str | None, options: dict[str, JsonValue]
-) -> None:
-    if (what is None) == (options["word"] is None):
+async def _mute(session: Session, what: str | None, request: api.MuteRequest) -> None:
+    if (what is None) == (request.word is None):
         raise usage_error(_("Give either an id or --word."))
     async with session.client() as client:
-        subject = None if what is None else await resolve(client, what, ANY)
-        answer = await client.call(method, {**options, "id": subject})
-    report_choice(session, answer)
-
-
-
-
+        request.id = None if what is None else await resolve(client, what, ANY)
+        answer = await request.call(client)
+    _report_choice(session, answer)
 
 
 @command(
@@ -113,12 +109,12 @@ async def hidden_command(
         raise usage_error(_("Give an id with --always-show, and none with --threshold."))
     async with session.client() as client:
         feed = None if who is None else await resolve(client, who, FEED)
-        method, is_on = ("setShown", always_show) if feed else ("setThreshold", threshold)
-        if is_on is None:
-            await _show_hidden(session, client, feed)
+        if feed and always_show is not None:
+            _report_choice(session, await api.SetShown(feed, always_show).call(client))
+        elif threshold is not None:
+            _report_choice(session, await api.SetThreshold(threshold).call(client))
         else:
-            answer = await client.call(f"moderation.{method}", {"id": feed, "on": is_on})
-            report_choice(session, answer)
+            await _show_hidden(session, client, feed)
 
 
 @command(
@@ -138,19 +134,17 @@ async def blocklist_command(session: Session, who: str, subscribe: bool | None) 
     async with session.client() as client:
         feed, names = await resolve(client, who, FEED), Names(client)
         if subscribe is not None:
-            answer = await client.call("moderation.setList", {"id": feed, "on": subscribe})
-            report_choice(session, answer)
+            _report_choice(session, await api.SetList(feed, subscribe).call(client))
             return
-        listed = await _items(client, "moderation.preview", feed)
-        await names.learn(text_member(each, "feed") for each in listed)
+        listed = [each async for each in api.PreviewList(feed).stream(client)]
+        await names.learn(each.feed for each in listed)
     effects = {
         "new": _("hidden by this list"),
         "hidden": _("hidden already"),
         "spared": _("stays visible"),
     }
     for each in listed:
-        name, effect = names.name(text_member(each, "feed")), effects[text_member(each, "effect")]
-        session.out.value(each, _line(each, name, effect))
+        session.out.value(each, _line(names.name(each.feed), effects[each.effect], each.reason))
     session.out.flush()
     if listed:
         session.out.words(_("This is a preview. To apply it, add: --subscribe"))
@@ -159,60 +153,49 @@ async def blocklist_command(session: Session, who: str, subscribe: bool | None) 
 
 
 async def _show_hidden(session: Session, client: "Client", feed: str | None) -> None:
-    people, names = await _items(client, "moderation.hidden", feed), Names(client)
-    settings = {} if feed else await client.call("moderation.settings")
-    assert isinstance(settings, dict), "the method answers an object"
-    await names.learn(who for one in people for who in (text_member(one, "feed"), *_reasons(one)))
-    await names.learn(str(who) for part in ("lists", "shown") for who in _listed(settings, part))
+    people, names = [each async for each in api.ListHidden(feed).stream(client)], Names(client)
+    await names.learn(who for each in people for who in (each.feed, *each.reasons))
     lines = [line for each in people for line in _person_lines(each, names)]
     lines = lines or [_("Their messages are shown.") if feed else _("Nobody is hidden.")]
-    if settings:
+    value = {"people": people}
+    if not feed:
+        settings = await api.GetSettings().call(client)
+        await names.learn([*settings.lists, *settings.shown])
         lines += _setting_lines(settings, names)
-    session.out.value({"people": people, **settings}, "\n".join(lines))
+        value |= msgspec.structs.asdict(settings)
+    session.out.value(msgspec.json.decode(msgspec.json.encode(value)), "\n".join(lines))
 
 
-def _person_lines(person: JsonValue, names: Names) -> Iterator[str]:
-    kind, reasons = text_member(person, "cause", "kind"), _reasons(person)
-    named = ", ".join(map(names.name, [*reasons][:NAMED_MAX]))
-    cause = Cause(kind).sentence(WORDS).format(people=named)
-    if kind == BLOCK and member(person, "isPrivate"):
+def _person_lines(person: api.Person, names: Names) -> Iterator[str]:
+    named = ", ".join(map(names.name, [*person.reasons][:NAMED_MAX]))
+    cause = person.cause.sentence(WORDS).format(people=named)
+    if person.cause.kind == BLOCK and person.is_private:
         cause = _("Blocked by you, privately.")
-    yield _line(person, names.name(text_member(person, "feed")), cause)
-    for who, reason in reasons.items():
+    yield _line(names.name(person.feed), cause, _end(person.until_ms))
+    for who, reason in person.reasons.items():
         if reason:
-            yield indented(f"{names.name(who)}: {clean_line(str(reason))}")
+            yield indented(f"{names.name(who)}: {clean_line(reason)}")
 
 
-def _setting_lines(settings: JsonValue, names: Names) -> Iterator[str]:
-    for each in _listed(settings, "words"):
-        yield _line(each, f"“{text_member(each, 'word')}”", _("Muted by you."))
-    for each in _listed(settings, "threads"):
-        thread = short_id(text_member(each, "thread"))
-        yield _line(each, thread, text_member(each, "text"), _("You muted this thread."))
-    for each in _listed(settings, "lists"):
-        yield _line(None, names.name(str(each)), _("You subscribe to their block list."))
-    for each in _listed(settings, "shown"):
-        yield _line(None, names.name(str(each)), _("Blocks by others do not hide them."))
-    if needed := member(settings, "threshold"):
+def _setting_lines(settings: api.Settings, names: Names) -> Iterator[str]:
+    for word in settings.words:
+        yield _line(f"“{word.word}”", _("Muted by you."), _end(word.until), word.reason)
+    for each in settings.threads:
+        muted = _("You muted this thread.")
+        yield _line(short_id(each.thread), each.text, muted, _end(each.until), each.reason)
+    for feed in settings.lists:
+        yield _line(names.name(feed), _("You subscribe to their block list."))
+    for feed in settings.shown:
+        yield _line(names.name(feed), _("Blocks by others do not hide them."))
+    if needed := settings.threshold:
         yield _("Somebody is hidden when {n} of the people you follow block them.").format(n=needed)
     else:
         yield _("Blocks by the people you follow are ignored.")
 
 
-def _line(item: JsonValue, *parts: str) -> str:
-    """Return some texts in a line, and then the end and the reason that an item has."""
-    until = number_member(item, "until")
-    end = _("Until {time}.").format(time=local_time(until)) if until else ""
-    return "  ".join(map(clean_line, filter(None, (*parts, end, text_member(item, "reason")))))
+def _line(*parts: str) -> str:
+    return "  ".join(map(clean_line, filter(None, parts)))
 
 
-async def _items(client: "Client", method: str, feed: str | None) -> list[JsonValue]:
-    return [item async for item in client.source(method, {"id": feed})]
-
-
-def _reasons(person: JsonValue) -> dict[str, JsonValue]:
-    return found if isinstance(found := member(person, "reasons"), dict) else {}
-
-
-def _listed(value: JsonValue, name: str) -> list[JsonValue]:
-    return found if isinstance(found := member(value, name), list) else []
+def _end(until_ms: float | None) -> str:
+    return _("Until {time}.").format(time=local_time(until_ms)) if until_ms else ""

@@ -1,4 +1,4 @@
-"""What people say to and about each other, in a terminal."""
+"""The commands of the social app."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

@@ -1,4 +1,4 @@
-"""Posts, follows, names and likes in a few words."""
+"""Short descriptions of posts, follows, names and likes, for the terminal."""
 
 from lichen.apps.social import content as social
 from lichen.cli.app import Content, Naming
@@ -9,7 +9,7 @@ from lichen.people import abouts
 
 
 def post_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell where somebody wrote, and below it what."""
+    """Describe where a post was written, and add its text below."""
     post = social.parse_post(content)
     if post is None:
         return ""
@@ -22,7 +22,7 @@ def post_line(content: Content, _author: str, _names: Naming) -> str:
 
 
 def contact_line(content: Content, _author: str, names: Naming) -> str:
-    """Tell whom somebody follows or blocks."""
+    """Describe a follow or a block."""
     target = abouts.link_of(content.get("contact"))
     if target is None:
         return ""
@@ -36,7 +36,7 @@ def contact_line(content: Content, _author: str, names: Naming) -> str:
 
 
 def about_line(content: Content, author: str, names: Naming) -> str:
-    """Tell what somebody is called."""
+    """Describe a name or a description."""
     about = abouts.parse_about(content)
     if about is None:
         return ""
@@ -49,7 +49,7 @@ def about_line(content: Content, author: str, names: Naming) -> str:
 
 
 def vote_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell which message somebody likes."""
+    """Describe a like."""
     vote = social.parse_vote(content)
     if vote is None:
         return ""
@@ -58,7 +58,7 @@ def vote_line(content: Content, _author: str, _names: Naming) -> str:
 
 
 def channel_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell which channel somebody subscribes to."""
+    """Describe a channel subscription."""
     channel, is_subscribed = content.get("channel"), content.get("subscribed")
     if not isinstance(channel, str) or not isinstance(is_subscribed, bool):
         return ""
@@ -67,12 +67,12 @@ def channel_line(content: Content, _author: str, _names: Naming) -> str:
 
 
 def edit_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell which post somebody edits. The text is shown at that post, if the edit is valid."""
+    """Describe an edit. Its text is shown at the original, if the edit is valid."""
     key = original_of(content)
     return _("edits {message}").format(message=short_id(key)) if key else ""
 
 
 def drop_content_request_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell which message somebody asks to delete."""
+    """Describe a deletion request."""
     key = original_of(content)
     return _("asks to delete {message}").format(message=short_id(key)) if key else ""

@@ -1,22 +1,32 @@
-"""``name`` and ``names``: what people and things are called, and by whom."""
+"""``name`` and ``names``: give and list the names of people, messages and files."""
 
 from typing import TYPE_CHECKING
 
 import click
 
+from lichen.apps.social.api import (
+    NamesOf,
+    Published,
+    SetName,
+    SetPrivateName,
+    SetProfile,
+    ThingsByName,
+    UsedName,
+)
 from lichen.cli.again import giving_back
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import ANY, CANDIDATES_SHOWN_MAX, Names, resolve
 from lichen.cli.output import AmbiguousId
 from lichen.cli.publishing import dry_run_option, report_published
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.canonical import encode_compact
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id
 from lichen.node.errors import ApiError
+from lichen.sdk.requests import Request
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
@@ -51,16 +61,20 @@ async def name_command(
     """
     if is_removed != (name is None):
         raise usage_error(_("Give either a name or --remove."))
-    method = "setPrivateName" if is_private else "setProfile" if is_removed else "setName"
     words = [*(["--private"] if is_private else []), who, "--remove" if name is None else name]
     with giving_back(session, "name", *words, is_dry_run=is_dry_run):
         async with session.client() as client:
             subject = await _subject(client, who)
-            answer = await client.call(
-                f"social.{method}", {"id": subject, "name": name, "dryRun": is_dry_run}
-            )
-    if is_private and is_dry_run and not member(answer, "already"):
-        session.out.value(answer, encode_compact(member(answer, "content")))
+            request: Request[Published]
+            if is_private:
+                request = SetPrivateName(subject, name, is_dry_run)
+            elif name is None:
+                request = SetProfile(subject, None, dry_run=is_dry_run)
+            else:
+                request = SetName(subject, name, dry_run=is_dry_run)
+            answer = await request.call(client)
+    if is_private and is_dry_run and not answer.already:
+        session.out.value(answer, encode_compact(answer.content))
         session.out.words(_("Nothing was published."))
     else:
         report_published(session.out, answer, _("Readable by you alone.") if is_private else "")
@@ -78,16 +92,15 @@ async def names_command(session: Session, who: str) -> int:
     With --json, the output is one object, as returned by social.namesOf. Exit code 4: no name.
     """
     async with session.client() as client:
-        answer = await client.call("social.namesOf", {"id": await _subject(client, who)})
-        found, names = _items(answer, "names"), Names(client)
-        twins = [str(each) for each in _items(answer, "lookalikes")]
-        await names.learn([*twins, *(str(feed) for each in found for feed in _items(each, "by"))])
+        answer = await NamesOf(await _subject(client, who)).call(client)
+        found, names = answer.names, Names(client)
+        await names.learn([*answer.lookalikes, *(feed for each in found for feed in each.by)])
     if session.out.is_json:
         session.out.line_of_json(answer)
     else:
         for each in found:
-            session.out.text(f"{clean_line(text_member(each, 'name'))}: {_users(each, names)}")
-        for twin in twins:
+            session.out.text(f"{clean_line(each.name)}: {_users(each, names)}")
+        for twin in answer.lookalikes:
             words = _("Somebody else has almost the same name: {name}")
             session.out.words(words.format(name=names.name(twin)))
         if not found:
@@ -95,17 +108,17 @@ async def names_command(session: Session, who: str) -> int:
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
-def _users(name: JsonValue, names: Names) -> str:
-    if member(name, "source") == "private":
+def _users(name: UsedName, names: Names) -> str:
+    if name.source == "private":
         return _("Only you can see this name.")
-    users = [names.name(str(feed)) for feed in _items(name, "by")]
-    if more := number_member(name, "count") - len(users):
+    users = [*map(names.name, name.by)]
+    if more := name.count - len(users):
         users.append(_("and {count} more").format(count=WORDS.number(more)))
     return _("used by {people}").format(people=", ".join(users))
 
 
 async def _subject(client: "Client", text: str) -> str:
-    """Return the id that a text means; a person before a thing of that name. Raises ApiError."""
+    """Return the id that a text means, preferring people to things. Raises ApiError."""
     typed = clean_pasted(text)
     if is_blob_id(typed):
         return typed
@@ -114,15 +127,10 @@ async def _subject(client: "Client", text: str) -> str:
     except ApiError as error:
         if error.slug != Exit.NOT_FOUND.slug:
             raise
-        things = await client.call("social.thingsByName", typed)
-        ids = [text_member(each, "id") for each in _items(things)[:CANDIDATES_SHOWN_MAX]]
+        things = await ThingsByName(typed).call(client)
+        ids = [each.id for each in things[:CANDIDATES_SHOWN_MAX]]
         if not ids:
             raise
     if len(ids) > 1:
         raise AmbiguousId(clean_line(typed, 60), ids, ids)
     return ids[0]
-
-
-def _items(value: JsonValue, *path: str) -> list[JsonValue]:
-    found = member(value, *path)
-    return found if isinstance(found, list) else []

@@ -2,6 +2,15 @@
 
 import click
 
+from lichen.apps.social.api import (
+    PEOPLE_KINDS,
+    Block,
+    ContactRequest,
+    Follow,
+    ListedPerson,
+    ListPeople,
+    Unfollow,
+)
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
 from lichen.cli.again import giving_back
 from lichen.cli.command import OPENS_DATA, command, limit_option
@@ -10,23 +19,12 @@ from lichen.cli.folding import tell_missing
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.publishing import dry_run_option, report_published
 from lichen.cli.removing import block_and_remove
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
 EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
 LIMIT_DEFAULT = 50
-KINDS = (
-    "follows",
-    "followers",
-    "nearby",
-    "blocked",
-    "friends",
-    "suggested",
-    "kept",
-    "mutual",
-    "introducers",
-)
 
 
 @command("follow", examples=("lichen follow @8UlX9W", "lichen follow @anna"), exits=EXITS)
@@ -37,7 +35,7 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 
     Everybody can see whom you follow. If you already follow the feed, nothing is published.
     """
-    await _relate(session, "social.follow", who, is_dry_run, _("Next: lichen peers, lichen log"))
+    await _relate(session, Follow, who, is_dry_run, _("Next: lichen peers, lichen log"))
 
 
 @command("unfollow", examples=("lichen unfollow @anna",), exits=EXITS)
@@ -45,7 +43,7 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 @dry_run_option
 async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None:
     """Unfollow or unblock a feed. Messages already fetched are kept."""
-    await _relate(session, "social.unfollow", who, is_dry_run, "")
+    await _relate(session, Unfollow, who, is_dry_run, "")
 
 
 @command(
@@ -78,21 +76,17 @@ async def block_command(
             asked = {**more, "id": await resolve(client, who, FEED), "dryRun": is_dry_run}
             report_published(session.out, await client.call("moderation.block", {**asked}), "")
         return
-    await _relate(session, "social.block", who, is_dry_run, _("Undo: lichen unfollow ID"))
+    await _relate(session, Block, who, is_dry_run, _("Undo: lichen unfollow ID"))
 
 
 async def _relate(
-    session: Session, method: str, who: str, is_dry_run: bool, next_step: str
+    session: Session, request: type[ContactRequest], who: str, is_dry_run: bool, next_step: str
 ) -> None:
-    with giving_back(session, method.removeprefix("social."), who, is_dry_run=is_dry_run):
+    with giving_back(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
         async with session.client() as client:
             feed = await resolve(client, who, FEED)
-            answer = await client.call(method, {"id": feed, "dryRun": is_dry_run})
+            answer = await request(feed, dry_run=is_dry_run).call(client)
     report_published(session.out, answer, next_step)
-
-
-
-
 
 
 @command(
@@ -107,7 +101,7 @@ async def _relate(
     ),
     exits=(*OPENS_DATA, Exit.NOT_FOUND),
 )
-@click.argument("kind", type=click.Choice(KINDS), default=KINDS[0], metavar="[LIST]")
+@click.argument("kind", type=click.Choice(tuple(PEOPLE_KINDS)), default="follows", metavar="[LIST]")
 @click.option("--of", metavar="ID", help=_("Show the list of this person instead of yours."))
 @click.option(
     "--name", metavar="TEXT", help=_("Only people with a word in their name that begins like this.")
@@ -130,59 +124,37 @@ async def people_command(
 
     With --json, the output is one object, as returned by social.people. Exit code 4: nobody found.
     """
-    options: dict[str, JsonValue] = {"kind": kind, "limit": limit}
-    if name is not None:
-        options["name"] = name
-    if before is not None:
-        options["before"] = before
     async with session.client() as client:
-        if of is not None:
-            options["of"] = await resolve(client, of, FEED)
-        answer = await client.call("social.people", options)
-        people = member(answer, "people")
-        found = people if isinstance(people, list) else []
+        feed = None if of is None else await resolve(client, of, FEED)
+        page = await ListPeople(kind, feed, name or "", limit, before).call(client)
         if session.out.is_json:
-            session.out.line_of_json(answer)
+            session.out.line_of_json(page)
         else:
             names = Names(client)
-            await names.learn(ref for person in found for ref in _refs(person))
-            for person in found:
+            await names.learn(ref for each in page.people for ref in (each.id, *each.introduced_by))
+            for person in page.people:
                 session.out.text(_render(person, names))
-            _say_what_else(session, answer, has_people=bool(found))
+            if page.before is not None:
+                session.out.words(_("For more, add: --before {number}").format(number=page.before))
+            elif not page.people:
+                session.out.words(_("Nobody."))
             await tell_missing(session.out, client)
-    return Exit.DONE if found else Exit.NOT_FOUND
+    return Exit.DONE if page.people else Exit.NOT_FOUND
 
 
-def _refs(person: JsonValue) -> list[str]:
-    by = member(person, "introducedBy")
-    introducers = [each for each in by if isinstance(each, str)] if isinstance(by, list) else []
-    return [text_member(person, "id"), *introducers]
-
-
-def _render(person: JsonValue, names: Names) -> str:
-    feed, *introducers = _refs(person)
-    line = names.name(feed)
-    if member(person, "looksLike"):
+def _render(person: ListedPerson, names: Names) -> str:
+    line = names.name(person.id)
+    if person.looks_like:
         line = f"{line} ({_('look-alike')})"
-    if member(person, "messageBytes"):
-        messages, files = (
-            WORDS.size(int(number_member(person, key))) for key in ("messageBytes", "fileBytes")
-        )
+    if person.message_bytes:
+        messages, files = WORDS.size(person.message_bytes), WORDS.size(person.file_bytes or 0)
         words = _("{name}: {messages} of messages, {files} of files")
         return words.format(name=line, messages=messages, files=files)
-    if member(person, "isBlockedPrivately"):
+    if person.is_blocked_privately:
         return _("{name}, blocked privately").format(name=line)
-    if text_member(person, "theirs") == "follows":
+    if person.theirs == "follows":
         return _("{name}, follows you").format(name=line)
-    if introducers:
-        who = ", ".join(map(names.name, introducers))
+    if person.introduced_by:
+        who = ", ".join(map(names.name, person.introduced_by))
         return _("{name}, followed by {people}").format(name=line, people=who)
     return line
-
-
-def _say_what_else(session: Session, answer: JsonValue, *, has_people: bool) -> None:
-    before = member(answer, "before")
-    if isinstance(before, int):
-        session.out.words(_("For more, add: --before {number}").format(number=before))
-    elif not has_people:
-        session.out.words(_("Nobody."))

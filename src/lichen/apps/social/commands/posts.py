@@ -4,7 +4,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+import msgspec
 
+from lichen.apps.social.api import Delete, Edit, History, Post
 from lichen.cli.again import giving_back
 from lichen.cli.attaching import with_files
 from lichen.cli.command import OPENS_DATA, command, usage_error
@@ -170,31 +172,31 @@ async def post_command(
                 is_private=bool(people),
                 is_dry_run=is_dry_run,
             )
-            request: dict[str, JsonValue] = {"text": text, "dryRun": is_dry_run}
-            if root is not None:
-                request["root"] = await resolve(client, root, MESSAGE)
-            chosen: dict[str, JsonValue] = {
-                "asWritten": is_as_written,
-                "fork": is_fork,
-                "contentWarning": warning,
-            }
-            request |= {name: value for name, value in chosen.items() if value}
+            request = Post(
+                text,
+                root=None if root is None else await resolve(client, root, MESSAGE),
+                fork=is_fork,
+                channel=channel,
+                content_warning=warning or "",
+                as_written=is_as_written,
+                dry_run=is_dry_run,
+            )
+            members: dict[str, JsonValue] = msgspec.to_builtins(request)
             if people:
-                request["people"] = [await resolve(client, who, FEED) for who in people]
-                request["mentions"] = await parse_mentions(client, mentions)
-                sent = await say(session, client, request, is_piped=is_piped, way=PRIVATELY)
+                # Apart from these two, private.write has the members of a post.
+                members["people"] = [await resolve(client, who, FEED) for who in people]
+                members["mentions"] = await parse_mentions(client, mentions)
+                sent = await say(session, client, members, is_piped=is_piped, way=PRIVATELY)
                 await _report_private(session, client, sent)
                 return
-            if channel is not None:
-                request["channel"] = channel
             if mentions:
-                request["people"] = await parse_mentions(client, mentions)
-            answer = await say(session, client, request, is_piped=is_piped)
+                members["people"] = await parse_mentions(client, mentions)
+            answer = await say(session, client, members, is_piped=is_piped)
         report_published(session.out, answer, _("Next: lichen log --follow"))
 
 
 async def _report_private(session: Session, client: "Client", answer: JsonValue) -> None:
-    """Say who can read a private message, and what became of it."""
+    """Print the outcome of a private post, and who can read it."""
     people, names = member(answer, "people"), Names(client)
     readers = [str(each) for each in people] if isinstance(people, list) else []
     await names.learn(readers)
@@ -213,10 +215,6 @@ async def _report_private(session: Session, client: "Client", answer: JsonValue)
         session.out.words(_("Readable by you alone."))
     if message is None:
         session.out.words(_("Nothing was published."))
-
-
-
-
 
 
 @command(
@@ -243,13 +241,9 @@ async def edit_command(
     """
     body = read_stdin(encoding).strip() if text == "-" else text
     async with session.client() as client:
-        request: dict[str, JsonValue] = {
-            "id": await resolve(client, message, MESSAGE),
-            "text": body,
-            "people": await parse_mentions(client, mentions),
-            "dryRun": is_dry_run,
-        }
-        answer = await say(session, client, request, is_piped=text == "-", way=Way("social.edit"))
+        request = Edit(await resolve(client, message, MESSAGE), body, dry_run=is_dry_run)
+        members = msgspec.to_builtins(request) | {"people": await parse_mentions(client, mentions)}
+        answer = await say(session, client, members, is_piped=text == "-", way=Way(Edit.METHOD))
     report_published(session.out, answer, _("Other apps may still show the original."))
 
 
@@ -264,7 +258,7 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     """
     async with session.client() as client:
         key = await resolve(client, message, MESSAGE)
-        answer = await client.call("social.delete", {"id": key, "dryRun": is_dry_run})
+        answer = await Delete(key, dry_run=is_dry_run).call(client)
     report_published(session.out, answer, _("Other apps may still show it."))
 
 
@@ -275,12 +269,12 @@ async def history_command(session: Session, since: Since, message: str) -> None:
     """Show the texts that a post has had, newest first."""
     async with session.client() as client:
         key, version = await resolve(client, message, MESSAGE), None
-        async for version in client.source("social.history", {"id": key}):
-            if not since.holds(number_member(version, "timestamp")):
+        async for version in History(key).stream(client):
+            if not since.holds(version.timestamp):
                 continue
-            time, by = local_time(number_member(version, "timestamp")), text_member(version, "key")
+            time, by = local_time(version.timestamp), version.key
             head = f"{time}  {_('original') if by == key else _('edited')}  {short_id(by)}"
-            text = indented(clean_block(text_member(version, "text")))
+            text = indented(clean_block(version.text))
             session.out.value(version, f"{head}\n{text}\n")
         await tell_missing(session.out, client)
     if version is None:

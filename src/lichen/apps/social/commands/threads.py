@@ -3,7 +3,16 @@
 import click
 import msgspec
 
-from lichen.apps.social.api import FILTERS, Reason
+from lichen.apps.social.api import (
+    ALL,
+    FILTERS,
+    Home,
+    HomeThread,
+    ListChannels,
+    Subscribe,
+    Thread,
+    lossless_json,
+)
 from lichen.cli.command import OPENS_DATA, command, limit_option, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
@@ -11,54 +20,15 @@ from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.output import Output
 from lichen.cli.publishing import report_published
 from lichen.cli.rendering import INDENT, show_messages, written_ms
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session, member, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
 from lichen.people.hiding.rules import Cause
+
 before_option = click.option(
     "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue an earlier list.")
 )
-
-
-@command(
-    "thread",
-    examples=("lichen thread %Kwa6Ey", "lichen thread %Kwa6Ey --json | jq -r .key"),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
-)
-@click.argument("message", metavar="ID")
-@click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
-@since_option
-async def thread_command(session: Session, since: Since, message: str, hidden: bool) -> None:
-    """Show the thread a message belongs to: each message after those it replies to.
-
-    Missing messages that others refer to are shown as gaps.
-    """
-    async with session.client() as client:
-        key = await resolve(client, message, MESSAGE)
-        names = Names(client)
-        async for item in client.source(
-            "social.thread", {"id": key, "hidden": True} if hidden else key
-        ):
-            if not since.holds(written_ms(item)):
-                continue
-            if member(item, "isMissing"):
-                gap = _("··· {id} is missing").format(id=short_id(text_member(item, "key")))
-                session.out.value(item, INDENT + gap + "\n")
-            elif why := member(item, "hidden"):
-                gap = _("··· hidden; --hidden shows it.") + " " + await cause_line(why, names)
-                session.out.value(item, INDENT + gap + "\n")
-            else:
-                content = member(item, "value", "content")
-                if member(item, "title") and isinstance(content, dict) and not session.out.is_json:
-                    content["title"] = member(item, "title")
-                await show_messages(session.out, names, [item])
-        await tell_missing(session.out, client)
-
-
-
-
 
 
 @command(
@@ -75,17 +45,19 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
 @limit_option(12)
 @before_option
 @since_option
-async def home_command(session: Session, since: Since, **options: JsonValue) -> None:
+async def home_command(
+    session: Session, since: Since, show: str | None, hidden: bool, limit: int, before: int | None
+) -> None:
     """Show the threads of people you follow, friends of friends and your channels, and why."""
-    out, options["since"] = session.out, since.ms
+    out, request = session.out, Home(show or ALL, hidden, limit, before, since.ms)
     async with session.client() as client:
-        answer, names = await client.call("social.home", options), Names(client)
+        page, names = await request.call(client), Names(client)
         own = text_member(await client.call("whoami"), "id")
-        for each in _listed(answer, "threads"):
-            out.value(each, out.style(await _reason_line(each, names, own), "dim"))
-            if not out.is_json and (root := member(each, "root")):
-                await show_messages(out, names, [root])
-        _end(out, answer, is_empty=not member(answer, "threads"))
+        for each in page.threads:
+            out.value(lossless_json(each), out.style(await _reason_line(each, names, own), "dim"))
+            if not out.is_json and each.root:
+                await show_messages(out, names, [each.root])
+        _end(out, page.older_before, is_empty=not page.threads)
         await tell_missing(out, client)
 
 
@@ -105,22 +77,54 @@ async def channels_command(
         raise usage_error(_("Give either --subscribe or --unsubscribe."))
     async with session.client() as client:
         if subscribe is not None or unsubscribe is not None:
-            asked: JsonValue = {"channel": subscribe or unsubscribe, "subscribed": bool(subscribe)}
-            report_published(session.out, await client.call("social.subscribe", asked), "")
+            request = Subscribe(subscribe or unsubscribe or "", bool(subscribe))
+            report_published(session.out, await request.call(client), "")
             return
-        answer = await client.call("social.channels", {"before": before})
-        found = [*_listed(answer, "subscribed"), *_listed(answer, "others")]
+        page = await ListChannels(before).call(client)
+        found = [*page.subscribed, *page.others]
         for each in found:
-            posts, name = number_member(each, "posts"), clean_line(text_member(each, "name"))
-            state = "  " + _("subscribed") if member(each, "isSubscribed") else ""
-            session.out.value(each, f"{'99+' if posts > 99 else posts:>4}  #{name}{state}")
-        _end(session.out, answer, is_empty=not found)
+            posts = "99+" if each.posts > 99 else each.posts
+            state = "  " + _("subscribed") if each.is_subscribed else ""
+            session.out.value(each, f"{posts:>4}  #{clean_line(each.name)}{state}")
+        _end(session.out, page.older_before, is_empty=not found)
         await tell_missing(session.out, client)
 
 
-async def cause_line(hidden: JsonValue, names: Names) -> str:
-    """Return why a message is hidden."""
-    cause = msgspec.convert(hidden, Cause)
+@command(
+    "thread",
+    examples=("lichen thread %Kwa6Ey", "lichen thread %Kwa6Ey --json | jq -r .key"),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+)
+@click.argument("message", metavar="ID")
+@click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
+@since_option
+async def thread_command(session: Session, since: Since, message: str, hidden: bool) -> None:
+    """Show the thread a message belongs to: each message after those it replies to.
+
+    Missing messages that others refer to are shown as gaps.
+    """
+    async with session.client() as client:
+        key = await resolve(client, message, MESSAGE)
+        names = Names(client)
+        async for item in Thread(key, hidden).stream(client):
+            if not since.holds(written_ms(item)):
+                continue
+            if member(item, "isMissing"):
+                gap = _("··· {id} is missing").format(id=short_id(text_member(item, "key")))
+                session.out.value(item, INDENT + gap + "\n")
+            elif why := member(item, "hidden"):
+                cause = await _cause_line(msgspec.convert(why, Cause), names)
+                gap = _("··· hidden; --hidden shows it.") + " " + cause
+                session.out.value(item, INDENT + gap + "\n")
+            else:
+                content = member(item, "value", "content")
+                if member(item, "title") and isinstance(content, dict) and not session.out.is_json:
+                    content["title"] = member(item, "title")
+                await show_messages(session.out, names, [item])
+        await tell_missing(session.out, client)
+
+
+async def _cause_line(cause: Cause, names: Names) -> str:
     return cause.sentence(WORDS).format(people=await _named(cause.named, names))
 
 
@@ -129,26 +133,22 @@ async def _named(feeds: tuple[str, ...], names: Names) -> str:
     return ", ".join(map(names.name, feeds))
 
 
-async def _reason_line(thread: JsonValue, names: Names, own: str) -> str:
-    reason, count = msgspec.convert(member(thread, "reason"), Reason), member(thread, "replies")
+async def _reason_line(thread: HomeThread, names: Names, own: str) -> str:
+    reason, count = thread.reason, thread.replies
     people, by = await _named(reason.feeds, names), await _named(reason.by, names)
     parts = [reason.sentence(WORDS, own).format(people=people, by=by, channel=f"#{reason.channel}")]
-    if isinstance(count, int) and count:
+    if count:
         parts.append(WORDS.ngettext("{n} reply", "{n} replies", count).format(n=count))
-    if hidden := member(thread, "hidden"):
-        parts.append(await cause_line(hidden, names))
-    if not member(thread, "root"):
-        parts.append(_("··· {id} is missing").format(id=short_id(text_member(thread, "thread"))))
+    if thread.hidden:
+        parts.append(await _cause_line(thread.hidden, names))
+    if not thread.root:
+        parts.append(_("··· {id} is missing").format(id=short_id(thread.thread)))
     return clean_line(" · ".join(parts))
 
 
-def _end(out: Output, answer: JsonValue, *, is_empty: bool) -> None:
+def _end(out: Output, before: int | None, *, is_empty: bool) -> None:
     out.flush()
-    if before := member(answer, "olderBefore"):
+    if before:
         out.words(_("For older items add: --before {n}").format(n=before))
     elif is_empty:
         out.words(_("Nothing here yet"))
-
-
-def _listed(value: JsonValue, name: str) -> list[JsonValue]:
-    return found if isinstance(found := member(value, name), list) else []

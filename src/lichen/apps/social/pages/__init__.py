@@ -1,6 +1,6 @@
 """The pages of the social app."""
 
-from lichen.apps.social.pages.composer import react, save_draft, show_write, write
+from lichen.apps.social.pages.composer import save_draft, show_write, write
 from lichen.apps.social.pages.names import NAMING_PAGES
 from lichen.apps.social.pages.people import (
     relate,
@@ -9,6 +9,7 @@ from lichen.apps.social.pages.people import (
     show_people,
     show_profile,
 )
+from lichen.apps.social.pages.reactions import react
 from lichen.apps.social.pages.revisions import REVISING_PAGES
 from lichen.apps.social.pages.search import search_typed, show_search
 from lichen.apps.social.pages.suggestions import suggest

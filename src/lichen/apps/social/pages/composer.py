@@ -1,7 +1,7 @@
-"""Writing: the composer with its preview, replies, reactions, drafts. Nothing typed is ever lost.
+"""The composer: writing, previewing and publishing posts and replies.
 
-Each step keeps a draft on this machine first; only a message that was published takes it away. A
-form that was sent before says nothing again, also when the peer was restarted in between.
+Every step saves a draft first, and only publishing deletes it, so no input is lost. A form that is
+submitted twice publishes once, even across a restart of the peer.
 """
 
 import asyncio
@@ -10,15 +10,13 @@ from contextlib import suppress
 import msgspec
 
 from lichen.apps.social import content as social
+from lichen.apps.social.api import Post
 from lichen.apps.social.holds import wait_of
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.duplicates import find_held, find_published
-from lichen.apps.social.pages.reactions import back_of, show_reactions
 from lichen.apps.social.pages.undo import Held, held_posts, hold_post, path_of_post
 from lichen.apps.social.posts import post, post_content, resolve_post
 from lichen.apps.social.queries import threads
-from lichen.apps.social.service import vote
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, normalize_channel
 from lichen.node.attachments.attaching import attach_files, file_mentions, text_in
@@ -27,7 +25,6 @@ from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import message_at
 from lichen.node.posts.entries import Entry, read_entry
 from lichen.people.mentioning import Choices, Resolved
 from lichen.store.errors import StoreError
@@ -35,7 +32,14 @@ from lichen.store.records import Records
 
 
 class Composer(msgspec.Struct, frozen=True):
-    """A form to write in: what is answered, what is typed so far, how much room there is.
+    """The state of a form for a post or a reply.
+
+    ``place`` is the key of its draft, and ``is_kept`` means that the text came from there.
+    ``answers`` is the message being replied to in the thread ``root``, or None for the whole
+    thread; ``answered`` is that message if it is stored. ``since`` is the owner's latest sequence
+    when the form was rendered. ``used`` and ``limit`` are UTF-16 units of the signed message, or 0
+    if not shown. ``said`` is the text with its mentions resolved by ``choices``. ``held`` lists
+    other pending or failed posts. ``is_undone`` means that this post was held and then undone.
 
     ``place`` is that of its draft; ``is_kept``: the text comes from there. ``answers`` is the
     message of the thread ``root`` that is answered, None for the thread as a whole, and
@@ -64,17 +68,17 @@ class Composer(msgspec.Struct, frozen=True):
 
     @property
     def was(self) -> str:
-        """Return by what the peer knows which text the page shows."""
+        """Return a digest of the displayed text, to detect edits in another window."""
         return digest_of(self.text)
 
     @property
     def question(self) -> str:
-        """Return the first words of what is answered."""
+        """Return the first words of the message being replied to."""
         return "" if self.answered is None else threads.title_of(self.answered)
 
 
 def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
-    """Return the composer of a place with what was typed there before; not measured yet."""
+    """Return the composer for a new post or a thread, with its draft but without sizes."""
     purpose = root or drafts.NEW
     held = held_posts(visit)
     draft = drafts.find_draft(visit, purpose)
@@ -82,7 +86,7 @@ def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
     fields = {} if draft is None else draft.fields
     asked = visit.query.get("answer")
     answers = fields.get(drafts.ANSWERS) if asked is None else _message_in(asked)
-    return _in_sight(
+    return _refreshed(
         visit,
         Composer(
             place,
@@ -105,8 +109,8 @@ def _message_in(segment: str) -> str | None:
         return None
 
 
-def _in_sight(visit: Visit, composer: Composer) -> Composer:
-    """Return a composer as a page shows it now: with what is answered, after the last message."""
+def _refreshed(visit: Visit, composer: Composer) -> Composer:
+    """Return a composer with the answered message and the owner's latest sequence filled in."""
     log = visit.peer.log
     stored = None if composer.answers is None else log.get(composer.answers)
     answered = None if stored is None else read_entry(stored)
@@ -137,21 +141,23 @@ def _measured(store: Peer, own: FeedId, composer: Composer) -> Composer:
 
 
 def _resolved(store: Records, own: FeedId, composer: Composer) -> Resolved:
-    """Return what is typed with whom it names; those in the thread are known by it."""
+    """Return the text with its mentions resolved, including the authors in the thread."""
     root = composer.root
     answered = [] if root is None else [root, threads.thread_root(store, root)]
     return resolve_post(store, own, composer.text, composer.choices, answered)
 
 
 def _branch(store: Records, composer: Composer) -> list[MsgId]:
-    """Return what an answer to one message continues; nothing for one to the whole thread."""
+    """Return the ``branch`` of a reply to one message; empty for a reply to the whole thread."""
     if composer.root is None or composer.answers is None:
         return []
     return threads.branch_to(store, composer.root, composer.answers)
 
 
 def _typed(visit: Visit) -> Composer:
-    """Return the composer with what a form holds; a draft of it is kept at once. Raises ApiError.
+    """Return the composer for a submitted form, and save its draft. Raises ApiError.
+
+    A reply to an invalid id is refused rather than published as a new post.
 
     What answers a message that cannot be is no new post: it was meant for one thread.
     """
@@ -175,7 +181,7 @@ def _typed(visit: Visit) -> Composer:
         choices=choices_in(form),
         warning=form.get(drafts.WARNING, "").strip(),
     )
-    # Where a draft cannot be kept (too long, disk full), the page that answers holds the text.
+    # If the draft cannot be saved (too long, disk full), the response still contains the text.
     with suppress(StoreError):
         drafts.save(visit, composer.place, form)
     return composer
@@ -193,10 +199,10 @@ async def _show_composer(
     is_preview: bool = False,
     is_asked: bool = False,
     has_new_files: bool = False,
-    fault: ApiError | None = None,
+    error: ApiError | None = None,
 ) -> Answer:
     await visit.peer.folded()
-    composer = _in_sight(visit, composer)
+    composer = _refreshed(visit, composer)
     composer = await asyncio.to_thread(_measured, visit.peer, visit.peer.id, composer)
     mentions = social.mentions_in(composer.said.text)
     people = [FeedId(each.link) for each in mentions if each.link.startswith("@")]
@@ -212,31 +218,33 @@ async def _show_composer(
             "is_preview": is_preview and bool(composer.text.strip()),
             "is_asked": is_asked,
             "has_new_files": has_new_files,
-            "fault": fault,
+            "fault": error,
             "named": people,
             "begun": begun,
             "faces": await visit.peer.faces(shown),
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
 
 
 async def write(visit: Visit) -> Answer:
-    """Publish what a form holds, show how it will look, or move it to another place.
+    """Publish or preview a form's post, or move it to another thread.
+
+    If a name in it matches several people, the form is shown again to ask which is meant.
 
     Where several people fit a name in it, the form comes back and asks.
     """
     try:
         written = await attach_files(visit, is_private=False)
-    except ApiError as fault:
-        return await _show_composer(visit, _typed(visit), fault=fault)
+    except ApiError as error:
+        return await _show_composer(visit, _typed(visit), error=error)
     visit = msgspec.structs.replace(visit, form={**visit.form, "text": written.text})
     composer = _typed(visit)
     act = visit.form.get("act")
     if act == "thread" and composer.root is not None:
-        return _answer_thread(visit, composer)
+        return _reply_to_thread(visit, composer)
     if act == "side" and composer.answers is not None:
-        return _answer_aside(visit, composer)
+        return _move_to_side_thread(visit, composer)
     if act == "preview" or written.has_new:
         return await _show_composer(visit, composer, is_preview=True, has_new_files=written.has_new)
     key = await asyncio.to_thread(find_published, visit, composer.root)
@@ -251,57 +259,55 @@ async def write(visit: Visit) -> Answer:
             return await _show_composer(visit, composer, is_asked=True)
         try:
             path = await _publish(visit, composer, said)
-        except ApiError as fault:
-            return await _show_composer(visit, composer, is_preview=True, fault=fault)
-    # It is said: a draft that cannot be dropped must not make anybody say it again.
+        except ApiError as error:
+            return await _show_composer(visit, composer, is_preview=True, error=error)
+    # The post is published: failing to drop its draft must not make the user send it again.
     with suppress(StoreError):
         drafts.drop(visit, composer.place)
     return Moved(path)
 
 
 async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
-    """Publish a post, or hold it with ``?hold``; return where it is. Raises ApiError.
+    """Publish a post, or hold it with ``?hold``; return its path. Raises ApiError.
+
+    A post that would be refused after the wait is refused at once.
 
     What would be refused after the wait is refused now.
     """
     peer = visit.peer
     is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.standing().is_guarded
-    made = await post(peer, {**_options(composer, said), "dryRun": is_held})
-    if made.stored is None:
-        return f"/write/held/{hold_post(visit, composer.root, made.content)}"
-    return _path_of(composer, made.stored.key)
+    request = Post(
+        composer.text,
+        root=composer.root,
+        # If the root is itself a reply, this is its side thread.
+        fork=composer.root is not None,
+        answers=composer.answers,
+        channel=composer.channel or None,
+        content_warning=composer.warning,
+        people={each.name: each.feed for each in said.named},
+        dry_run=is_held,
+    )
+    result = await post(peer, request)
+    if result.message:
+        return _path_of(composer, MsgId(str(result.message["key"])))
+    assert result.content, "a dry run returns the content"
+    return f"/write/held/{hold_post(visit, composer.root, result.content)}"
 
 
 def _path_of(composer: Composer, key: MsgId) -> str:
     return f"/thread/{segment_of(key)}" if composer.root is None else path_of_post(key)
 
 
-def _options(composer: Composer, said: Resolved) -> dict[str, JsonValue]:
-    options: dict[str, JsonValue] = {
-        "text": composer.text,
-        "people": {each.name: each.feed for each in said.named},
-        "contentWarning": composer.warning,
-    }
-    if composer.root is not None:
-        options["root"] = composer.root
-        # The root of a thread that is itself a reply is that of a side thread.
-        options["fork"] = True
-        options["answers"] = composer.answers
-    if composer.channel:
-        options["channel"] = composer.channel
-    return options
-
-
-def _answer_thread(visit: Visit, composer: Composer) -> Moved:
-    """Go back to answering the thread as a whole, with what is typed."""
+def _reply_to_thread(visit: Visit, composer: Composer) -> Moved:
+    """Turn the draft into a reply to the whole thread."""
     assert composer.root is not None, "a reply has a thread"
     with suppress(StoreError):
         drafts.save(visit, composer.place, {**visit.form, drafts.ANSWERS: ""})
     return Moved(f"/thread/{segment_of(composer.root)}?side&answer=#reply")
 
 
-def _answer_aside(visit: Visit, composer: Composer) -> Moved:
-    """Move what is typed to the side thread that begins at the message that is answered."""
+def _move_to_side_thread(visit: Visit, composer: Composer) -> Moved:
+    """Move the draft to the side thread that starts at the answered message."""
     assert composer.answers is not None, "a side thread begins at a message"
     moved = drafts.Draft(drafts.new_place(composer.answers), {}, 0)
     drafts.save(visit, moved.place, visit.form)
@@ -310,7 +316,7 @@ def _answer_aside(visit: Visit, composer: Composer) -> Moved:
 
 
 async def save_draft(visit: Visit) -> Answer:
-    """Keep what is typed so far in any form; what was said or is held by now is no draft."""
+    """Save the draft of any form, unless its post is already published or held."""
     purpose = drafts.purpose_in(visit.form)
     place = drafts.place_in(visit, purpose)
     root = MsgId(purpose) if is_msg_id(purpose) else None
@@ -320,17 +326,3 @@ async def save_draft(visit: Visit) -> Answer:
     else:
         drafts.drop(visit, place)
     return Sent(b"", "text/plain")
-
-
-async def react(visit: Visit) -> Answer:
-    """Like a message, by an expression if one is given, or take the like back."""
-    key = message_at(visit)
-    options: dict[str, JsonValue] = {"id": key, "value": int(visit.form.get("value") == "1")}
-    if options["value"]:
-        options["expression"] = visit.form.get("expression", "").strip()
-    try:
-        async with visit.peer.lock("social.vote"):
-            await vote(visit.peer, options)
-    except ApiError as fault:
-        return await show_reactions(visit, key, fault)
-    return Moved(f"{back_of(visit, key)}#m-{segment_of(key)}")

@@ -1,9 +1,9 @@
-"""Drafts: what was typed in a form and is not said yet, kept on this machine until it is.
+"""Drafts: the contents of forms, stored on this machine until they are published.
 
-A draft has a place: what its form is for (``new`` for a post, the root of a thread, or a person),
-and a word that was drawn for the form. So two windows never write over each other's words. The text
-lies at the place itself, each other field at ``PLACE FIELD``. A program that keeps one draft for
-each purpose leaves the word out.
+A draft's key, its ``place``, consists of a purpose (``new`` for a post, the root of a thread, or a
+person) and a random token, its ``word``, so that two windows never overwrite each other. The text
+is stored at the place itself, and every other field at ``PLACE FIELD``. A program that needs only
+one draft for each purpose omits the token.
 """
 
 import re
@@ -18,13 +18,13 @@ from lichen.node.page import Visit, digest_of
 from lichen.node.paths import segment_of
 
 NEW = "new"
-"""What a post is for that answers nothing."""
+"""The purpose of a post that is not a reply."""
 TEXT = "text"
 ANSWERS = "answers"
-"""The field that names the message of a thread that is answered."""
+"""The field that names the message being replied to."""
 WARNING = "warning"
 HELD = "held"
-"""Marks a draft that was to be published, with the number of the last own message at that time."""
+"""Marks the draft of a held post. Its value is the owner's latest sequence at that time."""
 FIELDS = (TEXT, "description", "name", "channel", WARNING, ANSWERS, HELD)
 TYPED = frozenset(FIELDS) - {ANSWERS, HELD}
 
@@ -34,7 +34,7 @@ _match_key = re.compile(
 
 
 class Draft(msgspec.Struct, frozen=True):
-    """What was typed in a form, by field, and when a field was last kept."""
+    """The fields of a form, and when one was last saved."""
 
     place: str
     fields: dict[str, str]
@@ -47,12 +47,12 @@ class Draft(msgspec.Struct, frozen=True):
 
     @property
     def word(self) -> str:
-        """Return the word of the form, by which a link finds the draft; may be empty."""
+        """Return the token by which a link finds the draft; it may be empty."""
         return self.place.partition(" ")[2]
 
     @property
     def path(self) -> str:
-        """Return the path of the page that goes on with it."""
+        """Return the path of the page that resumes the draft."""
         if is_feed_id(self.purpose):
             return f"/people/{segment_of(self.purpose)}/edit?draft={self.word}"
         if is_msg_id(self.purpose):
@@ -61,22 +61,24 @@ class Draft(msgspec.Struct, frozen=True):
 
     @property
     def channel(self) -> str:
-        """Return the channel that was typed, or nothing."""
+        """Return the typed channel, or an empty string."""
         return self.fields.get("channel", "")
 
     @property
     def words(self) -> str:
-        """Return what stands for the draft in a list."""
+        """Return the text that represents the draft in a list."""
         return next(self.fields[name] for name in FIELDS if name in self.fields)
 
 
 def new_place(purpose: str) -> str:
-    """Return a place that no other form has."""
+    """Return a new, unique place."""
     return f"{purpose} {secrets.token_urlsafe(12)}"
 
 
 def place_in(visit: Visit, purpose: str) -> str:
-    """Return the place that a form names if it is one for this purpose, else that without a word.
+    """Return the place that a form names if it has this purpose, else the one without a token.
+
+    If the stored text has changed since the page was rendered, the form gets a new place.
 
     A page that shows another text than is kept there was open while that text was written: what it
     sends gets a place of its own.
@@ -85,37 +87,39 @@ def place_in(visit: Visit, purpose: str) -> str:
     found = _match_key(place)
     if found is None or found[2] != purpose or found[3]:
         return purpose
-    kept, shown = visit.peer.desk.draft(place), visit.form.get("was")
-    if kept is None or shown is None or kept.text == visit.form.get(TEXT):
+    saved, shown = visit.peer.desk.draft(place), visit.form.get("was")
+    if saved is None or shown is None or saved.text == visit.form.get(TEXT):
         return place
-    return place if digest_of(kept.text) == shown else new_place(purpose)
+    return place if digest_of(saved.text) == shown else new_place(purpose)
 
 
 def purpose_in(form: Mapping[str, str]) -> str:
-    """Return what the form is for whose draft a page sends."""
+    """Return the purpose of a submitted draft."""
     named = form.get("draft", "").partition(" ")[0] or form.get("root", "")
     return named if is_msg_id(named) or is_feed_id(named) else NEW
 
 
 def drafts(visit: Visit) -> list[Draft]:
-    """Return the drafts that can be changed: all but those that wait to be signed."""
+    """Return the editable drafts: all except those waiting to be signed."""
     waiting = {word for word, hold in holds_of(visit.peer).items() if hold.is_pending}
     return [draft for draft in all_drafts(visit) if draft.word not in waiting]
 
 
 def all_drafts(visit: Visit) -> list[Draft]:
-    """Return all drafts, the one kept last first."""
+    """Return all drafts, the last saved first."""
     found: dict[str, Draft] = {}
-    for key, kept in visit.peer.desk.drafts().items():
+    for key, saved in visit.peer.desk.drafts().items():
         parts = _match_key(key)
         if parts is not None:
-            draft = found.setdefault(parts[1], Draft(parts[1], {}, kept.saved_ms))
-            draft.fields[parts[3] or TEXT] = kept.text
+            draft = found.setdefault(parts[1], Draft(parts[1], {}, saved.saved_ms))
+            draft.fields[parts[3] or TEXT] = saved.text
     return [draft for draft in found.values() if TYPED & draft.fields.keys()]
 
 
 def find_draft(visit: Visit, purpose: str) -> Draft | None:
-    """Return the draft that a page goes on with: the one it names, else the last for its purpose.
+    """Return the draft that a page resumes: the one it names, else the latest for its purpose.
+
+    Return None if there is none, with ``?anew``, or if the draft is for another channel.
 
     None where there is none, where something else is to be begun (``?anew``), or where it is for
     another channel than the page.
@@ -131,7 +135,7 @@ def find_draft(visit: Visit, purpose: str) -> Draft | None:
 
 
 def save(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
-    """Keep what is typed in a form; nothing at all drops the draft. Raises StoreError."""
+    """Save the fields of a form; an empty form deletes the draft. Raises StoreError."""
     if not any(fields.get(name, "").strip() for name in TYPED):
         drop(visit, place)
         return
@@ -145,7 +149,7 @@ def save(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
 
 
 def drop(visit: Visit, place: str) -> None:
-    """Forget a draft: it was said, or given up. Raises StoreError."""
+    """Delete a draft. Raises StoreError."""
     for name in FIELDS:
         visit.peer.desk.drop_draft(_key(place, name))
 

@@ -1,4 +1,4 @@
-"""Whether a form was sent before: its post is in the log, or is being held."""
+"""Detects a form that is submitted twice: its post is already in the log, or is being held."""
 
 from collections.abc import Mapping
 
@@ -14,11 +14,14 @@ from lichen.text.names import unlink_names
 
 NUMBER_DIGITS_MAX = 16
 OWN_POSTS_SEARCHED_MAX = 100
-"""Own messages among which one is looked for that a form has published already."""
+"""The number of the owner's latest messages that are searched for a duplicate."""
 
 
 def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
-    """Return the post that a form has published already, None if it has not.
+    """Return the post that a form has already published, or None.
+
+    A post counts if it has the same text and place and is newer than the form. This happens when
+    the response to the first submission was lost.
 
     The same words at the same place, later than the form was made: its answer got lost on the way.
     """
@@ -27,7 +30,7 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
     if since is None or since >= last:
         return None
     answers = tuple(filter(None, [form.get(ANSWERS)]))
-    # A mention may be published with another name than was typed.
+    # A mention may have been published under another name than was typed.
     named = resolve_post(visit.peer, own, form.get(TEXT, ""), choices_in(form)).text
     typed = (_typed(form, root), _typed({**form, TEXT: named}, root))
     for sequence in range(last, max(since, last - OWN_POSTS_SEARCHED_MAX), -1):
@@ -35,24 +38,29 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
         entry = None if stored is None else read_entry(stored)
         if entry is not None and entry.type == "post":
             warning = entry.content.get("contentWarning", "")
-            said = (unlink_names(entry.text).rstrip(), entry.place.root, entry.channel, warning)
-            if said in typed and entry.place.branch[: len(answers)] == answers:
+            published = (
+                unlink_names(entry.text).rstrip(),
+                entry.place.root,
+                entry.channel,
+                warning,
+            )
+            if published in typed and entry.place.branch[: len(answers)] == answers:
                 return entry.key
     return None
 
 
 def find_held(visit: Visit, root: MsgId | None) -> str | None:
-    """Return the word of the hold that has the post of a form, or has signed it since."""
-    gist, since = fingerprint_of(visit.form, root), number_of(visit.form, "since")
+    """Return the token of the hold that is holding a form's post, or has since signed it."""
+    fingerprint, since = fingerprint_of(visit.form, root), number_of(visit.form, "since")
     for word, hold in holds_of(visit.peer).items():
         is_later = hold.stored is not None and since is not None and hold.stored.sequence > since
-        if hold.gist == gist and (hold.is_pending or is_later):
+        if hold.fingerprint == fingerprint and (hold.is_pending or is_later):
             return word
     return None
 
 
 def fingerprint_of(form: Mapping[str, str], root: MsgId | None) -> str:
-    """Return what is equal for forms that say the same at the same place."""
+    """Return a digest that is equal for forms with the same text and place."""
     return digest_of((_typed(form, root), form.get(ANSWERS, "")))
 
 

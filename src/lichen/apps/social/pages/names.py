@@ -1,9 +1,15 @@
-"""The page ``/names?id=ID``. It keeps no draft, because drafts of this app are not encrypted."""
+"""The page ``/names?id=ID``. It saves no draft, because this app's drafts are not encrypted."""
 
 from urllib.parse import urlencode
 
-from lichen.apps.social.names import USERS_MAX, all_names, parse_subject, set_private_name
-from lichen.apps.social.service import set_profile
+from lichen.apps.social.api import SetPrivateName, SetProfile
+from lichen.apps.social.names import (
+    USERS_MAX,
+    all_names,
+    parse_subject,
+    set_private_name,
+    set_profile,
+)
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.errors import ApiError
@@ -11,7 +17,7 @@ from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.words import N_
 
 
-async def show_names(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_names(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show who uses which name for a subject, and the forms to give one."""
     subject = _subject(visit)
     names = await all_names(visit.peer, subject)
@@ -26,25 +32,28 @@ async def show_names(visit: Visit, fault: ApiError | None = None) -> Answer:
             "private": visit.form.get("private", given.get("private", "")),
             "public": visit.form.get("public", given.get("mine", "")),
             "is_secret": _is_secret(visit, subject),
-            "fault": fault,
+            "fault": error,
             "faces": await visit.peer.faces(feeds | {subject} if is_feed_id(subject) else feeds),
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
 
 
 async def give_name(visit: Visit) -> Answer:
-    """Give a subject a private or a public name; an empty field takes it back."""
+    """Give a subject a private or a public name; an empty field removes it."""
     subject = _subject(visit)
     field = "private" if "private" in visit.form or _is_secret(visit, subject) else "public"
     if field not in visit.form:
         raise ApiError("usage", N_("This form could not be read."))
-    act = set_private_name if field == "private" else set_profile
+    name = visit.form[field].strip() or None
     try:
-        async with visit.peer.lock("social.about"):
-            await act(visit.peer, {"id": subject, "name": visit.form[field].strip() or None})
-    except ApiError as fault:
-        return await show_names(visit, fault)
+        async with visit.peer.lock(SetProfile.LOCK):
+            if field == "private":
+                await set_private_name(visit.peer, SetPrivateName(subject, name))
+            else:
+                await set_profile(visit.peer, SetProfile(subject, name))
+    except ApiError as error:
+        return await show_names(visit, error)
     return Moved(f"/names?{urlencode({'id': subject})}")
 
 
@@ -53,7 +62,7 @@ def _subject(visit: Visit) -> str:
 
 
 def _is_secret(visit: Visit, subject: str) -> bool:
-    """Tell whether a public name would show that the owner can read a private message."""
+    """Return whether a public name would reveal that the owner can read a private message."""
     return is_msg_id(subject) and visit.peer.private.get(subject) is not None
 
 

@@ -1,43 +1,57 @@
-"""People: who is known here, a person's page, what I call them, follow and block."""
+"""The pages of people: lists, profiles, the profile form, following and blocking."""
 
 import asyncio
 import hashlib
 import re
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from typing import get_args
 
+import msgspec
+
+from lichen.apps.social.api import (
+    PEOPLE_KINDS,
+    Block,
+    ContactRequest,
+    Follow,
+    Published,
+    SetProfile,
+    Unfollow,
+)
+from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, storage, timeline
 from lichen.apps.social.queries.reactions import reactions
-from lichen.apps.social.service import block, follow, set_profile, unfollow
-from lichen.feed.canonical import JsonValue
+from lichen.apps.social.service import block, follow, unfollow
 from lichen.feed.message import FeedId
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.pictures import prepare_face
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
+from lichen.node.peer import Peer
 from lichen.node.posts.asking import feed_at, number_in
 from lichen.people.circle import Circle, circle_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.errors import StoreError
 
-RELATIONS = {"follow": follow, "unfollow": unfollow, "block": block}
-KINDS: dict[str, people.PeopleKind] = {kind: kind for kind in get_args(people.PeopleKind)}
+RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {
+    "follow": lambda peer, feed: follow(peer, Follow(feed)),
+    "unfollow": lambda peer, feed: unfollow(peer, Unfollow(feed)),
+    "block": lambda peer, feed: block(peer, Block(feed)),
+}
 _may_go_back_to = re.compile(
-    rf"/welcome|/network|/people(?:/[\w-]{{43}}(?=\?))?(?:\?kind=(?:{'|'.join(KINDS)})"
+    rf"/welcome|/network|/people(?:/[\w-]{{43}}(?=\?))?(?:\?kind=(?:{'|'.join(PEOPLE_KINDS)})"
     r"(?:&name=[\w./~+%-]{1,2000})?(?:&before=\d{1,18})?)?",
     re.ASCII,
 ).fullmatch
 
 
 async def show_people(visit: Visit) -> Answer:
-    """Show a list of people: one of mine, or one of the person whom the path names."""
+    """Show a list of people: the owner's, or that of the person in the path."""
     store, own = visit.peer, visit.peer.id
     await visit.peer.folded()
-    kind = KINDS.get(visit.query.get("kind") or visit.query.get("show", ""), "follows")
+    kind = PEOPLE_KINDS.get(visit.query.get("kind") or visit.query.get("show", ""), "follows")
     of = feed_at(visit) if "feed" in visit.path else own
     before = number_in(visit, "before")
     name = visit.query.get("name", "").strip()[:NAME_CHARACTERS_MAX]
@@ -58,7 +72,7 @@ async def show_people(visit: Visit) -> Answer:
 
 
 async def show_profile(visit: Visit) -> Answer:
-    """Show a person: names, words, how we relate, threads or replies."""
+    """Show a profile: names, description, relation, and threads or replies."""
     if visit.query.get("kind") in people.KINDS_OF_OTHERS:
         return await show_people(visit)
     store, feed = visit.peer, feed_at(visit)
@@ -99,7 +113,7 @@ def _person(
 
 
 _Written = tuple[dict[str, object], set[FeedId]]
-"""What a profile shows of somebody's posts, and who is named there."""
+"""The template data for a profile's posts, and the feeds that it names."""
 
 
 async def _threads(visit: Visit, circle: Circle, feed: FeedId, before: int | None) -> _Written:
@@ -126,55 +140,58 @@ async def relate(visit: Visit) -> Answer:
     act = RELATIONS.get(visit.form.get("act", ""))
     if act is None:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    async with visit.peer.lock("social.relation"):
-        await act(visit.peer, {"id": feed})
+    async with visit.peer.lock(ContactRequest.LOCK):
+        await act(visit.peer, feed)
     return _moved_back(visit, feed)
 
 
 def _moved_back(visit: Visit, feed: FeedId) -> Moved:
-    """Go back to the list that a form was in, or to the page of the person it was about."""
+    """Redirect to the list that contained the form, or else to the person's profile."""
     back = visit.form.get("back", "")
     return Moved(back if _may_go_back_to(back) else f"/people/{segment_of(feed)}")
 
 
 async def show_edit(visit: Visit) -> Answer:
-    """Show the form for a person's name, words and picture."""
+    """Show the form for a person's name, description and picture."""
     store, own, feed = visit.peer, visit.peer.id, feed_at(visit)
     await visit.peer.folded()
     profile = await asyncio.to_thread(profiles.open_profile, store, own, feed)
-    # For others it is one's own name for them, which is not what they call themselves.
+    # For another person the form edits the owner's name for them, not their own.
     name = profile.own_name if feed == own else profile.petname
-    said = {"name": name or "", "description": (profile.description or "") if feed == own else ""}
+    published = {
+        "name": name or "",
+        "description": (profile.description or "") if feed == own else "",
+    }
     draft = drafts.find_draft(visit, feed)
-    if draft is not None and said == {**said, **draft.fields}:
-        drafts.drop(visit, draft.place)  # it has been said in the meantime
+    if draft is not None and published == {**published, **draft.fields}:
+        drafts.drop(visit, draft.place)  # it has been published in the meantime
         draft = None
-    return await _show_form(visit, profile, said, draft)
+    return await _show_form(visit, profile, published, draft)
 
 
 async def _show_form(
     visit: Visit,
     profile: profiles.Profile,
-    said: Mapping[str, str],
+    published: Mapping[str, str],
     draft: drafts.Draft | None,
-    fault: ApiError | None = None,
+    error: ApiError | None = None,
 ) -> Answer:
     return Shown(
         "social/edit.html",
         {
             "profile": profile,
-            "typed": {**said, **(draft.fields if draft else {})},
+            "typed": {**published, **(draft.fields if draft else {})},
             "place": draft.place if draft else drafts.new_place(profile.feed),
-            "is_kept": draft is not None and fault is None,
-            "fault": fault,
+            "is_kept": draft is not None and error is None,
+            "fault": error,
             "faces": await visit.peer.faces([profile.feed]),
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
 
 
 async def save_profile(visit: Visit) -> Answer:
-    """Publish what has changed of a person's name, words and picture."""
+    """Publish the changes to a person's name, description and picture."""
     feed, own = feed_at(visit), visit.peer.id
     form, peer = visit.form, visit.peer
     place = drafts.place_in(visit, feed)
@@ -183,27 +200,26 @@ async def save_profile(visit: Visit) -> Answer:
         return Moved(f"/people/{segment_of(feed)}/edit?anew")
     with suppress(StoreError):
         drafts.save(visit, place, form)
-    options: dict[str, JsonValue] = {"id": feed}
+    request = SetProfile(feed)
     try:
-        # A field that was emptied takes back what one said.
+        # An emptied field removes the published value.
         if "name" in form:
-            options["name"] = form["name"] if form["name"].strip() else None
+            request.name = form["name"] if form["name"].strip() else None
         if feed == own:
             if "description" in form:
-                described = form["description"].strip()
-                options["description"] = described or None
+                request.description = form["description"].strip() or None
             if (picture := visit.uploads.get("picture")) is not None:
                 face = await prepare_face(picture.data)
-                # First all that can be refused: a picture that nothing names would be left over.
+                # Run all checks first, so that a refusal leaves no unreferenced blob.
                 image = blob_id_from_bytes(hashlib.sha256(face).digest())
-                await set_profile(peer, {**options, "image": image, "dryRun": True})
-                options["image"] = await peer.blobs.add(face)
-        async with peer.lock("social.about"):
-            await set_profile(peer, options)
-    except ApiError as fault:
+                await set_profile(peer, msgspec.structs.replace(request, image=image, dry_run=True))
+                request.image = await peer.blobs.add(face)
+        async with peer.lock(request.LOCK):
+            await set_profile(peer, request)
+    except ApiError as error:
         profile = await asyncio.to_thread(profiles.open_profile, peer, own, feed)
         typed = {field: form.get(field, "") for field in ("name", "description")}
-        return await _show_form(visit, profile, typed, drafts.Draft(place, {}, 0.0), fault)
+        return await _show_form(visit, profile, typed, drafts.Draft(place, {}, 0.0), error)
     with suppress(StoreError):
         drafts.drop(visit, place)
     return _moved_back(visit, feed)

@@ -1,19 +1,22 @@
-"""Reactions on pages: those of a page of cards, and the page on which one is chosen."""
+"""The page for choosing a reaction, and the reactions on a page of cards."""
 
 import asyncio
 import re
 
+from lichen.apps.social.api import Vote
 from lichen.apps.social.queries.cards import Timeline
 from lichen.apps.social.queries.reactions import Reaction, reactions
+from lichen.apps.social.service import vote
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
-from lichen.node.page import Shown, Visit
+from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
+from lichen.node.posts.asking import message_at
 
 OFFERED = ("❤️", "😂", "😊", "😮", "😢", "🤔", "🙏", "👏", "🎉", "🔥", "🌱", "👀")
-"""Emoji that take one click; any other is typed."""
+"""The emoji offered as buttons; any other can be typed."""
 LISTED_MAX = 20
-"""Different reactions that are listed with their people: the most frequent."""
+"""The number of most frequent reactions that are listed with their authors."""
 
 _is_own_path = re.compile(r"/(?!/)[\w/.~%+?&=-]{0,2000}", re.ASCII).fullmatch
 
@@ -25,13 +28,13 @@ async def reactions_on(visit: Visit, page: Timeline) -> dict[MsgId, tuple[Reacti
 
 
 def back_of(visit: Visit, key: MsgId) -> str:
-    """Return the page of this peer on which a reaction began; by default the thread."""
+    """Return the local page that a reaction came from; by default the thread."""
     back = visit.form.get("back") or visit.query.get("back", "")
     return back if _is_own_path(back) else f"/thread/{segment_of(key)}"
 
 
-async def show_reactions(visit: Visit, key: MsgId, fault: ApiError | None = None) -> Shown:
-    """Show who reacted how to a message, and the forms to do so."""
+async def show_reactions(visit: Visit, key: MsgId, error: ApiError | None = None) -> Shown:
+    """Show the reactions to a message, and the forms to add one."""
     await visit.peer.folded()
     found = await asyncio.to_thread(reactions, visit.peer, visit.peer.id, [key])
     likes = found.get(key, ())
@@ -45,8 +48,20 @@ async def show_reactions(visit: Visit, key: MsgId, fault: ApiError | None = None
             "offered": OFFERED,
             "back": back_of(visit, key),
             "typed": visit.form.get("expression", ""),
-            "fault": fault,
+            "fault": error,
             "faces": await visit.peer.faces({feed for like in listed for feed in like.feeds}),
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
+
+
+async def react(visit: Visit) -> Answer:
+    """Like a message, with an expression if one is given, or withdraw the like."""
+    key, is_like = message_at(visit), visit.form.get("value") == "1"
+    request = Vote(key, int(is_like), visit.form.get("expression", "").strip() if is_like else "")
+    try:
+        async with visit.peer.lock(request.LOCK):
+            await vote(visit.peer, request)
+    except ApiError as error:
+        return await show_reactions(visit, key, error)
+    return Moved(f"{back_of(visit, key)}#m-{segment_of(key)}")

@@ -2,6 +2,8 @@
 
 import asyncio
 
+from lichen.apps.social.api import Delete, Edit
+from lichen.apps.social.pages.undo import path_of_post
 from lichen.apps.social.revisions import check_revisable, delete, edit, versions_of
 from lichen.feed.revisions import DELETION, EDIT
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
@@ -23,21 +25,21 @@ async def send_edit(visit: Visit) -> Answer:
     entry, form = await _open(visit)
 
     async def publish(options: Options) -> str:
-        await edit(visit.peer, {**options, "id": entry.key})
-        return _in_thread(entry)
+        await edit(visit.peer, Edit.parse([{**options, "id": entry.key}]))
+        return path_of_post(entry.key)
 
-    sent = await form.send(publish, _in_thread(entry))
+    sent = await form.send(publish, path_of_post(entry.key))
     return sent if isinstance(sent, Moved) else await _show_form(form, sent)
 
 
 async def save_edit(visit: Visit) -> Answer:
-    """Keep what is typed so far."""
+    """Save the form as a draft."""
     _entry, form = await _open(visit)
     return form.save()
 
 
 async def show_deleting(visit: Visit) -> Answer:
-    """Say what deleting does, and ask."""
+    """Explain what deleting does, and ask for confirmation."""
     entry = await find_entry(visit.peer, message_at(visit))
     check_revisable(visit.peer, entry, DELETION)
     return Shown("social/revising/delete.html", {"entry": entry})
@@ -46,14 +48,14 @@ async def show_deleting(visit: Visit) -> Answer:
 async def send_deletion(visit: Visit) -> Answer:
     """Delete a message, and the drafts of its edits."""
     entry, form = await _open(visit)
-    await delete(visit.peer, {"id": entry.key})
+    await delete(visit.peer, Delete(entry.key))
     for word in form.drafts():
         form.drop(word)
-    return Moved(_in_thread(entry))
+    return Moved(path_of_post(entry.key))
 
 
 async def show_history(visit: Visit) -> Answer:
-    """Show the texts that a post had."""
+    """Show the versions of a post."""
     entry, before = await find_entry(visit.peer, message_at(visit)), number_in(visit, "before")
     data = {
         "entry": entry,
@@ -72,10 +74,6 @@ async def _open(visit: Visit) -> tuple[Entry, TextForm]:
 async def _show_form(form: TextForm, typed: Typed) -> Shown:
     data = await form.shown(typed) | {"path": f"/message/{form.visit.path['message']}/edit"}
     return Shown("social/revising/edit.html", data, 400 if typed.fault else 200)
-
-
-def _in_thread(entry: Entry) -> str:
-    return f"/thread/{segment_of(entry.key)}#m-{segment_of(entry.key)}"
 
 
 REVISING_PAGES = (

@@ -35,24 +35,24 @@ from lichen.people.names import feeds_named
 QUERY_CHARACTERS_MAX = 500
 FOUND_MAX = 50
 PEOPLE_SHOWN = 8
-"""People beside messages found; the box finds the others when more of a name is typed."""
+"""The number of people shown beside the messages; typing more of a name finds the others."""
 OTHER_SIGIL = {"feed": "%", "msg": "@"}
 SLOW_S_MAX = 4.0
-"""After so long a page says that it takes long, and offers to wait."""
+"""After this time the page reports a slow search and offers to wait."""
 WAIT_S_MAX = 60.0
-"""How long a page waits for whoever said so."""
+"""The timeout once the user has chosen to wait."""
 
 _OPERATOR = re.compile(rf"(?:^|\s)-?(?:{'|'.join((*OPERATORS, *ALIASES))}):", re.IGNORECASE)
 _UNFINISHED = re.compile(
     rf'(?:^|\s)(?!OR$)\w[^\s:"*]*(?<=[^\s!-/:-@\[-`{{-~]{{{BEGINNING_LETTERS_MIN}}})\Z'
 )
-"""A last word that is no operator, no id and not excluded, and does not end in a sign."""
+"""A last word that is not an operator, an id or an exclusion, and does not end in punctuation."""
 
 
 async def show_search(visit: Visit) -> Answer:
-    """Go to what a whole id means, else list what fits."""
+    """Redirect to the page of a complete id, or list the results."""
     query = visit.query.get("q", "").strip()[:QUERY_CHARACTERS_MAX]
-    place = None if _is_question(query) else direct_path(query)
+    place = None if _is_query(query) else direct_path(query)
     if place is not None:
         return Moved(place)
     after = visit.query.get("after", "")
@@ -69,7 +69,7 @@ async def show_search(visit: Visit) -> Answer:
         "messages": [],
     }
     if query:
-        found = await _answer_question(visit, query, after)
+        found = await _search(visit, query, after)
         if found is None:
             data["is_slow"] = True
         elif isinstance(found, InvalidQuery):
@@ -77,14 +77,14 @@ async def show_search(visit: Visit) -> Answer:
         else:
             data["asked"] = found
         if not after:
-            # Whose id begins so is known once the contacts are indexed; a page is soon.
+            # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
-                data |= await asyncio.wait_for(_beside(visit, query), SLOW_S_MAX)
+                data |= await asyncio.wait_for(_prefix_matches(visit, query), SLOW_S_MAX)
     return Shown("social/search.html", data | await _about_people(visit, data))
 
 
 def direct_path(query: str) -> str | None:
-    """Return the path of what a whole id, an ``ssb:`` address, a link or a #channel means."""
+    """Return the path for a complete id, an ``ssb:`` URI, a link or a #channel; else None."""
     if query.startswith("#"):
         channel = normalize_channel(query)
         return None if channel is None else f"/channel/{quote(channel, safe='')}"
@@ -105,36 +105,36 @@ def direct_path(query: str) -> str | None:
     return None
 
 
-def _is_question(query: str) -> bool:
-    """Tell whether a text asks for more than a place, although it may hold an id or a channel."""
+def _is_query(query: str) -> bool:
+    """Return whether a text is a search query, even if it contains an id or a channel."""
     return _OPERATOR.search(query) is not None or (query.startswith("#") and len(query.split()) > 1)
 
 
-async def _answer_question(
-    visit: Visit, query: str, after: str
-) -> SearchResult | InvalidQuery | None:
-    """Return what fits; None if that takes too long."""
-    patience_s = WAIT_S_MAX if "wait" in visit.query else SLOW_S_MAX
-    asking = search_messages(visit.peer, query, after=after, shows_hidden="hidden" in visit.query)
+async def _search(visit: Visit, query: str, after: str) -> SearchResult | InvalidQuery | None:
+    """Return the search results; None on a timeout."""
+    timeout_s = WAIT_S_MAX if "wait" in visit.query else SLOW_S_MAX
+    pending = search_messages(visit.peer, query, after=after, shows_hidden="hidden" in visit.query)
     try:
-        return await asyncio.wait_for(asking, patience_s)
+        return await asyncio.wait_for(pending, timeout_s)
     except TimeoutError:
         return None
 
 
-async def _beside(visit: Visit, query: str) -> dict[str, object]:
-    """Return the people, channels and ids that begin like what was typed."""
-    if _is_question(query):
+async def _prefix_matches(visit: Visit, query: str) -> dict[str, object]:
+    """Return the people, channels and ids that start with the query."""
+    if _is_query(query):
         return {}
     return {
         "people": await _people_called(visit, query),
         "channels": await asyncio.to_thread(channels_beginning, visit.peer, query),
-        "messages": await _beginning(visit, query, "msg"),
+        "messages": await _ids_with_prefix(visit, query, "msg"),
     }
 
 
 async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
-    """Return the people in whose name a word begins so, nearest first; then others called so.
+    """Return the people with a word in their name that starts with the query, nearest first.
+
+    Exact names follow, and then feeds whose key starts with it.
 
     At last those whose key begins so.
     """
@@ -143,14 +143,14 @@ async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
     if len(found) < PEOPLE_SHOWN:
         # Some names have no words in them.
         found = {**found, **await asyncio.to_thread(feeds_named, store, viewer, name)}
-    for feed in await _beginning(visit, query, "feed"):
+    for feed in await _ids_with_prefix(visit, query, "feed"):
         found.setdefault(FeedId(feed), "")
     return dict(list(found.items())[:PEOPLE_SHOWN])
 
 
-async def _beginning(visit: Visit, query: str, kind: str) -> list[str]:
-    """Return the ids of a kind that begin so."""
-    # A whole address leads straight to a page; one that is none is the beginning of nothing.
+async def _ids_with_prefix(visit: Visit, query: str, kind: str) -> list[str]:
+    """Return the ids of a kind that start with the query."""
+    # A complete URI has already redirected, and an incomplete one is not a prefix of any id.
     if query.startswith(("ssb:", OTHER_SIGIL[kind])):
         return []
     if len(query) < ID_LETTERS_MIN and query[:1] not in OTHER_SIGIL.values():
@@ -159,7 +159,7 @@ async def _beginning(visit: Visit, query: str, kind: str) -> list[str]:
 
 
 async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, object]:
-    """Return the faces of those who were found, and why some of them are hidden."""
+    """Return the faces of the people in the results, and why some of them are hidden."""
     people = data["people"]
     assert isinstance(people, dict), "people are listed by id"
     named = set(people)
@@ -178,12 +178,8 @@ async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, obje
     }
 
 
-
-
-
-
 async def search_typed(visit: Visit) -> Answer:
-    """Show what fits the field ``q`` so far. A whole id leads on, as it does on the page."""
+    """Search for the field ``q`` while it is typed. A complete id redirects, as on the page."""
     typed = visit.form.get("q", "").lstrip()[: QUERY_CHARACTERS_MAX - 1]
     if len(typed.split()) == 1:
         typed = typed.removeprefix("#")

@@ -1,7 +1,7 @@
 """Suggestions for ``@``, ``#`` and ``:`` in any composer.
 
-The word comes in a form, never in an address, for it may be of a private text. Nothing is kept,
-and no other peer is asked for a picture.
+The word is sent in a form, never in a URL, because it may be part of a private text. Nothing is
+stored, and no picture is requested from other peers.
 """
 
 import asyncio
@@ -26,16 +26,16 @@ from lichen.text.lines import clean_line
 from lichen.text.reading import links_in
 
 SUGGESTIONS_MAX = 6
-"""So many fit above the keyboard of a phone."""
+"""This many fit above a phone's keyboard."""
 PRESENT_MAX = 200
-"""People of the page who are offered first: more than a thread shows at once."""
+"""The most people on the page who are suggested first: more than a thread shows at once."""
 ID_CHARACTERS = 8
 
 _MARKDOWN_SIGN = re.compile(r"[\\`*_~\[\]<>&|]")
 
 
 class Suggestion(msgspec.Struct, frozen=True):
-    """``text`` replaces what was typed; the rest is for the list only."""
+    """A suggestion. ``text`` replaces the typed word; the rest is only displayed."""
 
     text: str
     label: str
@@ -44,7 +44,7 @@ class Suggestion(msgspec.Struct, frozen=True):
 
 
 async def suggest(visit: Visit) -> Answer:
-    """Answer the field ``typed`` with a JSON list; ``present`` names the people of the page."""
+    """Return JSON suggestions for the field ``typed``; ``present`` lists the people on the page."""
     typed = clean_line(visit.form.get("typed", ""), NAME_CHARACTERS_MAX)
     find = {"@": _people, "#": _channels, ":": _emoji}.get(typed[:1])
     fitting = islice(find(visit, typed[1:]) if find else (), SUGGESTIONS_MAX)
@@ -86,6 +86,8 @@ def _present(visit: Visit) -> Iterator[FeedId]:
 def _public_name(visit: Visit, feed: FeedId) -> str:
     """Return their own name, else the one that the viewer published, else a part of the id.
 
+    The name that pages show cannot be used, because it may be private.
+
     Not the name that pages show: that may be a private one.
     """
     rows = visit.peer.views.read(
@@ -101,7 +103,7 @@ def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:
     peer = visit.peer
     for each in shown_channels(peer, circle_of(peer, peer.id), channels_beginning(peer, typed)):
         tag = f"#{each.name}"
-        # A stranger's channel may have a name that is something else in a text.
+        # A stranger's channel name may parse as something else in a text.
         if tag.isprintable() and [link.target.to for link in links_in(tag)] == [each.name]:
             yield Suggestion(tag, tag)
 

@@ -1,11 +1,11 @@
-"""Pages to read: home, a thread, channels, a message as it is."""
+"""The pages for reading: Home, threads, channels and single messages."""
 
 import asyncio
 from collections.abc import Callable
 from functools import partial
 from urllib.parse import quote
 
-from lichen.apps.social.api import ALL, FILTERS
+from lichen.apps.social.api import ALL, FILTERS, Subscribe
 from lichen.apps.social.home import subscribe
 from lichen.apps.social.pages.composer import composer_of
 from lichen.apps.social.pages.reactions import reactions_on, show_reactions
@@ -26,11 +26,11 @@ from lichen.text.references import channel_meant
 
 WELCOMED = "welcomed"
 UNCHECKED_ASKED_MAX = 300
-"""Messages of whose signatures one open page asks: more than any shows."""
+"""The most unverified messages that one page can watch: more than any page shows."""
 
 
 async def show_home(visit: Visit) -> Answer:
-    """Show the threads of the people near me and of my channels, newest activity first."""
+    """Show the threads of the owner's network and channels, latest activity first."""
     store, own = visit.peer, visit.peer.id
     if not store.note(WELCOMED) and not store.log.received(own):
         return Moved("/welcome")
@@ -61,7 +61,7 @@ def _filter_in(visit: Visit) -> str:
 async def _cards(
     visit: Visit, circle: Circle, read: Callable[..., cards.Timeline], named: set[FeedId]
 ) -> dict[str, object]:
-    """Return the data of a page of cards; with ``?hidden`` it has all, and their causes."""
+    """Return the template data for a page of cards; ``?hidden`` adds hidden ones with causes."""
     before, shows_hidden = number_in(visit, "before"), "hidden" in visit.query
     seen = circle.showing_all() if shows_hidden else circle
     page = cards.fitted(await asyncio.to_thread(read, before=before, circle=seen))
@@ -79,7 +79,7 @@ async def _cards(
 
 
 async def watch_fresh(visit: Visit) -> JsonValue:
-    """Tell in how many threads of home there is something new; null for none."""
+    """Return a label for the number of updated threads on Home; null if there are none."""
     after = number_in(visit, "after") or 0
     store, show = visit.peer, _filter_in(visit)
     count = await asyncio.to_thread(timeline.count_fresh, store, visit.peer.id, after, show=show)
@@ -87,12 +87,12 @@ async def watch_fresh(visit: Visit) -> JsonValue:
 
 
 async def watch_near(visit: Visit) -> JsonValue:
-    """Tell that somebody came near or went away."""
+    """Return a version that changes when a peer connects or disconnects."""
     return {"version": digest_of(visit.peer.neighbours())}
 
 
 async def watch_replies(visit: Visit) -> JsonValue:
-    """Tell how many replies are new in a thread; null for none."""
+    """Return a label for the number of new replies in a thread; null if there are none."""
     after, thread = number_in(visit, "after") or 0, visit.query.get("thread", "")
     if not is_msg_id(thread):
         return None
@@ -102,7 +102,11 @@ async def watch_replies(visit: Visit) -> JsonValue:
 
 
 async def watch_unchecked(visit: Visit) -> JsonValue:
-    """Tell what became of messages whose signatures were not checked yet, each ``NUMBER:ID``.
+    """Return the outcome for messages with unverified signatures, each given as ``NUMBER:ID``.
+
+    The outcome is null if the signature is valid, and a label if the message was removed. Pending
+    messages are left out. The ``received_no`` is needed because a removed message may have arrived
+    again under the same id.
 
     null: the signature holds. Words: the message was taken back. What still waits is left out. The
     number of receipt says which text is asked of: one that was taken back may have come again, and
@@ -114,7 +118,7 @@ async def watch_unchecked(visit: Visit) -> JsonValue:
 
 def _settled(visit: Visit, asked: list[str]) -> dict[str, JsonValue]:
     log, words = visit.peer.log, visit.words
-    told: dict[str, JsonValue] = {}
+    outcomes: dict[str, JsonValue] = {}
     for shown in asked:
         number, _, segment = shown.partition(":")
         try:
@@ -122,13 +126,13 @@ def _settled(visit: Visit, asked: list[str]) -> dict[str, JsonValue]:
         except ValueError:
             continue
         if stored is None or str(stored.received_no) != number:
-            told[shown] = {
+            outcomes[shown] = {
                 "text": words.gettext("removed"),
                 "title": words.gettext("The author did not sign this, so it was removed."),
             }
         elif log.is_checked(stored):
-            told[shown] = None
-    return told
+            outcomes[shown] = None
+    return outcomes
 
 
 def _new_words(visit: Visit, count: int, count_max: int) -> JsonValue:
@@ -141,7 +145,7 @@ def _new_words(visit: Visit, count: int, count_max: int) -> JsonValue:
 
 
 async def show_thread(visit: Visit) -> Answer:
-    """Show a thread in causal order, from where it was read to."""
+    """Show a thread in causal order, starting at the read mark."""
     peer, own, key = visit.peer, visit.peer.id, message_at(visit)
     if private := await peer.private.path_of(key):
         return Moved(private)
@@ -184,14 +188,14 @@ async def show_thread(visit: Visit) -> Answer:
 
 
 def feeds_in(item: Item) -> set[FeedId]:
-    """Return the feeds that a place of a thread names."""
+    """Return the feeds that an item of a thread names."""
     if isinstance(item, Entry):
         return set(cards.named_in(item))
     return set(item.feeds) if isinstance(item, Hidden) else set()
 
 
 async def show_missing(visit: Visit, key: MsgId) -> Answer:
-    """Say that a message is not here, and what brings it."""
+    """Show that a message is missing, and how to get it."""
     return Shown("social/missing.html", {"key": key, "faces": {}}, 404)
 
 
@@ -213,29 +217,31 @@ async def show_channel(visit: Visit) -> Answer:
     )
 
 
-async def show_channels(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show the channels that I subscribe to, and the others."""
+async def show_channels(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show the subscribed channels, and the others."""
     await visit.peer.folded()
     before = number_in(visit, "before")
     circle = await asyncio.to_thread(circle_of, visit.peer, visit.peer.id)
     page = await asyncio.to_thread(channels.list_channels, visit.peer, circle, before)
     typed = visit.form.get("channel", "")
-    data = {"page": page, "is_first": not before, "fault": fault, "typed": typed}
-    return Shown("social/channels.html", data, 400 if fault else 200)
+    data = {"page": page, "is_first": not before, "fault": error, "typed": typed}
+    return Shown("social/channels.html", data, 400 if error else 200)
 
 
 async def choose_channel(visit: Visit) -> Answer:
-    """Subscribe to a channel, or no longer."""
+    """Subscribe to a channel, or unsubscribe."""
+    form = {**visit.query, **visit.form}
+    request = Subscribe(form.get("channel", ""), bool(form.get("subscribed", True)))
     try:
-        made = await subscribe(visit.peer, {**visit.query, **visit.form})
-    except ApiError as fault:
-        return await show_channels(visit, fault)
-    name = quote(str(made.content["channel"]), safe="")
+        await subscribe(visit.peer, request)
+    except ApiError as error:
+        return await show_channels(visit, error)
+    name = quote(channel_meant(request.channel) or "", safe="")
     return Moved(f"/channel/{name}" if "stay" in visit.query else "/channels")
 
 
 async def show_message(visit: Visit) -> Answer:
-    """Show a message as it was signed, or with ``?reactions`` those."""
+    """Show a message as it was signed, or with ``?reactions`` its reactions."""
     key = message_at(visit)
     await visit.peer.folded()
     stored = await asyncio.to_thread(visit.peer.log.get, key)

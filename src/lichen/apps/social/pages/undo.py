@@ -1,4 +1,4 @@
-"""The pages of a post that is held: undo it, publish it now, see what became of it."""
+"""The pages of a held post: undo it, publish it now, or see its outcome."""
 
 import math
 import time
@@ -23,7 +23,9 @@ WAITS_OFFERED_S = (0, 5, 10, 30, 60, holds.WAIT_S_MAX)
 
 
 class Held(msgspec.Struct, frozen=True):
-    """What a page says of a post that was held. ``path`` leads to the post, or to its draft.
+    """The state of a held post, for display. ``path`` leads to the post or to its draft.
+
+    A post that ``failed`` without a ``fault`` was held before the peer restarted.
 
     One that ``failed`` without a ``fault`` was held before the peer started.
     """
@@ -39,16 +41,22 @@ class Held(msgspec.Struct, frozen=True):
 
 
 def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -> str:
-    """Hold the post of a form, unless it is held; return its word. Raises ApiError.
+    """Hold a form's post, unless it is already held; return its token. Raises ApiError.
+
+    Its draft is stored under a new key, so that the form is free for another text.
 
     Its draft gets a place of its own, so that the form can be used for another text meanwhile.
     """
-    peer, gist, text = visit.peer, duplicates.fingerprint_of(visit.form, root), str(content["text"])
+    peer, fingerprint, text = (
+        visit.peer,
+        duplicates.fingerprint_of(visit.form, root),
+        str(content["text"]),
+    )
     if word := duplicates.find_held(visit, root):
         return word
     holds.reserve_hold(peer)
-    # Not random: the same form, sent again after a restart, takes over the draft that it left.
-    word = digest_of((gist, visit.form.get("once"), visit.form.get("draft")))
+    # Not random: the same form, resubmitted after a restart, takes over the draft that it left.
+    word = digest_of((fingerprint, visit.form.get("once"), visit.form.get("draft")))
     place = f"{root or drafts.NEW} {word}"
     drafts.save(visit, place, {**visit.form, drafts.HELD: str(peer.log.received(peer.id))})
 
@@ -60,12 +68,12 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
             drafts.drop(visit, place)
         return stored
 
-    holds.holds_of(peer)[word] = holds.Hold(gist, holds.wait_of(peer), sign, text)
+    holds.holds_of(peer)[word] = holds.Hold(fingerprint, holds.wait_of(peer), sign, text)
     return word
 
 
 def held_posts(visit: Visit) -> list[Held]:
-    """Return the posts that wait, and those that failed and were not touched since."""
+    """Return the pending posts, and the failed ones that have not been edited since."""
     marked = [each for each in drafts.all_drafts(visit) if drafts.HELD in each.fields]
     return [_held(visit, each.word, each) for each in marked[: holds.PENDING_MAX]]
 
@@ -88,7 +96,7 @@ def _held(visit: Visit, word: str, draft: drafts.Draft | None) -> Held:
         return Held(word, "unknown")
     if drafts.HELD not in draft.fields:
         return Held(word, "undone", draft.path, draft)
-    # The peer may have been killed after it signed and before it dropped the draft.
+    # The peer may have been killed between signing and dropping the draft.
     sent = msgspec.structs.replace(visit, form={**draft.fields, "since": draft.fields[drafts.HELD]})
     if key := duplicates.find_published(
         sent, MsgId(draft.purpose) if is_msg_id(draft.purpose) else None
@@ -96,7 +104,7 @@ def _held(visit: Visit, word: str, draft: drafts.Draft | None) -> Held:
         with suppress(StoreError):
             drafts.drop(visit, draft.place)
         return Held(word, "published", path_of_post(key))
-    return Held(word, "failed", draft.path, draft, hold.fault if hold else None)
+    return Held(word, "failed", draft.path, draft, hold.error if hold else None)
 
 
 def _held_at(visit: Visit) -> Held:
@@ -106,7 +114,7 @@ def _held_at(visit: Visit) -> Held:
 
 
 async def show_held(visit: Visit) -> Answer:
-    """Show a post that was held; go to it once it is published, unless ``?stay`` is asked for."""
+    """Show a held post. Once it is published, redirect to it, except with ``?stay``."""
     held = _held_at(visit)
     if held.state == "published" and not {"stay", "late"} & visit.query.keys():
         return Moved(held.path)
@@ -115,7 +123,7 @@ async def show_held(visit: Visit) -> Answer:
 
 
 async def settle_held(visit: Visit) -> Answer:
-    """Publish a held post now, with ``act=now``; else go back to its draft."""
+    """With ``act=now``, publish a held post at once; otherwise return to its draft."""
     is_now = visit.form.get("act") == "now"
     if hold := holds.holds_of(visit.peer).get(visit.path["word"]):
         await (hold.hurry() if is_now else hold.stop())

@@ -1,14 +1,15 @@
-"""The first page: a list of steps that ticks itself off while it is open."""
+"""The welcome page: a checklist of first steps that updates while it is open."""
 
 import asyncio
 from contextlib import suppress
 
 import msgspec
 
+from lichen.apps.social.api import SetName
+from lichen.apps.social.names import set_name
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.threads import WELCOMED
 from lichen.apps.social.queries import profiles
-from lichen.apps.social.service import set_name
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
@@ -21,24 +22,24 @@ from lichen.store.views.queries import Page
 
 ONE = Page(limit=1)
 FACES_MAX = 8
-"""Faces of followed people: one row on a phone."""
+"""The number of followed people shown: one row on a phone."""
 
 
 class Steps(msgspec.Struct, frozen=True):
-    """What is done of the first steps, and what the undone ones show."""
+    """The progress of the first steps, and the data that the open ones show."""
 
     name: str
     has_picture: bool
     lan: str
     door: tuple[tuple[FeedId, str], ...]
-    """Who is heard nearby, and at which address."""
+    """The peers discovered on the local network, with their addresses."""
     near: tuple[FeedId, ...]
-    """Who is connected."""
+    """The connected peers."""
     follows: tuple[FeedId, ...]
     has_written: bool
     is_guarded: bool
     has_met: bool = False
-    """Somebody is or was connected, or messages of others have come in a file."""
+    """Whether a peer has ever connected, or other people's messages were imported."""
     has_proxy: bool = False
     rooms: tuple[tuple[FeedId, str], ...] = ()
     """The joined rooms, each with its name."""
@@ -49,12 +50,12 @@ async def show_welcome(visit: Visit) -> Answer:
     return await _show(visit)
 
 
-async def show_retry(visit: Visit, address: str, fault: ApiError) -> Answer:
-    """Show the steps with an address that did not work in its field, and the reason."""
-    return await _show(visit, fault, address)
+async def show_retry(visit: Visit, address: str, error: ApiError) -> Answer:
+    """Show the steps with a failed address in its field, and the error."""
+    return await _show(visit, error, address)
 
 
-async def _show(visit: Visit, fault: ApiError | None = None, address: str | None = None) -> Answer:
+async def _show(visit: Visit, error: ApiError | None = None, address: str | None = None) -> Answer:
     await visit.peer.folded()
     steps = await read_steps(visit)
     draft = drafts.find_draft(visit, visit.peer.id)
@@ -65,7 +66,7 @@ async def _show(visit: Visit, fault: ApiError | None = None, address: str | None
         {
             "steps": steps,
             "version": _version_of(steps, faces),
-            "fault": fault,
+            "fault": error,
             "joined": joined,
             "outcome": outcome,
             "bad_address": address,
@@ -75,12 +76,12 @@ async def _show(visit: Visit, fault: ApiError | None = None, address: str | None
             "faces": faces | await visit.peer.faces([joined.peer] if joined else []),
             "reachable": visit.peer.standing().addresses,
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
 
 
 async def read_steps(visit: Visit) -> Steps:
-    """Return how far the person is."""
+    """Return the owner's progress."""
     peer, own = visit.peer, visit.peer.id
     standing = peer.standing()
     near = tuple(visit.peer.neighbours())
@@ -110,27 +111,27 @@ def _version_of(steps: Steps, faces: dict[FeedId, Face]) -> str:
 
 
 async def watch_welcome(visit: Visit) -> JsonValue:
-    """Tell that another step is done, somebody else is near, or their name has come."""
+    """Return a version that changes with the steps, the nearby peers and their names."""
     steps = await read_steps(visit)
     return {"version": _version_of(steps, await _faces_of(visit, steps))}
 
 
 async def save_own_name(visit: Visit) -> Answer:
-    """Publish what the person calls themselves."""
+    """Publish the owner's name."""
     name, own = visit.form.get("name", ""), visit.peer.id
     with suppress(StoreError):
         drafts.save(visit, own, {"name": name})
     try:
-        async with visit.peer.lock("social.about"):
-            await set_name(visit.peer, {"id": own, "name": name})
-    except ApiError as fault:
-        return await _show(visit, fault)
+        async with visit.peer.lock(SetName.LOCK):
+            await set_name(visit.peer, SetName(own, name))
+    except ApiError as error:
+        return await _show(visit, error)
     with suppress(StoreError):
         drafts.drop(visit, own)
     return Moved("/welcome")
 
 
 async def leave_welcome(visit: Visit) -> Answer:
-    """Go home, and do not come back by oneself."""
+    """Redirect to Home, and stop showing the welcome page automatically."""
     visit.peer.set_note(WELCOMED, True)
     return Moved("/")

@@ -1,1 +1,1 @@
-"""Questions to the views: what pages and methods show."""
+"""Queries on the views, for pages and methods."""

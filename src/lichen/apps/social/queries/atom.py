@@ -11,10 +11,6 @@ from lichen.store.records import Records
 from lichen.store.views.queries import Page
 
 
-
-
-
-
 def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:
     """Return the newest posts of a feed, a thread or a ``#channel``."""
     circle = circle_of(peer, peer.id)

@@ -1,7 +1,8 @@
-"""Which threads a timeline has, newest first: each stands at the newest message that lifts it.
+"""Finds the threads of a timeline, each ordered by the newest message that bumps it.
 
-A page goes on before a ``received_no``, so what arrives meanwhile shifts nothing. What is looked at
-grows step by step, first of all posts and then of those who count alone, so silence costs little.
+A page continues before a ``received_no``, so new messages do not shift it. The search widens step
+by step, first over all posts and then over those of the relevant feeds only, so it stays cheap when
+those feeds are quiet.
 """
 
 import heapq
@@ -18,17 +19,17 @@ from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue
 
 ROWS_FIRST = 60
-"""Newest posts looked at first: in them are a page's threads, mostly."""
+"""The newest posts examined first; they usually contain a page of threads."""
 ROWS_PER_FEED = 4
-"""While no more than so many for each feed that counts were looked at, all posts are."""
+"""All posts are scanned until this many per relevant feed have been examined."""
 GROWTH = 4
-"""Each step looks at so many times as much as the one before."""
+"""The factor by which each step widens the search."""
 CHUNK_ROWS = 60
-"""Posts of channels, or threads of a feed, looked at in one go."""
+"""The rows read at once from channels or from one feed's threads."""
 CHUNK_ROWS_FIRST = 16
-"""The same for the first go, which mostly is the only one."""
+"""The same for the first read, which is usually the only one."""
 CHECKED_AT_ONCE = 16
-"""Threads of which it is asked at once whether an earlier page has them."""
+"""The number of threads checked at once for being on an earlier page."""
 
 _IN_CHANNELS = """
 SELECT thread, received_no FROM social_channels
@@ -40,12 +41,12 @@ SELECT thread, received_no FROM social_starts
 WHERE type IN (SELECT value FROM json_each(?)) AND feed IN (SELECT value FROM json_each(?))
     AND received_no > ? AND received_no < ? ORDER BY received_no DESC LIMIT ?
 """
-_BEGUN = """
+_STARTED = """
 SELECT thread, received_no FROM social_threads INDEXED BY social_threads_begun
 WHERE feed = ? AND is_post = 1 AND role = 0
     AND received_no > ? AND received_no < ? ORDER BY received_no DESC LIMIT ?
 """
-_LIFTED_LATER = """
+_BUMPED_LATER = """
 SELECT unhex(t.value) FROM json_each(?1) t
 WHERE EXISTS (SELECT 1 FROM social_threads WHERE thread = unhex(t.value) AND received_no >= ?2
     AND is_post = 1 AND role < 2 AND +feed IN (SELECT value FROM json_each(?3)))
@@ -58,7 +59,9 @@ OR EXISTS (SELECT 1 FROM social_channels INDEXED BY social_channels_by_thread
 
 
 class BumpSources(msgspec.Struct, frozen=True):
-    """What lifts a thread: a message of ``feeds``, or a post in ``channels``.
+    """What bumps a thread: a message by one of ``feeds``, or a post in one of ``channels``.
+
+    ``besides`` is an SQL list of the marks of feeds whose channel posts are ignored.
 
     ``besides``: whose posts in channels do not count, as a list of marks for SQL.
     """
@@ -69,32 +72,32 @@ class BumpSources(msgspec.Struct, frozen=True):
 
 
 def bumped_threads(
-    store: Records, lifters: BumpSources, before: int | None, after: int = 0
+    store: Records, sources: BumpSources, before: int | None, after: int = 0
 ) -> Iterator[Found]:
-    """Yield the threads that were last lifted between two numbers."""
-    feeds, types = as_numbers(lifters.feeds), as_list(store.home_types())
-    channels = (as_list(lifters.channels), lifters.besides)
-    runs = [_chunks(store, _IN_CHANNELS, channels, before, after)] if lifters.channels else []
-    if lifters.feeds:
-        runs.append(chain.from_iterable(_parts(store, lifters.feeds, before, after)))
+    """Yield the threads that were last bumped between two ``received_no`` values."""
+    feeds, types = as_numbers(sources.feeds), as_list(store.home_types())
+    channels = (as_list(sources.channels), sources.besides)
+    runs = [_chunks(store, _IN_CHANNELS, channels, before, after)] if sources.channels else []
+    if sources.feeds:
+        runs.append(chain.from_iterable(_parts(store, sources.feeds, before, after)))
         runs.append(_chunks(store, _STARTS, (types, feeds), before, after))
     found = _merged(*runs)
     if before is None:
         yield from found
     while some := dict(islice(found, CHECKED_AT_ONCE)):
-        later = store.views.read(_LIFTED_LATER, (as_hex(some), before, feeds, types, *channels))
+        later = store.views.read(_BUMPED_LATER, (as_hex(some), before, feeds, types, *channels))
         yield from (each for each in some.items() if each[:1] not in later)
 
 
 def started_threads(store: Records, feed: FeedId, before: int | None) -> Iterator[Found]:
-    """Yield the threads that a feed began."""
+    """Yield the threads that a feed started."""
     mark = feed_mark(feed)
     starts = _chunks(store, _STARTS, (as_list(store.home_types()), as_numbers([mark])), before)
-    return _merged(_chunks(store, _BEGUN, (mark,), before), starts)
+    return _merged(_chunks(store, _STARTED, (mark,), before), starts)
 
 
 def _merged(*runs: Iterator[Found]) -> Iterator[Found]:
-    """Yield the threads of several runs, each once."""
+    """Merge several sorted runs, yielding each thread once."""
     seen: set[bytes] = set()
     for thread, number in heapq.merge(*runs, key=lambda each: -each[1]):
         if thread not in seen:
@@ -105,7 +108,7 @@ def _merged(*runs: Iterator[Found]) -> Iterator[Found]:
 def _chunks(
     store: Records, sql: str, asked: Sequence[SqlValue], before: int | None, after: int = 0
 ) -> Iterator[Found]:
-    """Yield all rows of a query that ends with two numbers and a limit."""
+    """Yield all rows of a query whose last parameters are two bounds and a limit."""
     end = store.log.last_no + 1 if before is None else before
     for limit in chain([CHUNK_ROWS_FIRST], repeat(CHUNK_ROWS)):
         rows = store.views.read(sql, (*asked, after, end, limit))
@@ -118,7 +121,9 @@ def _chunks(
 def _parts(
     store: Records, feeds: frozenset[int], before: int | None, after: int = 0
 ) -> Iterator[list[Found]]:
-    """Yield the threads of posts by these feeds, each at its newest, by parts of the log.
+    """Yield the threads that these feeds posted in, for one range of the log at a time.
+
+    The first ranges scan all posts; later ones use the index by feed.
 
     First all posts are looked at, some more each time; then those of each feed.
     """
@@ -139,7 +144,7 @@ def _parts(
         yield list(newest.items())
         if len(posts) < rows:
             return
-        # No message has two rows here: it is a side thread's besides, but of one thread alone.
+        # No message has two rows here: the query excludes the row for its outer thread.
         end = _found(posts[-1][:2])[1]
         looked_at, rows = looked_at + rows, rows * GROWTH
     span = GROWTH * (top - end)
@@ -149,7 +154,7 @@ def _parts(
 
 
 def _posts(store: Records, feeds: Collection[int], first: int, end: int) -> Iterator[Found]:
-    """Return the threads that such feeds posted in, in a span, each at the newest such post."""
+    """Return the threads that the feeds posted in within a range, each with its newest post."""
     rows = store.views.read(
         "SELECT thread, max(received_no) AS newest FROM json_each(?) f"
         " CROSS JOIN social_threads INDEXED BY social_threads_by_feed ON feed = f.value"

@@ -1,7 +1,7 @@
-"""Cards: threads as a timeline shows them, for one viewer.
+"""Cards: the summaries of threads that a timeline shows to one viewer.
 
-A card has the root, the last replies in reading order, and counts; what is hidden is left out
-and counted apart.
+A card has the root, the last replies in reading order, and counts. Hidden messages are left out and
+counted separately.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -21,26 +21,30 @@ from lichen.store.log import Stored, message_mark
 from lichen.store.records import Records
 
 CARDS_MAX = 100
-"""Cards of one page."""
+"""The most cards on one page."""
 PAGE_BYTES_MAX = 74_000
-"""Estimated bytes of HTML for the cards of a web page; with its frame it stays under 100 kB."""
+"""The estimated HTML size of the cards on one page, which keeps the whole page under 100 kB."""
 MESSAGE_MARKUP_BYTES = 1_700
-"""Bytes of HTML that a message takes beyond its signed size: author, time and buttons."""
+"""The HTML that a message needs beyond its signed size: author, time and buttons."""
 REPLIES_SHOWN = 2
-"""Replies at the end of a thread that its card shows."""
+"""The number of final replies on a card."""
 REPLIES_SORTED_MAX = 60
-"""Newest replies among which the last in reading order are looked for: whole threads, mostly."""
+"""The newest replies that are sorted to find the final ones; usually the whole thread."""
 CARD_ROWS_MAX = 1_000
-"""Newest posts of a thread that its card looks at; beyond, only their number is asked for."""
+"""The newest posts of a thread that a card examines; older ones are only counted."""
 THREADS_LOOKED_AT_MAX = 400
-"""Threads looked at for one page: a muted word may hide nearly all."""
+"""The most threads examined for one page, since a muted word may hide nearly all."""
 
 Found = tuple[bytes, int]
-"""The mark of a thread, and the newest message that lifts it."""
+"""The mark of a thread, and the ``received_no`` of the newest message that bumps it."""
 
 
 class Card(msgspec.Struct, frozen=True):
-    """A thread on a timeline. ``newest_no`` is the message that put it where it stands.
+    """A thread on a timeline. ``newest_no`` is the message that last bumped it.
+
+    All counts are of posts. ``reply_count`` excludes the ``hidden_count`` replies hidden for
+    ``causes``. ``unread_count`` includes the root and excludes the viewer's posts. ``thread_no`` is
+    the newest post of all, to which the read mark can be set.
 
     Counts are of posts: ``reply_count`` without the hidden ones, which are ``hidden_count``
     for ``causes``; ``unread_count`` without the viewer's own, the root included.
@@ -61,7 +65,9 @@ class Card(msgspec.Struct, frozen=True):
 
 
 class Timeline(msgspec.Struct, frozen=True):
-    """A page of cards. ``older_before``: where the next page goes on, None after the last.
+    """A page of cards. ``older_before`` is the cursor of the next page, None after the last.
+
+    ``newest_no`` is the starting point for ``count_fresh``; 0 if the page is empty.
 
     ``newest_no`` is what ``count_fresh`` counts from; 0 where there is nothing.
     """
@@ -72,7 +78,7 @@ class Timeline(msgspec.Struct, frozen=True):
 
 
 class Row(msgspec.Struct, frozen=True):
-    """A post of a thread, as a card looks at it."""
+    """A post's row in the threads view."""
 
     received_no: int
     feed: FeedId
@@ -80,7 +86,9 @@ class Row(msgspec.Struct, frozen=True):
 
 
 class Sketch(msgspec.Struct, frozen=True):
-    """A card of which only the rows of the view are read.
+    """A card's rows from the view, before its messages are read.
+
+    ``root`` is the message, or its ``received_no`` if a row has that, or its id if it is missing.
 
     ``root``: the message, or its number where a row tells that; its id if it is not here.
     """
@@ -94,17 +102,17 @@ class Sketch(msgspec.Struct, frozen=True):
 
 
 Why = Callable[[Circle, Sketch], Reason]
-"""What says why a card is there."""
+"""A function that explains why a card is shown."""
 
 
 def make_page(
     store: Records, circle: Circle, found: Iterator[Found], limit: int, why: Why
 ) -> Timeline:
-    """Make cards of the first visible threads, and say where the next page goes on."""
+    """Return the cards of the first visible threads, and the cursor of the next page."""
     limit = max(1, min(limit, CARDS_MAX))
     chosen: list[Sketch] = []
     looked_at, older_before = 0, None
-    # One more than is shown tells whether there is a next page.
+    # One extra thread shows whether there is a next page.
     while len(chosen) <= limit and (some := list(islice(found, limit + 1 - len(chosen)))):
         chosen += _sketches(store, circle, some)
         looked_at += len(some)
@@ -128,7 +136,7 @@ def make_page(
 
 
 def muted_among(store: Records, circle: Circle, marks: Sequence[bytes]) -> set[bytes]:
-    """Return those of some threads that are muted, or begin with a muted word."""
+    """Return the threads among ``marks`` that are muted or whose root has a muted word."""
     muted = set(circle.muted_marks.intersection(marks))
     if circle.choices.words:
         roots = map(read_entry, store.log.with_marks(marks).values())
@@ -137,14 +145,14 @@ def muted_among(store: Records, circle: Circle, marks: Sequence[bytes]) -> set[b
 
 
 def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterator[Sketch]:
-    """Look at the posts of threads; leave out the threads that are hidden."""
+    """Read the rows of threads, and skip the hidden threads."""
     muted = muted_among(store, circle, [mark for mark, _ in found])
     found = [each for each in found if each[0] not in muted]
     rows: dict[bytes, list[Row]] = {mark: [] for mark, _ in found}
     for mark, number, whose, role in store.views.read(
         "SELECT thread, received_no, feed, role FROM json_each(?) t"
         " CROSS JOIN social_threads ON thread = unhex(t.value) AND is_post = 1"
-        # Of a thread with very many posts only the newest are looked at.
+        # In a very long thread, only the newest posts are examined.
         " AND received_no >= ifnull((SELECT received_no FROM social_threads"
         "  WHERE thread = unhex(t.value) AND is_post = 1"
         "  ORDER BY received_no DESC LIMIT 1 OFFSET ?), 0)"
@@ -157,7 +165,7 @@ def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterato
         if (feed := store.log.feed_of(whose)) is not None:
             rows[mark].append(Row(number, feed, role == BEGINS))
     begun = {mark: row for mark, of_thread in rows.items() for row in of_thread if row.is_root}
-    # Side threads, and what others answer that is no post, do not begin with a row of their own.
+    # Side threads, and threads whose root is not a post, have no row for their root.
     others = store.log.with_marks([mark for mark in rows if mark not in begun])
     for mark, newest_no in found:
         row, other = begun.get(mark), others.get(mark)
@@ -177,7 +185,7 @@ def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterato
 
 
 def _root_named(store: Records, mark: bytes, number: int) -> MsgId | None:
-    """Return the thread with a mark that a message says it is in; None if that was cut since."""
+    """Return the thread id that a message names for a mark; None if the message was removed."""
     places = [read_entry(stored).place for stored in store.log.at_numbers([number])]
     named = (thread for place in places for thread in (place.root, place.fork))
     return next((each for each in named if each and message_mark(each) == mark), None)
@@ -194,7 +202,7 @@ def _card(
     rows = sketch.rows
     thread = root.key if isinstance(root, Stored) else root
     read_to_no = store.read_to(thread)
-    # A reply may have been cut off the log since.
+    # A reply may have been removed from the log since.
     last = [stored for row in sketch.replies if (stored := messages.get(row.received_no))]
     worded = causes_of(circle, map(read_entry, last)) if circle.choices.words else {}
     causes = [circle.cause_of(row.feed) for row in rows if row.feed in circle.hidden]
@@ -231,7 +239,7 @@ def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
 
 
 def _count_replies(store: Records, sketch: Sketch) -> int:
-    """Count the replies of a thread with more posts than a card looks at."""
+    """Count the replies of a thread that has more posts than a card examines."""
     ((count,),) = store.views.read(
         "SELECT count(*) FROM social_threads WHERE thread = ? AND is_post = 1 AND role > 0",
         (sketch.mark,),
@@ -241,7 +249,7 @@ def _count_replies(store: Records, sketch: Sketch) -> int:
 
 
 def fitted(timeline: Timeline) -> Timeline:
-    """Return the first cards that fit a web page, at least one; the next page has the others."""
+    """Return the first cards that fit on a web page, at least one; the rest go to the next."""
     size = 0
     for place, card in enumerate(timeline.cards):
         entries = (each for each in (card.root, *card.replies) if isinstance(each, Entry))
@@ -253,7 +261,7 @@ def fitted(timeline: Timeline) -> Timeline:
 
 
 def causes_on(circle: Circle, timeline: Timeline) -> dict[MsgId, Cause]:
-    """Return what a circle would hide of a page that shows everything."""
+    """Return the causes for the messages on an unfiltered page that are normally hidden."""
     causes: dict[MsgId, Cause] = {}
     for card in timeline.cards:
         if muted := circle.cause_of(None, thread=card.thread):
@@ -263,7 +271,7 @@ def causes_on(circle: Circle, timeline: Timeline) -> dict[MsgId, Cause]:
 
 
 def people_of(timeline: Timeline) -> frozenset[FeedId]:
-    """Return every feed that a page of cards names: authors, repliers, those mentioned."""
+    """Return every feed that a page of cards names: authors, repliers and mentions."""
     people: set[FeedId] = set()
     for card in timeline.cards:
         people.update(card.reason.feeds, card.reason.by, named_by(card.causes))
@@ -277,7 +285,7 @@ def people_of(timeline: Timeline) -> frozenset[FeedId]:
 
 
 def named_in(entry: Entry) -> Iterator[FeedId]:
-    """Yield the feeds that an entry names: its author, whom it is about, and whom it mentions."""
+    """Yield the feeds that an entry names: its author, its subject and its mentions."""
     yield entry.feed
     if person := person_in(entry):
         yield person

@@ -1,35 +1,20 @@
-"""Channels: which there are, and to which somebody subscribes."""
+"""Queries for channels and subscriptions."""
 
 from collections.abc import Sequence
 
 import msgspec
 import orjson
 
+from lichen.apps.social.api import Channel, Channels
 from lichen.feed.message import FeedId
 from lichen.people.circle import Circle
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 
 PAGE_CHANNELS = 50
-"""Channels of one page; a few more if the last post is in several."""
+"""The channels on one page; a few more if the last post is in several."""
 POSTS_COUNTED_MAX = 100
-"""Posts of a channel that are counted; a list says 99+."""
-
-
-class Channel(msgspec.Struct, frozen=True, rename="camel"):
-    """A channel in a list. ``posts``: how many are not by hidden people."""
-
-    name: str
-    posts: int
-    is_subscribed: bool
-
-
-class Channels(msgspec.Struct, frozen=True, rename="camel"):
-    """A page of channels. Only the first has the subscribed ones."""
-
-    subscribed: list[Channel]
-    others: list[Channel]
-    older_before: int | None
+"""Posts are counted up to this number, then a list shows "99+"."""
 
 
 def subscriptions_of(store: Records, feed: FeedId) -> tuple[str, ...]:
@@ -59,7 +44,7 @@ def list_channels(store: Records, circle: Circle, before: int | None = None) -> 
 
 
 def shown_channels(store: Records, circle: Circle, names: Sequence[str]) -> list[Channel]:
-    """Return those channels that are not muted, and in which not only hidden people write."""
+    """Return the channels that are not muted and have posts by people who are not hidden."""
     names = [name for name in names if not circle.cause_of(None, {"channel": name})]
     return [each for each in _counted(store, circle, names, False) if each.posts]
 

@@ -7,46 +7,45 @@ import msgspec
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.posts.entries import Entry
-from lichen.node.posts.entries import order_of
-from lichen.node.posts.entries import read_entry
+from lichen.node.posts.entries import Entry, read_entry
 from lichen.people.abouts import link_of
 from lichen.people.circle import Circle
 from lichen.people.hiding.rules import Cause
 from lichen.store.records import Records
 from lichen.store.views.queries import Page
+
 ABOUT_PAGES = (Page(limit=100), Page(limit=10, newest_first=False))
-"""Where a title is looked for: the newest messages about a root, then the first ones, since each
-guest of a gathering adds one."""
+"""Where to look for a title: the newest ``about`` messages, then the oldest.
+
+Each guest of a gathering adds one, so the newest alone may not include it.
+"""
 
 
 class Gap(msgspec.Struct, frozen=True):
-    """A message that others refer to and that is not in the log."""
+    """A message that others refer to but that is not in the log."""
 
     key: MsgId
 
 
 class Hidden(msgspec.Struct, frozen=True):
-    """Messages in a row that are not shown, for the viewer blocks who wrote them."""
+    """A run of consecutive hidden messages."""
 
     count: int
     feeds: tuple[FeedId, ...]
 
 
 Item = Entry | Gap | Hidden
-"""What stands at one place of a thread."""
-
-
+"""One item of a thread."""
 
 
 def causes_of(circle: Circle, items: Iterable[Item]) -> dict[MsgId, Cause]:
-    """Return which of some messages are hidden by author or word, and why."""
+    """Return the cause for each message that is hidden by its author or by a word."""
     entries = (each for each in items if isinstance(each, Entry))
     return {one.key: why for one in entries if (why := circle.cause_of(one.feed, one.content))}
 
 
 def fold_hidden(items: Iterable[Entry | Gap], hidden: Collection[MsgId]) -> Iterator[Item]:
-    """Yield the items, with hidden messages in a row as one."""
+    """Yield the items, collapsing each run of hidden messages into one."""
     for is_hidden, run in groupby(items, lambda item: item.key in hidden):
         if is_hidden:
             feeds = [each.feed for each in run if isinstance(each, Entry)]
@@ -56,12 +55,8 @@ def fold_hidden(items: Iterable[Entry | Gap], hidden: Collection[MsgId]) -> Iter
 
 
 def named_by(causes: Iterable[Cause]) -> set[FeedId]:
-    """Return the people that the sentences of causes name."""
+    """Return the people named in the sentences of some causes."""
     return {feed for cause in causes for feed in cause.named}
-
-
-
-
 
 
 def person_in(entry: Entry) -> FeedId | None:

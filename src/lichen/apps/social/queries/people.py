@@ -1,17 +1,16 @@
-"""Lists of people, for one viewer: the followed, followers, the blocked, friends of friends.
+"""Lists of people for one viewer: follows, followers, blocks and friends of friends.
 
-Most are a stretch of an index of the contacts folded so far, those first of whom something was said
-last. A page goes on before the ``received_no`` of a contact message, so that what is said meanwhile
-shifts nothing, and costs the same however many people there are. The others are made whole, and a
-page goes on at a place in them.
+Most lists are a range of the contacts index, latest contact message first. A page continues before
+the ``received_no`` of a contact message, so new messages do not shift it and its cost does not
+depend on the number of people. The other lists are built whole and paged by position.
 """
 
 from collections.abc import Collection, Iterator, Mapping
 from itertools import chain, islice
-from typing import Literal
 
 import msgspec
 
+from lichen.apps.social.api import PeopleKind
 from lichen.apps.social.queries.profiles import (
     FEEDS_NAMED_MAX,
     followed_in_between,
@@ -44,38 +43,29 @@ from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue
 
 NEARBY_SPAN = 10_000
-"""Messages of the log in which contacts are looked for first: some hundred, mostly."""
+"""The range of the log that is searched first; it usually has a few hundred contacts."""
 NEARBY_GROWTH = 4
-"""Each further span is so many times as long."""
+"""The factor by which each further range grows."""
 FOLLOWERS_LOOKED_AT = 20
-"""Newest followers of somebody among whom those are looked for whom the viewer follows."""
+"""The newest followers of a person that are searched for people whom the viewer follows."""
 PEOPLE_PAGE_MAX = 200
-"""People of one page."""
+"""The most people on one page."""
 NAMES_AT_ONCE = 200
-"""Names looked at in one go, where people are looked for by name."""
+"""The names read at once when a list is filtered by name."""
 SUGGESTED_MAX = 50
-"""People who are suggested."""
+"""The most people suggested."""
 BEYOND_LOG = 2**48
-"""Private contacts are in no index; they stand first, with numbers above this one."""
+"""Private contacts are not indexed; they are listed first, with numbers above this one."""
 
-PeopleKind = Literal[
-    "follows",
-    "followers",
-    "nearby",
-    "blocked",
-    "friends",
-    "suggested",
-    "kept",
-    "mutual",
-    "introducers",
-]
-"""Which people: see ``people``."""
 KINDS_OF_OTHERS = ("follows", "followers", "friends", "mutual", "introducers")
-"""The lists that there are of somebody else; the last two only of somebody else."""
+"""The lists available for other people; the last two exist only for them."""
 
 
 class Person(msgspec.Struct, frozen=True):
-    """One line of a list of people.
+    """One entry in a list of people.
+
+    ``introduced_by`` holds some of their followers whom the viewer follows; it is not looked up for
+    people who follow the viewer. ``storage`` is set in the list ``kept``.
 
     ``introduced_by``: some of those the viewer follows who follow this feed; none are looked for
     where they follow the viewer. ``storage`` is given in the list ``kept``.
@@ -90,7 +80,7 @@ class Person(msgspec.Struct, frozen=True):
 
 
 class People(msgspec.Struct, frozen=True):
-    """A page of people. ``older_before``: where the next page goes on, None after the last."""
+    """A page of people. ``older_before`` is the cursor of the next page, None after the last."""
 
     people: tuple[Person, ...]
     older_before: int | None
@@ -107,7 +97,13 @@ def people(
     limit: int = 50,
     circle: Circle | None = None,
 ) -> People:
-    """Return a page of people, those first of whom it was said last.
+    """Return a page of people, latest contact message first.
+
+    ``follows``, ``followers`` and ``friends`` (both) belong to the feed ``of``, by default the
+    viewer. ``mutual`` are friends of both, and ``introducers`` are its followers whom the viewer
+    follows. Only the viewer has ``blocked``, ``nearby`` (followed by follows, but not by the
+    viewer), ``suggested`` and, on a peer, ``kept`` (ordered by disk usage). With ``name``, the list
+    is scanned for names with a word that starts with it, until the page is full.
 
     ``follows``, ``followers`` and ``friends`` (both) are those ``of`` a feed, by default of the
     viewer. ``mutual`` are friends of both, ``introducers`` its followers whom the viewer follows.
@@ -119,14 +115,14 @@ def people(
     limit = max(1, min(limit, PEOPLE_PAGE_MAX))
     sizes = largest_first(store) if kind == "kept" and isinstance(store, Peer) else {}
     if kind == "kept":
-        found = _placed(dict.fromkeys(sizes, ()), before)
+        found = _numbered(dict.fromkeys(sizes, ()), before)
     else:
         found = _listed(store, circle, kind, of or viewer, before, at_once=limit + 1)
     if of not in {None, viewer}:
         found = (each for each in found if each[0] not in circle.hidden)
     if name.strip():
-        found = _called(store, viewer, found, name)
-    # One more than is shown tells whether there is a next page.
+        found = _with_name(store, viewer, found, name)
+    # One extra person shows whether there is a next page.
     chosen = list(islice(found, limit + 1))
     shown = chosen[:limit]
     return People(
@@ -135,8 +131,8 @@ def people(
     )
 
 
-_Told = tuple[FeedId, int, tuple[FeedId, ...]]
-"""A feed, the number of the message that puts it where it stands, and who introduced it lately."""
+_Ranked = tuple[FeedId, int, tuple[FeedId, ...]]
+"""A feed, the number by which it is ordered, and its latest introducers."""
 
 
 def _listed(
@@ -147,67 +143,71 @@ def _listed(
     before: int | None,
     *,
     at_once: int,
-) -> Iterator[_Told]:
+) -> Iterator[_Ranked]:
     end = min(store.log.last_no + 1, BEYOND_LOG if before is None else before)
     if kind == "nearby":
         return _nearby(store, circle, end, is_first=before is None)
     if kind == "suggested":
         suggested = whom_to_follow(store, circle, SUGGESTED_MAX)
-        return _placed({each.feed: each.by[:FEEDS_NAMED_MAX] for each in suggested}, before)
+        return _numbered({each.feed: each.by[:FEEDS_NAMED_MAX] for each in suggested}, before)
     if kind in {"mutual", "introducers"}:
         introducers, mutual = followed_in_between(store, circle, of)
-        return _placed(
+        return _numbered(
             dict.fromkeys(sorted(mutual if kind == "mutual" else introducers), ()), before
         )
     if kind == "friends":
         follows = (circle if of == circle.viewer else read_circle(store, of)).follows
-        return (each for each in _told(store, of, "followers", end, at_once) if each[0] in follows)
-    told = _told(store, of, kind, end, at_once)
+        return (
+            each for each in _contacts(store, of, "followers", end, at_once) if each[0] in follows
+        )
+    contacts = _contacts(store, of, kind, end, at_once)
     if kind == "followers" or of != circle.viewer or store.relations() is None:
-        return told
+        return contacts
     now, public = (
         c.follows if kind == "follows" else c.blocks for c in (circle, read_circle(store, of))
     )
-    private = _placed(dict.fromkeys(sorted(now - public), ()), before, BEYOND_LOG)
-    return chain(private, (each for each in told if each[0] in now))
+    private = _numbered(dict.fromkeys(sorted(now - public), ()), before, BEYOND_LOG)
+    return chain(private, (each for each in contacts if each[0] in now))
 
 
-def _placed(
+def _numbered(
     feeds: Mapping[FeedId, tuple[FeedId, ...]], before: int | None, lowest: int = 0
-) -> Iterator[_Told]:
-    """Yield a whole list from a place on; its places are counted down."""
+) -> Iterator[_Ranked]:
+    """Yield a complete list from a cursor on; positions are numbered downwards."""
     for at, (feed, by) in enumerate(feeds.items()):
         number = lowest + len(feeds) - at
         if before is None or number < before:
             yield feed, number, by
 
 
-def _called(store: Records, viewer: FeedId, found: Iterator[_Told], name: str) -> Iterator[_Told]:
-    """Yield those in whose name, as it counts for the viewer, a word begins so."""
-    said = Term(searched_text(name), is_beginning=True)
+def _with_name(
+    store: Records, viewer: FeedId, found: Iterator[_Ranked], name: str
+) -> Iterator[_Ranked]:
+    """Yield the people whose displayed name has a word that starts with ``name``."""
+    term = Term(searched_text(name), is_beginning=True)
     while some := list(islice(found, NAMES_AT_ONCE)):
         names = names_of(store, viewer, [feed for feed, _, _ in some])
         for one in some:
             known = names.get(one[0], "")
-            # A name may be of signs alone, which are no words.
-            if find_terms(known, [said]) if said.text else name.strip() in known:
+            # A name may consist only of symbols, which are not words.
+            if find_terms(known, [term]) if term.text else name.strip() in known:
                 yield one
 
 
-def _told(
+def _contacts(
     store: Records, viewer: FeedId, kind: PeopleKind, before: int, at_once: int
-) -> Iterator[_Told]:
-    """Yield whom the viewer follows or blocks, or who follows the viewer, the last told first."""
-    while rows := _told_rows(store, viewer, kind, before, at_once):
-        for told, number in rows:
+) -> Iterator[_Ranked]:
+    """Yield the viewer's follows, blocks or followers, latest contact message first."""
+    while rows := _contact_rows(store, viewer, kind, before, at_once):
+        for other, number in rows:
             assert isinstance(number, int), "the column holds integers"
-            feed = store.log.feed_of(told) if isinstance(told, int) else FeedId(str(told))
-            if feed is not None:  # it may have been cut off the log since
+            feed = store.log.feed_of(other) if isinstance(other, int) else FeedId(str(other))
+            if feed is not None:  # it may have been removed from the log since
                 yield feed, number, ()
             before = number
 
 
-def _told_rows(
+def _contact_rows(
     store: Records, viewer: FeedId, kind: PeopleKind, before: int, limit: int
 ) -> list[tuple[SqlValue, ...]]:
     if kind == "followers":
@@ -225,8 +225,8 @@ def _told_rows(
     )
 
 
-def _nearby(store: Records, circle: Circle, end: int, *, is_first: bool) -> Iterator[_Told]:
-    """Yield whom the followed follow, but not the viewer, the last introduced first."""
+def _nearby(store: Records, circle: Circle, end: int, *, is_first: bool) -> Iterator[_Ranked]:
+    """Yield the people followed by follows but not by the viewer, the last introduced first."""
     top, span = end, NEARBY_SPAN
     seen: set[FeedId] = set(circle.mine | circle.hidden)
     while end > 0:
@@ -253,7 +253,7 @@ def _nearby(store: Records, circle: Circle, end: int, *, is_first: bool) -> Iter
 def _introduced_later(
     store: Records, circle: Circle, feeds: Collection[FeedId], top: int
 ) -> frozenset[FeedId]:
-    """Return those who stand on an earlier page."""
+    """Return the feeds that are on an earlier page."""
     return feeds_in(
         store.views.read(
             "SELECT t.value FROM json_each(?) t WHERE EXISTS ("
@@ -301,7 +301,7 @@ def _persons(
 def _introducers(
     store: Records, feeds: Collection[FeedId], circle: Circle
 ) -> dict[FeedId, tuple[FeedId, ...]]:
-    """Return some whom the viewer follows among the newest followers of each feed that has such."""
+    """Return, for each feed, some of its newest followers whom the viewer follows."""
     found: dict[FeedId, list[FeedId]] = {}
     for target, source in store.views.read(
         "SELECT target, source FROM json_each(?) t"

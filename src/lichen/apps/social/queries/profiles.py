@@ -1,8 +1,8 @@
-"""One person as the viewer knows them.
+"""A person's profile as one viewer sees it.
 
-Who follows and blocks whom comes from the contacts folded so far; a distance is counted in follows
-from the viewer: 0 oneself, 1 followed, 2 followed by those. Friends follow each other. Counts are
-of what is known here: others may follow from feeds that this peer does not keep.
+Follows and blocks come from the contacts folded so far. Distance is counted in follows from the
+viewer: 0 is the viewer, 1 a follow, 2 a follow's follow. Friends follow each other. Counts cover
+only the feeds that this peer replicates.
 """
 
 from collections.abc import Collection, Sequence
@@ -22,42 +22,29 @@ from lichen.people.circle import (
     feeds_marked,
     relation_word,
 )
-from lichen.people.faces import Face, Lookalike, faces, lookalikes, nearest
+from lichen.people.faces import Face, faces, nearest
 from lichen.people.names import claim_of
 from lichen.people.rules import choose_value
 from lichen.store.log import feed_mark
+from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue
 
-__all__ = [
-    "Face",
-    "Lookalike",
-    "OtherName",
-    "Profile",
-    "Relation",
-    "Some",
-    "faces",
-    "lookalikes",
-    "open_profile",
-]
-
-from lichen.store.records import Records
-
 PROFILE_CLAIMS_MAX = 5_000
-"""Descriptions of one feed by others that are looked at."""
+"""The most descriptions of one feed by other people that are read."""
 NAMERS_LOOKED_AT = 50
-"""Others who named a feed whose words are looked at, those whom the viewer follows first."""
+"""The most names given by other people that are read, those by follows first."""
 OTHER_NAMES_MAX = 20
-"""Names others gave that a profile lists."""
+"""The most names given by other people that a profile lists."""
 FEEDS_NAMED_MAX = 5
-"""Feeds that a profile names where it counts more."""
+"""The most feeds that a profile names beside a count."""
 REPLIES_MAX = 15
-"""Replies on one page of a profile."""
+"""The replies on one page of a profile."""
 DESCRIPTION_CHARACTERS_MAX = 8_000
-"""Characters of a description: no message holds more."""
+"""The maximum length of a description; no message can hold more."""
 
 
 class OtherName(msgspec.Struct, frozen=True):
-    """What others call somebody: ``feeds`` are some of them, nearest first, ``count`` all."""
+    """A name given by ``count`` other people; ``feeds`` are some of them, nearest first."""
 
     name: str
     feeds: tuple[FeedId, ...]
@@ -65,14 +52,18 @@ class OtherName(msgspec.Struct, frozen=True):
 
 
 class Some(msgspec.Struct, frozen=True):
-    """How many feeds, and some of them, nearest first."""
+    """A number of feeds, and a sample of them, nearest first."""
 
     count: int
     feeds: tuple[FeedId, ...] = ()
 
 
 class Profile(msgspec.Struct, frozen=True):
-    """A feed as the viewer knows it. ``face`` has the name that counts, and whose word it is.
+    """A feed as the viewer sees it. ``face`` has the displayed name and its source.
+
+    ``follows`` and ``followers`` count the known contacts. ``in_common`` are friends of both, and
+    ``blocked_by`` are blockers whom the viewer follows; both are empty for the viewer.
+    ``message_count`` is the number of stored messages.
 
     ``follows`` and ``followers`` count what is known here. ``in_common`` are friends of both,
     ``blocked_by`` whom the viewer follows; of oneself they are not asked. ``message_count`` is how
@@ -91,7 +82,7 @@ class Profile(msgspec.Struct, frozen=True):
     followers: int
     in_common: Some
     followed_by: Some
-    """Those the viewer follows who follow this feed: who introduces it."""
+    """The feed's followers whom the viewer follows."""
     blocked_by: Some
     last_heard_ms: float | None
     message_count: int
@@ -101,21 +92,21 @@ class Profile(msgspec.Struct, frozen=True):
 def open_profile(
     store: Records, viewer: FeedId, feed: FeedId, *, circle: Circle | None = None
 ) -> Profile:
-    """Return all that is known of a feed, for the viewer."""
+    """Return the profile of a feed."""
     circle = circle or circle_of(store, viewer)
     face = faces(store, viewer, [feed], circle=circle)[feed]
-    said = _fields_said(store, viewer, feed)
+    fields = _own_fields(store, viewer, feed)
     follows, relation_back = _seen_from(store, feed, viewer)
     followed_by, in_common = followed_in_between(store, circle, feed)
     blockers = circle.follows & _blockers(store, feed)
     last = store.log.at(feed, store.log.received(feed))
-    description = said.get(("description", viewer)) or said.get(("description", feed))
+    description = fields.get(("description", viewer)) or fields.get(("description", feed))
     if not description:
         description = _description_by_others(store, feed)
     return Profile(
         feed=feed,
         face=face,
-        petname=said.get(("name", viewer)) if viewer != feed else None,
+        petname=fields.get(("name", viewer)) if viewer != feed else None,
         own_name=face.own_name,
         other_names=_other_names(store, feed, circle),
         description=description[:DESCRIPTION_CHARACTERS_MAX] if description else None,
@@ -133,14 +124,14 @@ def open_profile(
 
 
 class Replies(msgspec.Struct, frozen=True):
-    """A page of replies. ``older_before``: where the next page goes on, None after the last."""
+    """A page of replies. ``older_before`` is the cursor of the next page, None after the last."""
 
     entries: tuple[Entry, ...]
     older_before: int | None
 
 
 def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Replies:
-    """Return what a feed has answered in threads, newest first."""
+    """Return a page of a feed's replies, newest first."""
     rows = store.views.read(
         "SELECT received_no FROM social_threads INDEXED BY social_threads_by_feed"
         " WHERE feed = ? AND is_post = 1 AND role < 2 AND role > 0 AND received_no < ?"
@@ -154,14 +145,14 @@ def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Repli
 
 
 def is_blocked_privately(store: Records, circle: Circle, feed: FeedId) -> bool:
-    """Tell whether the viewer blocks a feed without having said so in public."""
+    """Return whether the viewer blocks a feed, but not publicly."""
     return feed in circle.blocks and circle.viewer not in _blockers(store, feed)
 
 
-def _fields_said(
+def _own_fields(
     store: Records, viewer: FeedId, feed: FeedId
 ) -> dict[tuple[str, FeedId], str | None]:
-    """Return what the viewer and a feed itself say of its fields."""
+    """Return the names and descriptions that the viewer and the feed itself gave it."""
     return {
         (str(field), FeedId(str(author))): claim_of(author, value, is_line=field == "name").value
         for field, author, value in store.views.read(
@@ -173,7 +164,7 @@ def _fields_said(
 
 
 def _description_by_others(store: Records, feed: FeedId) -> str | None:
-    """Return how most others describe a feed that neither the viewer nor it itself describes."""
+    """Return the description of a feed that most other people gave."""
     rows = store.views.read(
         "SELECT author, value FROM abouts WHERE subject = ? AND field = 'description' LIMIT ?",
         (feed, PROFILE_CLAIMS_MAX),
@@ -183,13 +174,13 @@ def _description_by_others(store: Records, feed: FeedId) -> str | None:
 
 
 def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherName, ...]:
-    """Return the names that others gave, first that of whoever is nearest, then the most used."""
+    """Return the names that others gave, ordered by their nearest user, then by popularity."""
     namers: dict[str, list[FeedId]] = {}
     for author, value in store.views.read(
         "SELECT author, value FROM abouts"
         " WHERE subject = ?1 AND field = 'name' AND author NOT IN (?1, ?2)"
         " AND author NOT IN (SELECT value FROM json_each(?3))"
-        # Were there very many, those would count whom the viewer follows.
+        # If there are too many, prefer those whom the viewer follows.
         " ORDER BY author NOT IN (SELECT value FROM json_each(?4)) LIMIT ?5",
         (feed, circle.viewer, as_list(circle.hidden), circle.follows_listed, NAMERS_LOOKED_AT),
     ):
@@ -210,7 +201,7 @@ def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherNam
 
 
 def _seen_from(store: Records, feed: FeedId, viewer: FeedId) -> tuple[int, str]:
-    """Return how many a feed follows, and how it sees the viewer."""
+    """Return the number of a feed's follows, and its relation to the viewer."""
     ((follows, value),) = store.views.read(
         "SELECT (SELECT count(*) FROM contacts WHERE source = ?1 AND value = 1 AND target != ?2),"
         " (SELECT value FROM contacts WHERE source = ?1 AND target = ?3 AND target != ?2)",
@@ -232,7 +223,7 @@ def _count_followers(store: Records, feed: FeedId) -> int:
 def followed_in_between(
     store: Records, circle: Circle, feed: FeedId
 ) -> tuple[frozenset[FeedId], frozenset[FeedId]]:
-    """Return whom the viewer follows of a feed's followers, and who of them is a friend of both."""
+    """Return a feed's followers whom the viewer follows, and the mutual friends among them."""
     if feed == circle.viewer:
         return frozenset(), frozenset()
     mark = feed_mark(feed)
@@ -261,7 +252,7 @@ def followed_in_between(
 def _followed_by_followed(
     store: Records, circle: Circle, among: Collection[FeedId]
 ) -> frozenset[FeedId]:
-    """Return which of these feeds somebody follows whom the viewer follows."""
+    """Return the feeds in ``among`` that one of the viewer's follows follows."""
     return feeds_in(
         store.views.read(
             "SELECT a.value FROM json_each(?) a WHERE EXISTS ("
@@ -273,7 +264,7 @@ def _followed_by_followed(
 
 
 def _blockers(store: Records, feed: FeedId) -> frozenset[FeedId]:
-    """Return who blocks a feed."""
+    """Return the feeds that publicly block a feed."""
     return _sources(
         store,
         "SELECT source FROM contacts WHERE target = ? AND value = ? AND source != ?",
@@ -286,5 +277,5 @@ def _sources(store: Records, sql: str, bindings: Sequence[SqlValue]) -> frozense
 
 
 def _some(feeds: Collection[FeedId]) -> Some:
-    """Return how many these are whom the viewer follows, and some; all are as near."""
+    """Return a count and a sample of followed feeds, which are all equally near."""
     return Some(len(feeds), tuple(sorted(feeds)[:FEEDS_NAMED_MAX]))

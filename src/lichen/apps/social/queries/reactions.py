@@ -1,4 +1,4 @@
-"""How messages are liked: the latest vote of each author, counted by expression."""
+"""Reactions to messages: each author's latest vote, counted by expression."""
 
 from collections.abc import Collection, Mapping, Sequence
 
@@ -12,13 +12,15 @@ from lichen.store.log import feed_mark, message_mark
 from lichen.store.records import Records
 
 VOTES_MAX = 20_000
-"""Votes read for one page."""
+"""The most votes read for one page."""
 VOTERS_MAX = 30
-"""Feeds that a reaction names."""
+"""The most feeds that a reaction names."""
 
 
 class Reaction(msgspec.Struct, frozen=True):
-    """How many like a message by an expression; an empty one is a plain like.
+    """The likes of a message with one expression; an empty expression is a plain like.
+
+    ``feeds`` are some of their authors, nearest first.
 
     ``feeds``: some of them, nearest first.
     """
@@ -32,7 +34,9 @@ class Reaction(msgspec.Struct, frozen=True):
 def reactions(
     store: Records, viewer: FeedId, keys: Collection[MsgId], *, circle: Circle | None = None
 ) -> dict[MsgId, tuple[Reaction, ...]]:
-    """Return how messages are liked, the most frequent expression first, in one question.
+    """Return the reactions to some messages, the most frequent first, in one SQL query.
+
+    Only each author's latest vote counts, if it is above 0 and the author is not hidden.
 
     Only votes above 0 count, the latest of each author, and none of a hidden feed.
     """
@@ -49,7 +53,7 @@ def reactions(
         if author is not None and isinstance(target, bytes):
             of_target = found.setdefault(marks[target], {})
             of_target.setdefault(plain_expression(str(expression)), []).append(author)
-    return {target: _ranked(said, circle) for target, said in found.items()}
+    return {target: _ranked(voters, circle) for target, voters in found.items()}
 
 
 def own_vote(store: Records, viewer: FeedId, key: MsgId) -> tuple[int, str] | None:
@@ -63,7 +67,7 @@ def own_vote(store: Records, viewer: FeedId, key: MsgId) -> tuple[int, str] | No
     return None
 
 
-def _ranked(said: Mapping[str, Sequence[FeedId]], circle: Circle) -> tuple[Reaction, ...]:
+def _ranked(voters: Mapping[str, Sequence[FeedId]], circle: Circle) -> tuple[Reaction, ...]:
     return tuple(
         Reaction(
             expression,
@@ -71,5 +75,5 @@ def _ranked(said: Mapping[str, Sequence[FeedId]], circle: Circle) -> tuple[React
             nearest(feeds, circle)[:VOTERS_MAX],
             circle.viewer in feeds,
         )
-        for expression, feeds in sorted(said.items(), key=lambda item: (-len(item[1]), item[0]))
+        for expression, feeds in sorted(voters.items(), key=lambda item: (-len(item[1]), item[0]))
     )

@@ -1,6 +1,6 @@
-"""How much room the messages of a person take here, and the files that these link.
+"""The disk space used by a person's messages and by the files that they link to.
 
-Nothing is folded for it. A feed is read when somebody asks, and later only what is new of it.
+There is no view for this. A feed is read on demand, and afterwards only its new messages.
 """
 
 import re
@@ -14,25 +14,25 @@ from lichen.node.peer import Peer
 RUN_BYTES = 1024 * 1024
 """How much of a feed is read at once."""
 QUICK_MESSAGES_MAX = 1_500
-"""Messages that a profile reads for this unasked: a few milliseconds."""
+"""The most messages that a profile measures automatically: a few milliseconds' work."""
 
 _blobs_in = re.compile(rb"&[A-Za-z0-9+/]{43}=\.sha256").findall
 
 
 class Storage(msgspec.Struct, frozen=True):
-    """Bytes of a feed's signed messages, and of the stored files that its public ones link."""
+    """The bytes of a feed's signed messages, and of the stored files that public ones link to."""
 
     message_bytes: int
     file_bytes: int
 
     @property
     def total_bytes(self) -> int:
-        """Return both together."""
+        """Return the sum of both."""
         return self.message_bytes + self.file_bytes
 
 
-class _Read(msgspec.Struct, frozen=True):
-    """What was found in a feed up to a sequence; ``cuts`` as the log counted them then."""
+class _Totals(msgspec.Struct, frozen=True):
+    """The totals of a feed up to a sequence, valid while the log's ``cuts`` is unchanged."""
 
     cuts: int
     sequence: int = 0
@@ -40,33 +40,33 @@ class _Read(msgspec.Struct, frozen=True):
     blobs: frozenset[BlobId] = frozenset()
 
 
-_kept: WeakKeyDictionary[Peer, dict[FeedId, _Read]] = WeakKeyDictionary()
+_cache: WeakKeyDictionary[Peer, dict[FeedId, _Totals]] = WeakKeyDictionary()
 
 
 def is_quick(peer: Peer, feed: FeedId) -> bool:
-    """Tell whether little is left to read of a feed."""
-    return peer.log.received(feed) - _so_far(peer, feed).sequence <= QUICK_MESSAGES_MAX
+    """Return whether few of a feed's messages remain to be measured."""
+    return peer.log.received(feed) - _cached_totals(peer, feed).sequence <= QUICK_MESSAGES_MAX
 
 
 def storage_of(peer: Peer, feed: FeedId) -> Storage:
-    """Measure a feed. From any thread."""
-    read, last = _so_far(peer, feed), peer.log.received(feed)
+    """Measure a feed. Thread-safe."""
+    read, last = _cached_totals(peer, feed), peer.log.received(feed)
     sequence, size, blobs = read.sequence, read.size, set(read.blobs)
     while sequence < last and (run := peer.log.run_texts(feed, sequence + 1, last, RUN_BYTES)):
         data = b"".join(text for _key, text in run)
         sequence, size = sequence + len(run), size + len(data)
         blobs.update(BlobId(blob.decode()) for blob in _blobs_in(data))
     if sequence > read.sequence:
-        _kept.setdefault(peer, {})[feed] = _Read(read.cuts, sequence, size, frozenset(blobs))
+        _cache.setdefault(peer, {})[feed] = _Totals(read.cuts, sequence, size, frozenset(blobs))
     return Storage(size, sum(peer.blobs.size(blob) or 0 for blob in blobs))
 
 
 def largest_first(peer: Peer) -> dict[FeedId, Storage]:
-    """Measure every feed of which messages are kept."""
+    """Measure every feed with stored messages."""
     found = {feed: storage_of(peer, feed) for feed, last in dict(peer.log.clock()).items() if last}
     return dict(sorted(found.items(), key=lambda each: (-each[1].total_bytes, each[0])))
 
 
-def _so_far(peer: Peer, feed: FeedId) -> _Read:
-    read, cuts = _kept.get(peer, {}).get(feed), peer.log.cuts
-    return read if read is not None and read.cuts == cuts else _Read(cuts)
+def _cached_totals(peer: Peer, feed: FeedId) -> _Totals:
+    read, cuts = _cache.get(peer, {}).get(feed), peer.log.cuts
+    return read if read is not None and read.cuts == cuts else _Totals(cuts)

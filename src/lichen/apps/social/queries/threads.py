@@ -1,4 +1,4 @@
-"""Reading threads from the views, for one viewer: the person whose peer this is."""
+"""Queries for threads, as one viewer sees them."""
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
@@ -18,36 +18,43 @@ from lichen.store.log import Stored, feed_mark, message_mark
 from lichen.store.records import Records
 
 THREAD_MESSAGES_MAX = 5000
-"""Replies of a thread that are put in order, the newest if there are more: a second's work."""
+"""The most replies that are sorted, newest first: about a second's work."""
 HIDDEN_MESSAGES_MAX = 500
-"""Replies of hidden feeds that are put in order, so that their places can be shown."""
+"""The most replies by hidden feeds that are sorted, so that their positions can be shown."""
 GAPS_LOOKED_UP_MAX = 5000
-"""Messages referred to that are looked for in the log: a tenth of a second's work."""
+"""The most referenced messages looked up in the log: a tenth of a second's work."""
 GAPS_OF_REPLY_MAX = 16
-"""Messages that one reply can show to be missing: a hostile one names a hundred that never were."""
+"""The most gaps that one reply can cause: a hostile one may name a hundred invented ids."""
 BRANCH_MAX = 20
-"""Messages that a reply names as continued: so many ids take an eighth of its room."""
+"""The most ids in a reply's ``branch``; they take an eighth of the size limit."""
 WINDOW_DEFAULT = 100
-"""Items of a thread shown at once: more than most threads have."""
+"""The default number of items in a window: more than most threads have."""
 WINDOW_MAX = 500
-"""Items of a thread shown at once, at most: a page of some megabytes."""
+"""The most items in a window: a page of a few megabytes."""
 READ_SHOWN = 2
-"""Items shown before the first unread one: what it is likely to answer."""
+"""The items shown before the first unread one, which probably replies to them."""
 FRESH_MAX = 100
-"""Fresh replies that are counted; a page says 99+."""
+"""New replies are counted up to this number, then a page shows "99+"."""
 ROOTS_AT_ONCE = 30
-"""Posts that begin a thread, read in one go: what a terminal shows at first."""
+"""The thread roots read at once: one default page of ``social.timeline``."""
 
 
 class Participant(msgspec.Struct, frozen=True):
-    """Somebody who wrote in a thread, and how many of its messages are theirs."""
+    """An author in a thread, with the number of their messages."""
 
     feed: FeedId
     count: int
 
 
 class ThreadPage(msgspec.Struct, frozen=True):
-    """A window of a thread. The root stands before it, always; places count from 0 after the root.
+    """A window of a thread. The root is always included; positions count from 0 after it.
+
+    ``items`` start at position ``first`` of ``length``. ``earlier_after`` and ``later_after`` are
+    the ``after`` values of the adjacent windows, None at the ends. ``total`` counts the stored
+    messages that are not hidden, including the root. ``is_cut``: the thread is too long to sort, so
+    its oldest replies are left out. ``outer``: the parent of a side thread. ``side_threads``: the
+    replies that start threads, with their sizes. ``has_unread_later``: a message after this window
+    is unread. ``causes``: why messages are hidden, by author.
 
     ``items`` are those at ``first`` and after it, of ``length`` in all. ``earlier_after`` and
     ``later_after`` are what to give as ``after`` for the windows beside this one, None at the ends.
@@ -79,7 +86,7 @@ class ThreadPage(msgspec.Struct, frozen=True):
     causes: dict[FeedId, Cause] = {}
 
     def causes_for(self, hidden: Hidden) -> list[Cause]:
-        """Return why the messages of a fold are hidden."""
+        """Return why the messages of a hidden run are hidden."""
         return [self.causes[feed] for feed in hidden.feeds]
 
 
@@ -95,7 +102,11 @@ def open_thread(
     is_side: bool = False,
     circle: Circle | None = None,
 ) -> ThreadPage:
-    """Return a window of the thread of a message: ``limit`` items from place ``after`` on.
+    """Return a window of a message's thread: ``limit`` items from position ``after`` on.
+
+    With ``is_side``, use the thread that starts at the message, even if it is a reply. Without
+    ``after``, the window surrounds ``key`` if that is a reply. Otherwise it has the first unread
+    reply after ``since_no`` if that is given, or else the end of the thread.
 
     ``is_side``: of the side thread that begins at the message, also if it is a reply itself.
     Without ``after`` it is the part around ``key`` if that is a reply, else the end; or, given
@@ -159,13 +170,13 @@ def count_replies_after(
 
 
 def thread_root(store: Records, key: MsgId) -> MsgId:
-    """Return the root of the thread a message belongs to: itself, if it answers nothing."""
+    """Return the root of a message's thread: the message itself unless it is a reply."""
     stored = store.log.get(key)
     return key if stored is None else read_entry(stored).place.root or key
 
 
 def _root_of(store: Records, key: MsgId, *, is_side: bool) -> tuple[MsgId, Entry | None]:
-    """Return the thread of a message, or the one that begins there, and its root if it is here."""
+    """Return a message's thread, or its side thread, and the root if that is stored."""
     stored = store.log.get(key)
     asked = None if stored is None else read_entry(stored)
     if is_side or asked is None or asked.place.root is None:
@@ -175,7 +186,7 @@ def _root_of(store: Records, key: MsgId, *, is_side: bool) -> tuple[MsgId, Entry
 
 
 def read_thread(store: Records, root: MsgId) -> list[Entry]:
-    """Return the messages of a thread that are here, in reading order."""
+    """Return the stored messages of a thread in reading order."""
     replies, _hidden, _count = _read_replies(store, root, frozenset())
     first = store.log.get(root)
     return _in_order(replies if first is None else [*replies, read_entry(first)])
@@ -187,7 +198,9 @@ def with_gaps(
     entries: Sequence[Entry],
     blocks: frozenset[FeedId] = frozenset(),
 ) -> Iterator[Entry | Gap]:
-    """Yield a thread's messages, each missing one as a gap before the first that refers to it.
+    """Yield a thread's messages, with a gap before the first reference to each missing one.
+
+    References by the feeds in ``blocks`` cause no gaps.
 
     What only ``blocks`` refer to is no gap.
     """
@@ -207,7 +220,7 @@ def with_gaps(
 
 
 def thread_heads(entries: Sequence[Entry]) -> list[MsgId]:
-    """Return the messages of a thread that a new reply continues: the newest if they are many."""
+    """Return the heads of a thread for a new reply; only the newest if there are many."""
     known = heads([entry.message for entry in entries])
     if len(known) <= BRANCH_MAX:
         return known
@@ -216,7 +229,10 @@ def thread_heads(entries: Sequence[Entry]) -> list[MsgId]:
 
 
 def branch_to(store: Records, thread: MsgId, answered: MsgId) -> list[MsgId]:
-    """Return what an answer to one message of a thread continues.
+    """Return the ``branch`` of a reply to one message of a thread.
+
+    That message comes first, followed by the heads. The author has seen them all, and naming them
+    puts the reply after them in every client.
 
     That message is named first, and then the heads, as every reply names them: it was written with
     all of them in sight, and stands after them in every client's order.
@@ -228,7 +244,10 @@ def branch_to(store: Records, thread: MsgId, answered: MsgId) -> list[MsgId]:
 def reply_place(
     store: Records, answered: MsgId, branch: Sequence[MsgId] = (), *, is_fork: bool = False
 ) -> Place | None:
-    """Return where an answer to a message belongs; None if nothing of its thread is here.
+    """Return the place of a reply to a message; None if no part of its thread is stored.
+
+    ``branch`` defaults to the heads of the thread. With ``is_fork``, a reply to a reply starts a
+    side thread.
 
     ``branch``: what is answered, else the heads of the thread. ``is_fork``: begin a side thread at
     the message if it is a reply itself.
@@ -243,7 +262,7 @@ def reply_place(
 
 
 def newest_roots(store: Records, last_no: int | None = None) -> Iterator[Stored]:
-    """Yield the posts that begin a thread, newest first, from a number of receipt on."""
+    """Yield the posts that start a thread, newest first, from ``last_no`` downwards."""
     before = (store.log.last_no if last_no is None else last_no) + 1
     while numbers := [
         number
@@ -267,7 +286,9 @@ def _in_order(entries: Sequence[Entry]) -> list[Entry]:
 def _read_replies(
     store: Records, thread: MsgId, blocks: frozenset[FeedId]
 ) -> tuple[list[Entry], int, int]:
-    """Return the replies of a thread, how many hidden feeds wrote, and how many there are.
+    """Return a thread's replies, the number by hidden feeds, and the total number.
+
+    If there are too many, the newest are read; hidden replies never displace visible ones.
 
     The newest ones are read if there are too many, and those of hidden feeds take nobody's place.
     """
@@ -278,7 +299,7 @@ def _read_replies(
     hidden = [number for number, feed in rows if feed in marks]
     hidden_count, count = len(hidden), len(rows)
     if count == rows_max:
-        # Those of one kind may stand behind very many of the other.
+        # Replies of one kind may lie behind very many of the other.
         blocked = as_marks(blocks)
         shown = _replies_of(store, thread, blocked, "NOT IN", THREAD_MESSAGES_MAX)
         hidden = _replies_of(store, thread, blocked, "IN", HIDDEN_MESSAGES_MAX)
@@ -288,7 +309,7 @@ def _read_replies(
 
 
 def _replies(store: Records, thread: MsgId, rows_max: int) -> list[tuple[int, object]]:
-    """Return the newest replies of a thread, each with the mark of who wrote it."""
+    """Return the newest replies of a thread, each with the mark of its author."""
     return [
         (number, feed)
         for number, feed in store.views.read(
@@ -317,7 +338,7 @@ def _replies_of(
 
 
 def _count_replies(store: Records, thread: MsgId, blocked: str) -> tuple[int, int]:
-    """Return how many replies are of hidden feeds, and how many there are."""
+    """Return the number of replies by hidden feeds, and the total number."""
     ((hidden, total),) = store.views.read(
         "SELECT count(*) FILTER (WHERE feed IN (SELECT value FROM json_each(?))), count(*)"
         " FROM social_threads WHERE thread = ? AND role > 0",
@@ -329,7 +350,7 @@ def _count_replies(store: Records, thread: MsgId, blocked: str) -> tuple[int, in
 
 
 def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
-    """Return the place of the first message of others that came after ``after_no``, if any did."""
+    """Return the position of the first message by others after ``after_no``, if any."""
     for place, item in enumerate(items):
         if isinstance(item, Entry) and item.received_no > after_no and item.feed != viewer:
             return place
@@ -339,7 +360,7 @@ def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | No
 def _window_start(
     items: Sequence[Item], key: MsgId, limit: int, after: int | None, unread: int | None
 ) -> int:
-    """Return where a window begins: as asked, around ``key``, at ``unread``, or as the last one."""
+    """Return a window's start: at ``after``, around ``key``, at ``unread``, or near the end."""
     last = max(0, len(items) - limit)
     if after is not None:
         return max(0, min(after, len(items)))
@@ -363,7 +384,7 @@ def _outer(root: Entry | None) -> MsgId | None:
 
 
 def _side_threads(store: Records, thread: MsgId, entries: Sequence[Entry]) -> dict[MsgId, int]:
-    """Return which replies are roots themselves, and how many messages their threads have."""
+    """Return the replies that start side threads, with the size of each."""
     keys = {message_mark(entry.key): entry.key for entry in entries if entry.key != thread}
     if not keys:
         return {}

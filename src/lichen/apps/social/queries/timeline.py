@@ -1,13 +1,13 @@
-"""Timelines: threads as cards, a page of them at a time, for one viewer.
+"""Timelines: pages of thread cards for one viewer.
 
-A home page is made of the threads in which the viewer, a followed person or a friend of friends
-posted. A thread stands where its newest such post stands, so a stranger's reply does not lift it,
-and it is on one page only: a page takes a thread if nothing that lifts it came after the page's
-start. Side threads are threads of their own here. A channel's page is the same with the posts in
-that channel, a profile's page has the threads that somebody began.
+Home has the threads in which the viewer, a follow or a friend of friends posted. A thread is
+ordered by its newest such post, so a stranger's reply does not bump it. It appears on one page
+only: a page skips threads that were bumped after its cursor. Side threads count as separate
+threads. A channel's timeline uses the posts in that channel instead, and a profile's has the
+threads that the person started.
 
-Posts in subscribed channels lift a thread on Home, too. Messages of the types that apps ask for
-(``Kind.on_home``) begin a thread as posts do.
+Posts in subscribed channels also bump a thread on Home. Messages whose type an app has declared
+with ``Kind.on_home`` start threads as posts do.
 """
 
 from functools import partial
@@ -26,16 +26,16 @@ from lichen.store.log import feed_mark
 from lichen.store.records import Records
 
 REPLIERS_NAMED = 3
-"""Feeds that the line above a card names."""
+"""The most feeds named in the line above a card."""
 FRESH_MAX = 100
-"""Fresh threads that are counted; a page says 99+."""
+"""Updated threads are counted up to this number, then a page shows "99+"."""
 SUGGESTED = 3
-"""People whom Home suggests."""
+"""The number of people whom Home suggests."""
 
 _suggested: WeakKeyDictionary[Records, tuple[object, list[Suggestion]]] = WeakKeyDictionary()
-"""Whom Home suggests, and from what they were found."""
+"""A cache of Home's suggestions, with the inputs that they depend on."""
 _nearby: WeakKeyDictionary[Records, tuple[object, frozenset[int]]] = WeakKeyDictionary()
-"""The marks of the friends of friends, and from what they were found."""
+"""A cache of the marks of friends of friends, with the inputs that they depend on."""
 
 
 def home_page(
@@ -49,9 +49,9 @@ def home_page(
 ) -> Timeline:
     """Return the threads of Home for one of ``FILTERS``, latest activity first."""
     circle = circle or circle_of(store, viewer)
-    lifters = _lifters(store, circle, show)
-    found = bumped_threads(store, lifters, before)
-    return make_page(store, circle, found, limit, partial(_why_home, store, lifters))
+    sources = _bump_sources(store, circle, show)
+    found = bumped_threads(store, sources, before)
+    return make_page(store, circle, found, limit, partial(_why_home, store, sources))
 
 
 def channel_page(
@@ -66,8 +66,8 @@ def channel_page(
     """Return the threads with posts in a channel, by anybody not hidden, latest post first."""
     circle = circle or circle_of(store, viewer)
     name = normalize_channel(channel)
-    lifters = BumpSources(frozenset(), (name,) if name else (), circle.hidden_marked)
-    found = bumped_threads(store, lifters, before)
+    sources = BumpSources(frozenset(), (name,) if name else (), circle.hidden_marked)
+    found = bumped_threads(store, sources, before)
     return make_page(store, circle, found, limit, _why_channel)
 
 
@@ -80,7 +80,7 @@ def profile_page(
     limit: int = 12,
     circle: Circle | None = None,
 ) -> Timeline:
-    """Return the threads that a feed began, newest first; also of a feed that is hidden."""
+    """Return the threads that a feed started, newest first, even if the feed is hidden."""
     circle = circle or circle_of(store, viewer)
     found = started_threads(store, feed, before)
     return make_page(store, circle.showing(feed), found, limit, _why_profile)
@@ -89,13 +89,15 @@ def profile_page(
 def count_fresh(
     store: Records, viewer: FeedId, after: int, *, circle: Circle | None = None, show: str = ALL
 ) -> int:
-    """Return how many threads of the home page were lifted after ``after``.
+    """Return how many threads on Home were bumped after ``after``.
+
+    The viewer's own posts do not count. Stops at ``FRESH_MAX``.
 
     The viewer's own posts do not count. Stops at ``FRESH_MAX``.
     """
     circle = circle or circle_of(store, viewer)
-    lifters, besides = _lifters(store, circle, show), as_marks(circle.hidden | {viewer})
-    others = BumpSources(lifters.feeds - {feed_mark(viewer)}, lifters.channels, besides)
+    sources, besides = _bump_sources(store, circle, show), as_marks(circle.hidden | {viewer})
+    others = BumpSources(sources.feeds - {feed_mark(viewer)}, sources.channels, besides)
     fresh = [thread for thread, _ in islice(bumped_threads(store, others, None, after), FRESH_MAX)]
     roots = store.log.with_marks(fresh)
     hidden = {mark for mark, root in roots.items() if root.feed in circle.hidden}
@@ -103,15 +105,15 @@ def count_fresh(
 
 
 def suggested(store: Records, circle: Circle) -> list[Suggestion]:
-    """Return whom Home suggests to follow."""
+    """Return the people whom Home suggests following."""
     basis = (circle, store.views.changes("contacts"))
-    kept = _suggested.get(store)
-    if kept is None or kept[0] != basis:
-        kept = _suggested[store] = (basis, whom_to_follow(store, circle, SUGGESTED))
-    return kept[1]
+    cached = _suggested.get(store)
+    if cached is None or cached[0] != basis:
+        cached = _suggested[store] = (basis, whom_to_follow(store, circle, SUGGESTED))
+    return cached[1]
 
 
-def _lifters(store: Records, circle: Circle, show: str) -> BumpSources:
+def _bump_sources(store: Records, circle: Circle, show: str) -> BumpSources:
     feeds: frozenset[int] = frozenset()
     if show in {ALL, NEARBY}:
         feeds = _nearby_marks(store, circle)
@@ -122,24 +124,24 @@ def _lifters(store: Records, circle: Circle, show: str) -> BumpSources:
 
 
 def _nearby_marks(store: Records, circle: Circle) -> frozenset[int]:
-    """Return the marks of those whom the followed follow, and the viewer does not."""
+    """Return the marks of the people followed by follows but not by the viewer."""
     basis = (circle, store.views.changes("contacts"))
-    kept = _nearby.get(store)
-    if kept is None or kept[0] != basis:
+    cached = _nearby.get(store)
+    if cached is None or cached[0] != basis:
         rows = store.views.read(
             "SELECT DISTINCT target FROM json_each(?) f"
             " CROSS JOIN contacts ON source = f.value AND contacts.value = 1",
             (circle.follows_marked,),
         )
         feeds = feeds_in(rows) - circle.mine - circle.hidden
-        kept = _nearby[store] = (basis, frozenset(map(feed_mark, feeds)))
-    return kept[1]
+        cached = _nearby[store] = (basis, frozenset(map(feed_mark, feeds)))
+    return cached[1]
 
 
-def _why_home(store: Records, lifters: BumpSources, circle: Circle, sketch: Sketch) -> Reason:
+def _why_home(store: Records, sources: BumpSources, circle: Circle, sketch: Sketch) -> Reason:
     replied = dict.fromkeys(row.feed for row in sketch.rows if not row.is_root)
     for kind, authors in (("replied", [*replied]), ("wrote", [sketch.root_feed])):
-        counting = (feed for feed in authors if feed and feed_mark(feed) in lifters.feeds)
+        counting = (feed for feed in authors if feed and feed_mark(feed) in sources.feeds)
         feeds = tuple(islice(counting, REPLIERS_NAMED))
         if feeds and feeds[0] in circle.mine:
             return Reason(kind, feeds)
@@ -149,10 +151,10 @@ def _why_home(store: Records, lifters: BumpSources, circle: Circle, sketch: Sket
     for (channel,) in store.views.read(
         "SELECT channel FROM social_channels"
         " WHERE channel IN (SELECT value FROM json_each(?)) AND received_no = ? LIMIT 1",
-        (as_list(lifters.channels), sketch.newest_no),
+        (as_list(sources.channels), sketch.newest_no),
     ):
         return Reason("channel", (), str(channel))
-    # It was lifted by a reply that is older than those that a card looks at.
+    # The reply that bumped it is older than those that a card examines.
     return Reason("replied", tuple(each.feed for each in store.log.at_numbers([sketch.newest_no])))
 
 

@@ -1,1 +1,1 @@
-"""Full-text search: its words, its language, its view, its answers."""
+"""Full-text search: normalization, the query language, the index and results."""

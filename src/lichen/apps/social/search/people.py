@@ -1,4 +1,4 @@
-"""Whom a name means, and which channels begin so: what stands beside the messages found."""
+"""Finds people by name and channels by prefix, to show beside search results."""
 
 from lichen.apps.social.search.excerpts import find_terms
 from lichen.apps.social.search.query import Query, Term, match_expression
@@ -12,17 +12,17 @@ from lichen.people.names import answers_to, feeds_named, introduced, private_nam
 from lichen.store.records import Records
 
 PEOPLE_MAX = 50
-"""People that one name means at most."""
+"""The most people that one name can match."""
 CLAIMS_MAX = 500
-"""Newest messages that give a fitting name; looked through for names that count."""
+"""The number of newest matching ``about`` messages that are checked for current names."""
 ID_LETTERS_MIN = 4
-"""Letters of a key that may be meant as one: fewer are a word."""
+"""The shortest key prefix; anything shorter is treated as a word."""
 CHANNELS_MAX = 10
-"""Channels that are told of."""
+"""The most channels listed."""
 
 
 def people_meant(store: Records, viewer: FeedId, text: str) -> tuple[FeedId, ...]:
-    """Return whom an operator's value means: you, an id, a whole name, a part of one, of an id."""
+    """Return the feeds for an operator's value: ``me``, an id, a name, or a prefix of either."""
     if text == "me":
         return (viewer,)
     if is_feed_id(text):
@@ -40,15 +40,17 @@ def people_meant(store: Records, viewer: FeedId, text: str) -> tuple[FeedId, ...
 def people_called(
     store: Records, viewer: FeedId, text: str, *, circle: Circle | None = None
 ) -> dict[FeedId, str]:
-    """Return the people in whose name, as it counts for the viewer, words begin like this.
+    """Return the people whose displayed name has words that start with this text.
+
+    Blocked people are included; only their messages are hidden.
 
     Blocked people are among them: only what they wrote is hidden.
     """
-    said = Term(searched_text(text), is_beginning=True)
-    if not said.text:
+    term = Term(searched_text(text), is_beginning=True)
+    if not term.text:
         return {}
     near = circle or circle_of(store, viewer)
-    match = match_expression(Query(all_of=((said,),)), {})
+    match = match_expression(Query(all_of=((term,),)), {})
     numbers = [
         number
         for (number,) in store.views.read(
@@ -63,34 +65,34 @@ def people_called(
         for about in abouts
         if about is not None
         and is_feed_id(about.subject)
-        and find_terms(dict(about.fields).get("name") or "", [said])
+        and find_terms(dict(about.fields).get("name") or "", [term])
     )
     if len(numbers) == CLAIMS_MAX:
-        # Whom one follows is found however many others are called so.
+        # Follows are found however many other people have the name.
         subjects |= dict.fromkeys(near.follows)
     subjects |= {
         subject: None
         for more in (private_names(store, viewer), introduced(store, "name"))
         for subject, name in more.items()
-        if is_feed_id(subject) and find_terms(name, [said])
+        if is_feed_id(subject) and find_terms(name, [term])
     }
-    fitting = {
+    matches = {
         FeedId(subject): names[0].text
         for subject, names in ranked_names(store, near, subjects).items()
-        if any(find_terms(each.text, [said]) and answers_to(names, each.text) for each in names)
+        if any(find_terms(each.text, [term]) and answers_to(names, each.text) for each in names)
     }
-    ranked = sorted(fitting.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
+    ranked = sorted(matches.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
     return dict(ranked[:PEOPLE_MAX])
 
 
 def channels_beginning(store: Records, text: str) -> list[str]:
-    """Return the channels whose names begin like a text, in order of name."""
+    """Return the channels whose names start with a text, sorted by name."""
     begin = normalize_channel(text)
     found: list[str] = []
     while begin is not None and len(found) < CHANNELS_MAX:
         least = found[-1] if found else begin
         ((channel,),) = store.views.read(
-            f"SELECT min(channel) FROM social_channels WHERE channel {'>' if found else '>='} ?",  # noqa: S608 (a fixed text)
+            f"SELECT min(channel) FROM social_channels WHERE channel {'>' if found else '>='} ?",  # noqa: S608 (constant SQL)
             (least,),
         )
         if not isinstance(channel, str) or not channel.startswith(begin):

@@ -1,10 +1,10 @@
-"""The language of search: any text becomes a question, or a sentence that says what to mend.
+"""The query language: any text parses to a query, or to an error with a hint.
 
     straw OR hay -wet "two bales" stone* author:anna channel:#allotment after:2026-03 sort:best
 
-Words stand beside each other and all of them must be there; ``OR`` joins its two neighbours more
-closely than that; a minus sign excludes. Nothing here is FTS5's syntax, and nothing that is typed
-reaches FTS5 as syntax: ``match_expression`` quotes what was read. Pure: what time it is, is an argument.
+All words must match. ``OR`` joins its two neighbours and binds more tightly; a minus sign excludes.
+This is not FTS5's syntax, and no input reaches FTS5 as syntax, because ``match_expression`` quotes
+every term. The module is pure: the time is an argument.
 """
 
 import datetime as dt
@@ -23,11 +23,11 @@ from lichen.text.references import channel_meant
 from lichen.words import N_, Phrase
 
 QUERY_CHARACTERS_MAX = 500
-"""Characters of a question: longer ones are something pasted by mistake."""
+"""The maximum length of a query; longer ones were pasted by mistake."""
 PARTS_MAX = 32
-"""Words, phrases and operators of one question: each is looked up on its own."""
+"""The most words, phrases and operators in a query; each needs its own lookup."""
 BEGINNING_LETTERS_MIN = 2
-"""Letters before a ``*``: what begins with one letter is a good part of everything."""
+"""The fewest letters before a ``*``; a single letter would match too much."""
 DAYS_AGO_MAX = 36_500
 """How far back ``7d`` and the like may reach."""
 YEAR_MIN = 1970
@@ -46,14 +46,14 @@ _PART = re.compile(
 
 
 class Term(msgspec.Struct, frozen=True):
-    """A word or several in a row, folded; ``is_beginning``: the last is the beginning of a word."""
+    """A folded word or phrase. With ``is_beginning``, its last word is a prefix."""
 
     text: str
     is_beginning: bool = False
 
 
 class Facet(msgspec.Struct, frozen=True):
-    """What an operator asks for. People are what was typed: a name, an id, a part of either."""
+    """An operator and its value. A person is stored as typed: a name, an id, or a prefix."""
 
     kind: str
     value: str
@@ -63,7 +63,9 @@ Part = Term | Facet
 
 
 class Query(msgspec.Struct, frozen=True):
-    """A question: one of each group in ``all_of``, and nothing of ``none_of``.
+    """A parsed query: one part of each group in ``all_of`` matches, and none in ``none_of``.
+
+    ``after`` (inclusive) and ``before`` (exclusive) are local times.
 
     ``after`` (included) and ``before`` (not included) are times of day where the reader is.
     """
@@ -77,16 +79,16 @@ class Query(msgspec.Struct, frozen=True):
 
     @property
     def is_empty(self) -> bool:
-        """Tell whether nothing is asked."""
+        """Return whether the query has no conditions."""
         return self == Query(order=self.order)
 
     @property
-    def said(self) -> tuple[Term, ...]:
-        """Return the words that are looked for, for marking them."""
+    def terms(self) -> tuple[Term, ...]:
+        """Return the wanted terms, for highlighting."""
         return tuple(part for group in self.all_of for part in group if isinstance(part, Term))
 
     def people(self) -> Iterator[str]:
-        """Yield what was typed for people, each once."""
+        """Yield each typed name or id of a person once."""
         every = [*(part for group in self.all_of for part in group), *self.none_of]
         yield from dict.fromkeys(
             part.value for part in every if isinstance(part, Facet) and part.kind in PEOPLE
@@ -94,20 +96,20 @@ class Query(msgspec.Struct, frozen=True):
 
 
 class InvalidQuery(msgspec.Struct, frozen=True):
-    """What cannot be answered as it was typed, and what to do."""
+    """Why a query is invalid, and how to fix it."""
 
     message: Phrase
     hint: Phrase
 
 
-class _Unclear(Exception):  # noqa: N818 (it says what is the matter)
+class _QueryError(Exception):
     def __init__(self, message: Phrase, hint: Phrase) -> None:
         super().__init__(message)
-        self.complaint = InvalidQuery(message, hint)
+        self.invalid = InvalidQuery(message, hint)
 
 
-class _Reading:
-    """What was read so far."""
+class _Parser:
+    """The state of the parser."""
 
     __slots__ = ("after", "before", "groups", "is_joined", "is_private", "none_of", "now", "order")
 
@@ -142,26 +144,29 @@ class _Reading:
 
 
 def parse_query(text: str, now: dt.datetime) -> Query | InvalidQuery:
-    """Read a question. ``now``: the time of day where the reader is, without a zone."""
+    """Parse a query. ``now`` is the naive local time."""
     if len(text) > QUERY_CHARACTERS_MAX:
         return InvalidQuery(
             N_("This is too long to search for."),
             N_("Keep only a few distinctive words."),
         )
-    reading = _Reading(now)
+    parser = _Parser(now)
     text = text.encode("utf-8", "replace").decode()
     try:
         for found in _parts(text):
-            _read_part(reading, found)
-        query = reading.query()
+            _read_part(parser, found)
+        query = parser.query()
         _check(query)
-    except _Unclear as unclear:
-        return unclear.complaint
+    except _QueryError as error:
+        return error.invalid
     return query
 
 
 def can_match(query: Query, people: Mapping[str, Sequence[FeedId]]) -> bool:
-    """Tell whether anything can fit: not where a group asks for nothing but people unknown here.
+    """Return whether a query can match: it cannot if a group names only unknown people.
+
+    ``people`` maps each of ``query.people()`` to feeds. An unknown name matches nothing and
+    excludes nothing.
 
     ``people``: whom each of ``query.people()`` means. Whoever means nobody is found nowhere, and
     leaves nothing out.
@@ -170,7 +175,7 @@ def can_match(query: Query, people: Mapping[str, Sequence[FeedId]]) -> bool:
 
 
 def match_expression(query: Query, people: Mapping[str, Sequence[FeedId]]) -> str | None:
-    """Return a question that ``can_match`` in FTS5's language, None without words and facets."""
+    """Return the FTS5 expression of a query that ``can_match``; None without terms or facets."""
     groups = [
         "(" + " OR ".join(word for part in group for word in _quoted(part, people)) + ")"
         for group in query.all_of
@@ -208,119 +213,121 @@ _HAS = {"image": "image", "picture": "image", "images": "image", "pictures": "im
 def _parts(text: str) -> Sequence[re.Match[str]]:
     parts = list(_PART.finditer(text))
     if len(parts) > PARTS_MAX:
-        raise _Unclear(
+        raise _QueryError(
             N_("A search can have at most {most} words and operators.", most=PARTS_MAX),
             N_("Keep only a few distinctive words."),
         )
     return parts
 
 
-def _read_part(reading: _Reading, found: re.Match[str]) -> None:
+def _read_part(parser: _Parser, found: re.Match[str]) -> None:
     is_excluded = found["minus"] == "-"
     operator = ALIASES.get((found["operator"] or "").lower(), (found["operator"] or "").lower())
     if operator in OPERATORS:
         value = found["value"].strip('"').strip()
         if not value:
-            raise _Unclear(
+            raise _QueryError(
                 N_("A value is missing after {operator}", operator=f"{operator}:"),
                 EXAMPLES[operator],
             )
-        _READERS[operator](reading, value, is_excluded)
+        _READERS[operator](parser, value, is_excluded)
         return
     if found["word"] in {"OR", "|"}:
-        reading.is_joined = True
+        parser.is_joined = True
         return
     word = found["word"] or ""
     if word.startswith("#") and normalize_channel(word):
-        _read_channel(reading, word, is_excluded)
+        _read_channel(parser, word, is_excluded)
     elif is_feed_id(word):
-        reading.add(Facet("mentions", word), is_excluded=is_excluded)
+        parser.add(Facet("mentions", word), is_excluded=is_excluded)
     elif found["phrase"] is not None:
-        _read_said(reading, found["phrase"], bool(found["star"]), is_excluded)
+        _read_term(parser, found["phrase"], bool(found["star"]), is_excluded)
     else:
-        said = word or f"{found['operator']} {found['value']}"
-        _read_said(reading, said.rstrip("*"), said.endswith("*"), is_excluded)
+        term = word or f"{found['operator']} {found['value']}"
+        _read_term(parser, term.rstrip("*"), term.endswith("*"), is_excluded)
 
 
-def _read_said(reading: _Reading, text: str, is_beginning: bool, is_excluded: bool) -> None:
-    said = words.searched_text(text)
-    if not said:
+def _read_term(parser: _Parser, text: str, is_beginning: bool, is_excluded: bool) -> None:
+    term = words.searched_text(text)
+    if not term:
         return
-    letters = len(re.split(r"[\W_]+", said)[-1])
-    if is_beginning and letters < BEGINNING_LETTERS_MIN and not words.is_dense(said):
-        raise _Unclear(
+    letters = len(re.split(r"[\W_]+", term)[-1])
+    if is_beginning and letters < BEGINNING_LETTERS_MIN and not words.is_dense(term):
+        raise _QueryError(
             N_("{text}* matches too many words.", text=text.strip()),
             N_("Type at least {least} letters before the *.", least=BEGINNING_LETTERS_MIN),
         )
-    reading.add(Term(said, is_beginning), is_excluded=is_excluded)
+    parser.add(Term(term, is_beginning), is_excluded=is_excluded)
 
 
-def _read_person(kind: str) -> Callable[[_Reading, str, bool], None]:
-    def read(reading: _Reading, value: str, is_excluded: bool) -> None:
+def _read_person(kind: str) -> Callable[[_Parser, str, bool], None]:
+    def read(parser: _Parser, value: str, is_excluded: bool) -> None:
         person = "me" if value.lower() in ME else value
-        reading.add(Facet(kind, person), is_excluded=is_excluded)
+        parser.add(Facet(kind, person), is_excluded=is_excluded)
 
     return read
 
 
-def _read_channel(reading: _Reading, value: str, is_excluded: bool) -> None:
+def _read_channel(parser: _Parser, value: str, is_excluded: bool) -> None:
     channel = channel_meant(value)
     if channel is None:
-        raise _Unclear(N_("{name} is not a valid channel name.", name=value), EXAMPLES["channel"])
-    reading.add(Facet("channel", channel), is_excluded=is_excluded)
+        raise _QueryError(
+            N_("{name} is not a valid channel name.", name=value), EXAMPLES["channel"]
+        )
+    parser.add(Facet("channel", channel), is_excluded=is_excluded)
 
 
-def _read_type(reading: _Reading, value: str, is_excluded: bool) -> None:
-    reading.add(Facet("type", value), is_excluded=is_excluded)
+def _read_type(parser: _Parser, value: str, is_excluded: bool) -> None:
+    parser.add(Facet("type", value), is_excluded=is_excluded)
 
 
-def _read_is(reading: _Reading, value: str, is_excluded: bool) -> None:
+def _read_is(parser: _Parser, value: str, is_excluded: bool) -> None:
     value = value.lower()
     if value == "private" and not is_excluded:
-        reading.is_private = True
+        parser.is_private = True
     elif value in ME:
-        reading.add(Facet("author", "me"), is_excluded=is_excluded)
+        parser.add(Facet("author", "me"), is_excluded=is_excluded)
     elif value in _IS:
-        reading.add(Facet("is", _IS[value]), is_excluded=is_excluded)
+        parser.add(Facet("is", _IS[value]), is_excluded=is_excluded)
     elif value != "private":
-        raise _Unclear(
+        raise _QueryError(
             N_("{operator} does not support {value}.", operator="is:", value=value), EXAMPLES["is"]
         )
 
 
-def _read_has(reading: _Reading, value: str, is_excluded: bool) -> None:
+def _read_has(parser: _Parser, value: str, is_excluded: bool) -> None:
     if value.lower() not in _HAS:
-        raise _Unclear(
+        raise _QueryError(
             N_("{operator} does not support {value}.", operator="has:", value=value),
             EXAMPLES["has"],
         )
-    reading.add(Facet("has", _HAS[value.lower()]), is_excluded=is_excluded)
+    parser.add(Facet("has", _HAS[value.lower()]), is_excluded=is_excluded)
 
 
-def _read_after(reading: _Reading, value: str, is_excluded: bool) -> None:
+def _read_after(parser: _Parser, value: str, is_excluded: bool) -> None:
     if is_excluded:
         raise _not_excluding("after")
-    moment = _moment(value, reading.now, "after")
-    reading.after = moment if reading.after is None else max(moment, reading.after)
+    moment = _moment(value, parser.now, "after")
+    parser.after = moment if parser.after is None else max(moment, parser.after)
 
 
-def _read_before(reading: _Reading, value: str, is_excluded: bool) -> None:
+def _read_before(parser: _Parser, value: str, is_excluded: bool) -> None:
     if is_excluded:
         raise _not_excluding("before")
-    moment = _moment(value, reading.now, "before")
-    reading.before = moment if reading.before is None else min(moment, reading.before)
+    moment = _moment(value, parser.now, "before")
+    parser.before = moment if parser.before is None else min(moment, parser.before)
 
 
-def _read_sort(reading: _Reading, value: str, is_excluded: bool) -> None:
+def _read_sort(parser: _Parser, value: str, is_excluded: bool) -> None:
     if value.lower() not in {NEWEST, BEST} or is_excluded:
-        raise _Unclear(
+        raise _QueryError(
             N_("{operator} does not support {value}.", operator="sort:", value=value),
             EXAMPLES["sort"],
         )
-    reading.order = value.lower()
+    parser.order = value.lower()
 
 
-_READERS: dict[str, Callable[[_Reading, str, bool], None]] = {
+_READERS: dict[str, Callable[[_Parser, str, bool], None]] = {
     "author": _read_person("author"),
     "mentions": _read_person("mentions"),
     "channel": _read_channel,
@@ -345,40 +352,40 @@ EXAMPLES: dict[str, Phrase] = {
 
 
 def _moment(value: str, now: dt.datetime, operator: str) -> dt.datetime:
-    """Return where a date begins, or how long ago something is."""
+    """Return the start of a date, or the time that lies a span ago."""
     typed = re.sub(r"(?i)^(\d+)m$", r"\1mo", value)  # nobody searches by minutes
     try:
         moment = parse_past(typed, now)
-    except ApiError as fault:
-        raise _Unclear(cast("Phrase", fault.message), EXAMPLES[operator]) from fault
+    except ApiError as error:
+        raise _QueryError(cast("Phrase", error.message), EXAMPLES[operator]) from error
     if moment is None or moment.year < YEAR_MIN or (span_s(typed) or 0) > DAYS_AGO_MAX * 86_400:
-        raise _Unclear(N_("{value} is not a date.", value=value), EXAMPLES[operator])
+        raise _QueryError(N_("{value} is not a date.", value=value), EXAMPLES[operator])
     # Times with and without a zone cannot be compared.
     return dt.datetime.fromtimestamp(moment.timestamp(), now.tzinfo) if moment.tzinfo else moment
 
 
-def _not_excluding(operator: str) -> _Unclear:
-    return _Unclear(
+def _not_excluding(operator: str) -> _QueryError:
+    return _QueryError(
         N_("A date cannot be excluded."),
         N_("Use {other} instead.", other="before:" if operator == "after" else "after:"),
     )
 
 
 def _merged(groups: Sequence[Sequence[Part]]) -> Iterator[tuple[Part, ...]]:
-    """Yield the groups; a message has one author and one type, so several mean any of them."""
-    alone: dict[str, dict[Part, None]] = {}
+    """Yield the groups. A message has one author and one type, so several are joined by OR."""
+    singles: dict[str, dict[Part, None]] = {}
     for group in groups:
         (first, *others) = group
         if not others and isinstance(first, Facet) and first.kind in {"author", "type"}:
-            alone.setdefault(first.kind, {})[first] = None
+            singles.setdefault(first.kind, {})[first] = None
         else:
             yield tuple(dict.fromkeys(group))
-    yield from (tuple(parts) for parts in alone.values())
+    yield from (tuple(parts) for parts in singles.values())
 
 
 def _check(query: Query) -> None:
     if query.none_of and not query.all_of:
-        raise _Unclear(
+        raise _QueryError(
             N_("This only says what to exclude."),
             N_("Add a word or a person to look for."),
         )

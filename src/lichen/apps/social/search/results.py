@@ -1,14 +1,13 @@
-"""Answering a question from the index and the log, for one viewer.
+"""Finds the messages that match a query, for one viewer.
 
-What fits is looked at by windows: the newest so many messages by number of receipt. Within a
-window they are ordered by the time to show, or by BM25 with ``sort:best``, which looks no further
-than its first window, and keeps the order of the last few questions: what is best changes with what
-comes in. A cursor names the window's upper end and the last message seen, so that a
-page goes on where the one before ended, whatever arrives meanwhile.
+Matches are read in windows of the newest messages by ``received_no``. Within a window they are
+ordered by display time, or by BM25 with ``sort:best``. That order uses only the first window and is
+cached for the last few queries, because new messages change the ranks. A cursor holds the upper end
+of the window and the last message seen, so new messages do not shift pages.
 
-The index is not believed: each message is read from the log, and one that is no longer there, or in
-whose place another stands, is not found. Nor is what blocked feeds wrote, nor a name or a
-description for which the same author gave another one later.
+The index is not trusted: each match is read from the log, and dropped if it was removed or
+replaced. Messages by blocked feeds are dropped too, as are names and descriptions that their author
+has since changed.
 """
 
 import re
@@ -23,7 +22,8 @@ from weakref import WeakKeyDictionary
 import msgspec
 import orjson
 
-from lichen.apps.social.search.excerpts import Excerpt, excerpt_of
+from lichen.apps.social.api import Excerpt
+from lichen.apps.social.search.excerpts import excerpt_of
 from lichen.apps.social.search.query import BEST, NEWEST, Query, can_match, match_expression
 from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, SearchView, author_number
 from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
@@ -37,28 +37,28 @@ from lichen.store.records import Records
 from lichen.store.views.queries import Views
 
 WINDOW = 1_000
-"""Messages that are put in order at once: a few milliseconds' work."""
+"""The messages sorted at once: a few milliseconds' work."""
 BEST_WINDOW = 1_000
-"""Newest messages among which the best are looked for: each is weighed on its own."""
+"""The newest matches that are ranked for ``sort:best``; each is scored separately."""
 LIMIT_DEFAULT = 20
 LIMIT_MAX = 200
-"""Messages of one answer."""
+"""The most messages on one page."""
 BEST_KEPT_MAX = 8
-"""Questions for the best of which the order is kept, so that their next pages go on in it."""
+"""The number of ``sort:best`` queries whose order is cached for their later pages."""
 WINDOWS_MAX = 5
-"""Windows looked through for one answer, where most of what fits may not be shown."""
+"""The most windows scanned for one page, in case most matches are hidden."""
 
 _SHOWN = tuple(key for key in TEXT_MEMBERS if key not in {"contentWarning", "channel"})
 _CURSOR = re.compile(r"([nb])(\d{1,18})-(\d{1,12})-(\d{1,18})")
 _KINDS = {NEWEST: "n", BEST: "b"}
 FAR_S = 10**12
-"""A second after all others."""
+"""A time later than any message."""
 _BEGIN = (10**11, 0)
-"""Before the first message of a window."""
+"""A position before the first message of a window."""
 
 
 class Index(msgspec.Struct, frozen=True):
-    """The file that holds an index, its view, and how a message that it finds is read."""
+    """A search index: its database, its view, and the function that reads a match."""
 
     views: Views
     view: type[SearchView] = SearchView
@@ -66,7 +66,7 @@ class Index(msgspec.Struct, frozen=True):
 
 
 def private_index(private: PrivateMessages) -> Index:
-    """Return the index of private posts. Raises ApiError beside another command."""
+    """Return the index of private posts. Raises ApiError on a read-only peer."""
 
     def read(stored: Stored) -> Entry:
         opened = private.get(stored.key)
@@ -76,7 +76,9 @@ def private_index(private: PrivateMessages) -> Index:
 
 
 class Cursor(msgspec.Struct, frozen=True):
-    """Where a page begins: in the window up to ``top``, after ``written_s`` and ``received_no``.
+    """The start of a page: in the window up to ``top``, after ``written_s`` and ``received_no``.
+
+    With ``sort:best``, ``received_no`` counts the messages seen and ``written_s`` is not a time.
 
     With ``sort:best`` ``received_no`` is how many were seen, and ``written_s`` says nothing.
     """
@@ -91,7 +93,9 @@ class Cursor(msgspec.Struct, frozen=True):
 
 
 class Found(msgspec.Struct, frozen=True):
-    """A message that fits. ``care`` is what its author asks for care about, else empty.
+    """A matching message. ``care`` is its content warning, or empty.
+
+    ``thread_title`` is the title of a reply's thread, if the root is stored.
 
     ``thread_title`` names the thread that a reply stands in, as far as it is here.
     """
@@ -103,7 +107,10 @@ class Found(msgspec.Struct, frozen=True):
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """A page of what fits, newest or best first, and where the next one begins.
+    """A page of matches, newest or best first, with the cursor of the next page.
+
+    On the first page, ``count`` is the number of matches; there are more unless ``is_count_whole``.
+    ``folded`` of the ``total`` messages in the log are indexed.
 
     On the first page ``count`` says how many fit; more, unless ``is_count_whole``.
     ``folded`` of ``total`` messages of the log are in the index.
@@ -118,7 +125,7 @@ class Answer(msgspec.Struct, frozen=True):
 
 
 class Matched(msgspec.Struct, frozen=True):
-    """The messages of a page, where the next one begins, and how many fit, as in ``Answer``."""
+    """The messages of a page, with the cursor and counts as in ``Answer``."""
 
     entries: tuple[Entry, ...]
     after: Cursor | None
@@ -127,18 +134,18 @@ class Matched(msgspec.Struct, frozen=True):
 
 
 class _Window(msgspec.Struct, frozen=True):
-    """Numbers of messages in the order of the answer, each with its second, and what is below."""
+    """The ``received_no`` and time of each match in result order, and the next window's top."""
 
     rows: Sequence[tuple[int, int]]
     next_top: int | None
 
 
 _best_orders: WeakKeyDictionary[Records, deque[tuple[object, _Window]]] = WeakKeyDictionary()
-"""What was asked for the best of lately, and the order of what fitted."""
+"""The recent ``sort:best`` queries, each with its ranked window."""
 
 
 def parse_cursor(text: str) -> Cursor | None:
-    """Read the place where a page begins; None if it is none."""
+    """Parse a cursor; None if it is invalid."""
     parts = _CURSOR.fullmatch(text)
     if parts is None:
         return None
@@ -156,7 +163,7 @@ def answer_query(
     circle: Circle | None = None,
     index: Index | None = None,
 ) -> Answer:
-    """Return the messages that fit a question, as shown; ``people``: whom its names mean."""
+    """Return a page of matches with excerpts; ``people`` maps the query's names to feeds."""
     circle = circle or circle_of(store, viewer)
     index = index or Index(store.views)
     (progress,) = (one for one in index.views.progress() if one.name == index.view.name)
@@ -181,7 +188,7 @@ def find(
     limit: int = LIMIT_DEFAULT,
     index: Index | None = None,
 ) -> Matched:
-    """Return the messages that fit a question; without an index, public ones."""
+    """Return a page of matching messages; without ``index``, public ones."""
     index = index or Index(store.views)
     if (
         query.is_private != (index.view is PrivateSearchView)
@@ -189,31 +196,31 @@ def find(
         or not can_match(query, people)
     ):
         return Matched((), None, 0, is_count_whole=True)
-    asked = _Asked(store, index, query, match_expression(query, people), circle)
+    asked = _Search(store, index, query, match_expression(query, people), circle)
     begin = Cursor(_KINDS[query.order], store.log.last_no, *_BEGIN)
     start = begin if after is None or after.kind != begin.kind else after
     first = asked.best(start) if query.order == BEST else asked.window(start.top)
     entries: list[Entry] = []
     last = start
-    goes_on_after: Cursor | None = None
+    next_cursor: Cursor | None = None
     limit = max(1, min(limit, LIMIT_MAX))
     for cursor, entry in asked.walk(first, start, at_once=limit + 1):
         if entry is None or len(entries) == limit:
-            # Either enough was looked through for one answer, or one more fits.
-            goes_on_after = cursor if entry is None else last
+            # Either the scan limit was reached, or there is one more match.
+            next_cursor = cursor if entry is None else last
             break
         entries.append(entry)
         last = cursor
     return Matched(
         tuple(entries),
-        goes_on_after,
+        next_cursor,
         len(first.rows) if start is begin else None,
         is_count_whole=first.next_top is None,
     )
 
 
-class _Asked:
-    """One question being answered."""
+class _Search:
+    """The execution of one query."""
 
     __slots__ = ("_circle", "_index", "_match", "_query", "_store")
 
@@ -229,7 +236,9 @@ class _Asked:
     def walk(
         self, window: "_Window", start: Cursor, *, at_once: int
     ) -> Iterator[tuple[Cursor, Entry | None]]:
-        """Yield what fits after ``start``, each with its place; at last None where to go on.
+        """Yield each match after ``start`` with its cursor; at the scan limit, a cursor and None.
+
+        ``at_once`` is the number of messages read per batch.
 
         ``at_once``: how many messages are read in one go.
         """
@@ -260,19 +269,19 @@ class _Asked:
                     yield Cursor(start.kind, start.top, *key), entry
 
     def best(self, start: Cursor) -> "_Window":
-        """Return the best messages, for a further page in the order of the first one."""
-        kept = _best_orders.setdefault(self._store, deque(maxlen=BEST_KEPT_MAX))
+        """Return the ranked window; later pages reuse the order of the first."""
+        cached = _best_orders.setdefault(self._store, deque(maxlen=BEST_KEPT_MAX))
         asked = (self._index.view, self._match, start.top, self._times(), self._circle.hidden)
         if start.written_s == 0:
-            for known, window in tuple(kept):
+            for known, window in tuple(cached):
                 if known == asked:
                     return window
         window = self.window(start.top)
-        kept.appendleft((asked, window))
+        cached.appendleft((asked, window))
         return window
 
     def _times(self) -> tuple[int, int]:
-        """Return between which seconds messages may be written: the first, and the end."""
+        """Return the query's time range in seconds, with an exclusive end."""
         after, before = self._query.after, self._query.before
         return (
             -1 if after is None else int(after.timestamp()),
@@ -280,11 +289,11 @@ class _Asked:
         )
 
     def window(self, top: int) -> "_Window":
-        """Return the newest messages up to a number that fit, in the order of the answer."""
+        """Return the newest matches up to the ``received_no`` ``top``, in result order."""
         is_best = self._query.order == BEST and self._match is not None
         most = BEST_WINDOW if self._query.order == BEST else WINDOW
         after, before = self._times()
-        bottom, top = self._stretch(top, after, before)
+        bottom, top = self._number_range(top, after, before)
         found = self._index.views.read(
             _sql(self._index.view.table, has_words=self._match is not None, is_best=is_best),
             {
@@ -301,16 +310,16 @@ class _Asked:
         next_top = rows[most][0] if len(rows) > most else None
         ordered = sorted(rows[:most], key=itemgetter(1, 0), reverse=True)
         if is_best:
-            ordered.sort(key=itemgetter(2))  # BM25 is the smaller the better
+            ordered.sort(key=itemgetter(2))  # a lower BM25 score is better
         return _Window([(number, at_s) for number, at_s, _ in ordered], next_top)
 
-    def _stretch(self, top: int, after: int, before: int) -> tuple[int, int]:
-        """Return between which numbers up to ``top`` all messages written at such times are."""
+    def _number_range(self, top: int, after: int, before: int) -> tuple[int, int]:
+        """Return the range of ``received_no`` up to ``top`` that covers a time range."""
         if after < 0 and before == FAR_S:
             return 0, top
         table = self._index.view.table
         ((first, last),) = self._index.views.read(
-            f"SELECT min(span), max(span) FROM {table}_spans"  # noqa: S608 (fixed texts)
+            f"SELECT min(span), max(span) FROM {table}_spans"  # noqa: S608 (constant SQL)
             " WHERE span <= ? AND first_s < ? AND last_s >= ?",
             (top >> SPAN_BITS, before, after),
         )
@@ -319,7 +328,7 @@ class _Asked:
         return first << SPAN_BITS, min(top, ((last + 1) << SPAN_BITS) - 1)
 
     def _entries(self, rows: Sequence[tuple[int, int]]) -> dict[int, Entry]:
-        """Return those of the messages that are there, fit to be shown, and still hold."""
+        """Return the messages that are still stored, visible and current."""
         seconds = dict(rows)
         entries = map(self._index.read, self._store.log.at_numbers(sorted(seconds)))
         shown = {
@@ -337,21 +346,21 @@ class _Asked:
 def _shown(
     store: Records, index: Index, query: Query, circle: Circle, entries: Sequence[Entry]
 ) -> Iterator[Found]:
-    """Yield messages as they are shown among what was found."""
+    """Yield the matches with their excerpts and thread titles."""
     threads = {entry.place.root for entry in entries if entry.place.root}
     titles = {
         thread: title_of(index.read(root))
         for thread, root in store.log.with_keys(threads).items()
         if root.feed not in circle.hidden
     }
-    words = query.said
+    words = query.terms
     for entry in entries:
         content, thread = entry.content, entry.place.root
-        said = texts_of(content, _SHOWN)
+        texts = texts_of(content, _SHOWN)
         care = content.get("contentWarning")
         yield Found(
             entry=entry,
-            excerpt=excerpt_of("\n\n".join(said), words),
+            excerpt=excerpt_of("\n\n".join(texts), words),
             care=care if isinstance(care, str) else "",
             thread_title=titles.get(thread, "") if thread else "",
         )
@@ -359,7 +368,7 @@ def _shown(
 
 @lru_cache(maxsize=4)
 def _numbers_listed(feeds: frozenset[FeedId]) -> str:
-    """Return the numbers by which the index knows feeds, as a list for SQL."""
+    """Return the index's numbers for some feeds, as a list for SQL."""
     return orjson.dumps(list(map(author_number, feeds))).decode()
 
 
@@ -372,7 +381,7 @@ def _sql(table: str, *, has_words: bool, is_best: bool) -> str:
         else f"{table}_times t WHERE t.received_no BETWEEN :bottom AND :top"
     )
     return (
-        # Only fixed texts are put together.
+        # Only constant strings are interpolated.
         f"SELECT t.received_no, t.written_s, {rank} FROM {source}"  # noqa: S608
         " AND t.written_s >= :after AND t.written_s < :before"
         " AND t.author NOT IN (SELECT value FROM json_each(:blocked))"
@@ -386,7 +395,7 @@ def _backwards(row: tuple[int, int]) -> tuple[int, int]:
 
 
 def _outdated(store: Records, entries: Iterable[Entry]) -> set[int]:
-    """Return the messages of which everything was said anew by the same author later."""
+    """Return the ``about`` messages whose fields their author has all replaced since."""
     abouts = {}
     for entry in entries:
         about = parse_about(entry.content)

@@ -8,6 +8,8 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.apps.social.api import Search, SearchHit, SearchPage
+from lichen.apps.social.publish import lossless_method, message_json
 from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
 from lichen.apps.social.search.query import BEST, InvalidQuery, Query, parse_query
 from lichen.apps.social.search.results import (
@@ -16,44 +18,40 @@ from lichen.apps.social.search.results import (
     LIMIT_MAX,
     WINDOW,
     Answer,
-    Found,
     answer_query,
     find,
     parse_cursor,
     private_index,
 )
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
-from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.message import FeedId
-from lichen.node.app import Call, Method, answer, to_json
+from lichen.node.app import phrase_json
 from lichen.node.errors import ApiError
-from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.node.private import PrivateMessages
 from lichen.people.circle import Circle, circle_of
 from lichen.people.view import NamesView
-from lichen.store.log import Log
 from lichen.store.records import Records
 from lichen.words import N_, N_many, Phrase
 
 FOLD_S_MAX = 1.0
-"""After so long an answer is given from what is in the index, and says what is not."""
+"""After this time a search uses the index as it is, and reports how far behind it is."""
 PRIVATE_S_MAX = 0.5
-"""How long a question about public messages waits for the index of private ones."""
+"""How long a public query waits for the private index."""
 VIEWS = (SearchView.name, NamesView.name, "contacts")
 WORD_CHARACTERS_SHOWN = 60
-"""Characters of what was typed that stand in a sentence of ours."""
+"""The most characters of user input quoted in a note."""
 
 
 class SearchResult(msgspec.Struct, frozen=True):
-    """What was understood, whom its names mean, what fits, and what to say about it."""
+    """The parsed query, the feeds that its names mean, the matches, and notes for the user."""
 
     query: Query
     people: Mapping[str, tuple[FeedId, ...]]
     answer: Answer
     notes: tuple[Phrase, ...]
     has_private: bool | None = None
-    """Whether a private message fits a question about public ones; None if that is not known."""
+    """Whether a private message also matches a public query; None if unknown."""
 
 
 async def search_messages(
@@ -64,13 +62,13 @@ async def search_messages(
     limit: int = LIMIT_DEFAULT,
     shows_hidden: bool = False,
 ) -> SearchResult | InvalidQuery:
-    """Answer a question as it was typed, without holding up the peer."""
-    # For all views: whoever waits for some of them has these folded first, and from the oldest on.
+    """Run a search in a thread, after waiting briefly for the index."""
+    # Wait for all views: waiting for only some would fold those first, oldest messages first.
     await peer.folded_all(FOLD_S_MAX)
     if asks_for_private(text):
         await peer.private.folded(PrivateSearchView.name)
     else:
-        with suppress(ApiError, TimeoutError):  # the answer says that they were not searched
+        with suppress(ApiError, TimeoutError):  # the result reports that they were not searched
             await asyncio.wait_for(peer.private.folded(PrivateSearchView.name), PRIVATE_S_MAX)
     return await asyncio.to_thread(
         run_search,
@@ -85,65 +83,46 @@ async def search_messages(
     )
 
 
-async def search(call: Call) -> JsonValue:
-    """Answer ``{query, limit, after}``: what fits, newest first, and where the next page begins.
-
-    ``{found: [{message, excerpt: {text, marks}, care, thread, threadTitle}], after, count,
-    isCountWhole, folded, total, people, notes, hasPrivate}``; marks are pairs of places in the
-    text, counted in code points. A question that cannot be answered is refused with what to mend.
-    """
-    options = call.options()
-    text, limit = options.get("query"), options.get("limit", LIMIT_DEFAULT)
-    after = options.get("after", "")
-    if not isinstance(text, str) or not text.strip():
+async def search(peer: Peer, request: Search) -> SearchPage:
+    """Return a page of search results."""
+    text, limit, after = request.query, request.limit, request.after
+    if not text.strip():
         raise ApiError(
             "usage", N_("Enter something to search for."), N_("For example: bread -white")
         )
-    if not isinstance(limit, int) or isinstance(limit, bool) or not 1 <= limit <= LIMIT_MAX:
+    if not 1 <= limit <= LIMIT_MAX:
         raise ApiError("usage", N_("limit must be a whole number up to {most}.", most=LIMIT_MAX))
-    if not isinstance(after, str) or (after and parse_cursor(after) is None):
+    if after and parse_cursor(after) is None:
         raise ApiError(
             "usage",
             N_("This is not a valid position in a response."),
             N_("Use “after” from the previous response, or omit it."),
         )
-    asked = await search_messages(call.peer, text, after=after, limit=limit)
-    if isinstance(asked, InvalidQuery):
-        raise ApiError("usage", asked.message, asked.hint)
-    return _encode(call.peer.log, asked)
-
-
-def _encode(messages: Log, asked: SearchResult) -> JsonValue:
-    return {
-        "found": [_encode_found(messages, one) for one in asked.answer.found],
-        "after": asked.answer.after,
-        "count": asked.answer.count,
-        "isCountWhole": asked.answer.is_count_whole,
-        "folded": asked.answer.folded,
-        "total": asked.answer.total,
-        "people": {typed: list(feeds) for typed, feeds in asked.people.items()},
-        "hasPrivate": asked.has_private,
-        "notes": [to_json(note.to_json()) for note in asked.notes],
-    }
-
-
-def _encode_found(messages: Log, found: Found) -> JsonValue:
-    return {
-        "message": parse_json(encode_for_program(messages, found.entry.stored)),
-        "excerpt": to_json(found.excerpt),
-        "care": found.care,
-        "thread": found.entry.place.root or found.entry.key,
-        "threadTitle": found.thread_title,
-    }
-
-
-SEARCH_METHODS: dict[str, Method] = {"social.search": answer(search, reads="always")}
-
-
-
-
-
-
+    result = await search_messages(peer, text, after=after, limit=limit)
+    if isinstance(result, InvalidQuery):
+        raise ApiError("usage", result.message, result.hint)
+    page = result.answer
+    hits = [
+        SearchHit(
+            message_json(peer, each.entry.stored),
+            each.excerpt,
+            each.care,
+            each.entry.place.root or each.entry.key,
+            each.thread_title,
+        )
+        for each in page.found
+    ]
+    return SearchPage(
+        hits,
+        page.after,
+        page.count,
+        page.is_count_whole,
+        page.folded,
+        page.total,
+        dict(result.people),
+        result.has_private,
+        [*map(phrase_json, result.notes)],
+    )
 
 
 def run_search(
@@ -157,13 +136,17 @@ def run_search(
     private: PrivateMessages | None = None,
     shows_hidden: bool = False,
 ) -> SearchResult | InvalidQuery:
-    """Answer a question as it was typed. Days are those of this machine's zone.
+    """Run a search as it was typed. Dates are in this machine's time zone.
+
+    ``after`` is the cursor from the previous page; an invalid one restarts the search.
+    ``is:private`` searches ``private``, and finds nothing without it. The first page of a public
+    query also reports whether a private message matches.
 
     ``after``: where a page goes on, as the answer before said; another text begins anew.
     ``private``: where ``is:private`` looks; without it that finds nothing. The first page of
     another question says whether something fits there, too.
     """
-    now = dt.datetime.fromtimestamp(now_s)  # noqa: DTZ006 (the reader's day, summer time and all)
+    now = dt.datetime.fromtimestamp(now_s)  # noqa: DTZ006 (local time, including summer time)
     query = parse_query(text, now)
     if isinstance(query, InvalidQuery):
         return query
@@ -188,7 +171,9 @@ def run_search(
     notes = [*_notes(query, people, answer, circle)]
     if query.is_private or query.is_empty or after:
         return SearchResult(query, people, answer, tuple(notes))
-    has_private = _fits_private(store, query, people, private_circle, private) if private else None
+    has_private = (
+        _matches_private(store, query, people, private_circle, private) if private else None
+    )
     if has_private:
         notes.append(N_("There are results in your private messages. Add is:private to see them."))
     elif has_private is None and private and not answer.found:
@@ -196,28 +181,28 @@ def run_search(
     return SearchResult(query, people, answer, tuple(notes), has_private)
 
 
-def _fits_private(
+def _matches_private(
     store: Records,
     query: Query,
     people: Mapping[str, tuple[FeedId, ...]],
     circle: Circle,
     private: PrivateMessages,
 ) -> bool | None:
-    """Tell whether a private message fits; None if they are not all indexed, or cannot be read."""
+    """Return whether a private message matches; None if the index is behind or unreadable."""
     try:
         index = private_index(private)
     except ApiError:
         return None
-    asked = msgspec.structs.replace(query, is_private=True)
-    matched = find(store, asked, people, circle, limit=1, index=index)
+    result = msgspec.structs.replace(query, is_private=True)
+    matched = find(store, result, people, circle, limit=1, index=index)
     if matched.entries:
         return True
     return None if matched.after or index.views.behind(index.view.name) else False
 
 
 def asks_for_private(text: str) -> bool:
-    """Tell whether a question is about private messages."""
-    query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (its days do not matter here)
+    """Return whether a query is for private messages."""
+    query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (dates do not matter here)
     return isinstance(query, Query) and query.is_private
 
 
@@ -253,3 +238,6 @@ def _notes(
         yield N_("The best of the {n} newest results.", n=BEST_WINDOW)
     elif answer.count is not None and not answer.is_count_whole:
         yield N_("More than {n} results. Add a word or an operator to narrow them down.", n=WINDOW)
+
+
+METHODS = lossless_method(Search, search)

@@ -1,20 +1,19 @@
-"""The view behind full-text search: an FTS5 index of what messages say.
+"""The view for full-text search: an FTS5 index of the text of messages.
 
-The index keeps no text (``content=''``): whoever finds a message reads it from the log, and what
-the log no longer holds is not found. A row's number is the message's number of receipt, so that
-the newest come first at no cost. ``search_times`` has the time to show of each message that is
-in the index, for dates and for the order of what was found, and whose it is: that FTS5 leaves
-people out takes long, for it looks at all they wrote. ``search_spans`` says between which times
-those of each stretch of the log are, so that what was written long ago is found without going
-through all since. ``search_names`` is an index apart of
-the messages that give a name, so that those who are looked for among people do not come up among
-what people say.
+The index stores no text (``content=''``): matches are read from the log, so a removed message is
+not found. The rowid is the ``received_no``, which gives newest-first order for free.
+
+``search_times`` has the display time of each indexed message, for date filters and ordering, and
+its author, because excluding a person in FTS5 would scan all their messages. ``search_spans`` has
+the time range of each span of the log, so that old messages are found without scanning newer ones.
+``search_names`` is a separate index of the messages that give names, so that names do not appear
+among message results.
 
 Private posts have the same tables in private.db, named ``private_search`` and so on.
 
-The fold is commutative and idempotent, for a row depends on its message alone and replaces itself.
-An edit or deletion replaces the row of its original; ``search_revised`` says which one did, so that
-neither the original nor an earlier edit comes back.
+The fold is commutative and idempotent, because a row depends only on its message. An edit or
+deletion replaces the row of its original; ``search_revised`` records which one did, so that neither
+the original nor an earlier edit returns.
 """
 
 from collections.abc import Iterable, Sequence
@@ -38,13 +37,13 @@ from lichen.store.views import FoldRow
 from lichen.words import N_
 
 AUTOMERGE = 8
-"""Segments of one level that are merged in passing: half the writing of the usual 4."""
+"""The number of segments per level that triggers a merge; it halves the writes of the default 4."""
 
 AUTHOR_BYTES = 6
 SPAN_BITS = 12
-"""Messages of one stretch, as a power of two: a million make some 250 stretches."""
+"""The size of a span as a power of two: a million messages make about 250 spans."""
 
-_SAYING = frozenset(TEXT_MEMBERS)
+_TEXT_MEMBERS = frozenset(TEXT_MEMBERS)
 _ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
 _ADD_NAME = "INSERT OR REPLACE INTO search_names(rowid, named) VALUES (?, ?)"
 _ADD_TIME = "INSERT OR REPLACE INTO {}_times(received_no, written_s, author) VALUES (?, ?, ?)"
@@ -74,7 +73,7 @@ def _tables(table: str) -> str:
 
 
 class SearchView:
-    """Words and facets to messages. Private messages are not folded here."""
+    """Maps words and facets to public messages."""
 
     name = "social_search"
     title = N_("Search index")
@@ -89,7 +88,7 @@ class SearchView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add what messages say now."""
+        """Index the current text of messages."""
         current = {row.received_no: row for row in rows if row.type not in REVISES}
         for (number,) in db.execute(
             "SELECT original FROM search_revised WHERE original BETWEEN ? AND ?",
@@ -105,14 +104,14 @@ class SearchView:
         self._add(db, current.values())
 
     def _add(self, db: apsw.Connection, rows: Iterable[FoldRow]) -> None:
-        """Add what messages say. In order of number: FTS5 writes a segment at each step back."""
+        """Index messages in rowid order: FTS5 writes a segment whenever the rowid decreases."""
         found, times, named = [], [], []
         for row in rows:
-            if isinstance(row.content, dict) and not _SAYING.isdisjoint(row.content):
-                said, name = indexed_text(row.content), named_text(row.content)
-                if said:
+            if isinstance(row.content, dict) and not _TEXT_MEMBERS.isdisjoint(row.content):
+                text, name = indexed_text(row.content), named_text(row.content)
+                if text:
                     facets = facets_of(row.feed, row.content)
-                    found.append((row.received_no, f"{' '.join(facets)} {said}"))
+                    found.append((row.received_no, f"{' '.join(facets)} {text}"))
                     times.append((row.received_no, written_s(row), author_number(row.feed)))
                 if name:
                     named.append((row.received_no, name))
@@ -134,12 +133,12 @@ class PrivateSearchView(SearchView):
     schema = _tables(table)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add what posts and issues say. Other types hold keys and facts of apps."""
+        """Index posts and issues. Other private types hold keys and the facts of apps."""
         self._add(db, [row for row in rows if row.type in {"post", "issue", "pull-request"}])
 
 
 def _replaces(db: apsw.Connection, revision: FoldRow, original: int) -> bool:
-    """Take a message out of the index, unless a revision that counts more was folded before."""
+    """Remove an original from the index, unless an overriding revision was folded before."""
     db.execute(_SET_REVISED, (original, revision.type == DELETION, revision.sequence))
     if not db.changes():
         return False
@@ -149,7 +148,7 @@ def _replaces(db: apsw.Connection, revision: FoldRow, original: int) -> bool:
 
 
 def _spans(times: Sequence[tuple[int, int, int]]) -> list[tuple[int, int, int]]:
-    """Return the stretches that messages are in, with the first and the last of their times."""
+    """Return the spans that contain some messages, each with their earliest and latest time."""
     seconds: dict[int, list[int]] = {}
     for received_no, at_s, _ in times:
         seconds.setdefault(received_no >> SPAN_BITS, []).append(at_s)
@@ -157,10 +156,10 @@ def _spans(times: Sequence[tuple[int, int, int]]) -> list[tuple[int, int, int]]:
 
 
 def author_number(feed: FeedId) -> int:
-    """Return a number for a feed: as much of the key as nobody can meet by trying keys."""
+    """Return a feed's number: a prefix of its key that is too long to match by brute force."""
     return int.from_bytes(feed_key_bytes(feed)[:AUTHOR_BYTES])
 
 
 def written_s(row: FoldRow) -> int:
-    """Return the second by which a message is ordered: that of the time to show."""
+    """Return a message's display time in seconds."""
     return int(believable_ms(row.timestamp, row.received_ms) // 1000)

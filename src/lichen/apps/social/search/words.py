@@ -1,13 +1,13 @@
-"""What of a text can be found, and how: the same folding for what is kept and what is asked.
+"""Text normalization for search, the same for indexed text and for queries.
 
-The index is FTS5's with the tokenizer unicode61, which parts a text at whatever is no letter, mark
-or digit. Before that, here, capitals, accents and forms of compatibility are made equal (``Straße``
-is found by ``strasse``, ``Ìyábọ̀`` by ``iyabo``), and each sign of a script that puts no spaces
-between words becomes a word of its own, so that a part of a Japanese sentence is found as a phrase.
-Ids are no words: whoever has one goes straight to what it means.
+FTS5's unicode61 tokenizer splits a text at everything but letters, marks and digits. Before that,
+this module folds case, accents and compatibility forms (``strasse`` finds ``Straße``, and ``iyabo``
+finds ``Ìyábọ̀``). In scripts without spaces each character becomes a word, so that part of a
+Japanese sentence is found as a phrase. Ids are not indexed, because an id leads directly to its
+page.
 
-Beside words a message has facets, which are kept as words that nobody can write: they begin with a
-sign for private use, which is taken out of every text.
+A message also has facets. They are indexed as words that nobody can type: they start with a
+private-use character, which is removed from every text.
 """
 
 import re
@@ -23,7 +23,7 @@ from lichen.people.abouts import link_of
 from lichen.text.references import channels_meant, without_references
 
 TOKENIZER = "unicode61 remove_diacritics 0 categories 'L* M* N* Co'"
-"""FTS5's part in it; what it calls a letter is what ``has_tokens`` looks for."""
+"""The FTS5 tokenizer; ``has_tokens`` uses the same character categories."""
 TEXT_MEMBERS = (
     "title",
     "name",
@@ -34,11 +34,11 @@ TEXT_MEMBERS = (
     "contentWarning",
     "channel",
 )
-"""Members of a content whose words count, of whatever type it is."""
+"""The members that are indexed, in a content of any type."""
 FACETS_OF_A_KIND_MAX = 20
-"""Channels, and people mentioned, by which one message is found: more than anybody means."""
-SIGNS_KEPT_MAX = 10_000
-"""Signs of which it is remembered what they are folded to: those of all common scripts."""
+"""The most channels, and the most mentions, indexed for one message: more than is ever meant."""
+CHARS_CACHED_MAX = 10_000
+"""The size of the cache of folded characters: enough for all common scripts."""
 
 _FACET = "\ue000"
 _IMAGE = re.compile(r"!\[[^\[\]]*\]\(&")
@@ -54,35 +54,34 @@ _WITHOUT_SPACES = (
 
 
 def fold_text(text: str) -> str:
-    """Return a text with everything made equal that a search shall not tell apart."""
-    # Ascii is what most texts are; its capitals are the tokenizer's to fold.
+    """Return a text without the differences that a search ignores."""
+    # Most texts are ASCII, whose case the tokenizer folds.
     return text if text.isascii() else _fold(text)
 
 
 def searched_text(text: str) -> str:
-    """Return typed words as they are looked for; empty where none of them is in any text."""
-    # A quotation mark would end FTS5's own, and NUL its text; they are no part of any word.
+    """Return typed words in the form that is searched for; empty if they contain no token."""
+    # A quotation mark would end FTS5's string, and NUL its input; neither is part of a word.
     folded = fold_text(without_references(text)).replace('"', " ").replace("\0", " ")
     return " ".join(folded.lower().split()) if has_tokens(folded) else ""
 
 
 def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
     """Return the texts in these members, and the titles of the commits that a push lists."""
-    said = [value for key in members if isinstance(value := content.get(key), str) and value]
+    texts = [value for key in members if isinstance(value := content.get(key), str) and value]
     if isinstance(commits := content.get("commits"), list):
         titles = (each.get("title") for each in commits if isinstance(each, dict))
-        said += [title for title in titles if isinstance(title, str)]
-    return said
+        texts += [title for title in titles if isinstance(title, str)]
+    return texts
 
 
 def indexed_text(content: Mapping[str, JsonValue]) -> str:
-    """Return the words of a content as they are kept; empty where it says nothing."""
-    said = texts_of(content, TEXT_MEMBERS)
-    # A channel's name alone says nothing, most such messages only subscribe to it; and people are
-    # found by their names in another way.
-    if len(said) == 1 and (said[0] is content.get("channel") or content.get("type") == "about"):
-        said = said if content.get("description") else []
-    return fold_text(without_references("\n".join(said)))
+    """Return the text to index for a content; empty if it has none."""
+    texts = texts_of(content, TEXT_MEMBERS)
+    # A channel name alone is usually just a subscription, and people's names have their own index.
+    if len(texts) == 1 and (texts[0] is content.get("channel") or content.get("type") == "about"):
+        texts = texts if content.get("description") else []
+    return fold_text(without_references("\n".join(texts)))
 
 
 def facets_of(feed: FeedId, content: Mapping[str, JsonValue]) -> list[str]:
@@ -108,81 +107,81 @@ def facets_of(feed: FeedId, content: Mapping[str, JsonValue]) -> list[str]:
 
 @lru_cache(maxsize=20_000)
 def author_facet(feed: FeedId) -> str:
-    """Return the word for everything that a feed wrote; half of the key is enough to tell it."""
+    """Return the facet for a feed's messages; half of the key is enough to identify it."""
     return f"{_FACET}a{feed_key_bytes(feed)[:16].hex()}"
 
 
 @lru_cache(maxsize=20_000)
 def mention_facet(feed: FeedId) -> str:
-    """Return the word for everything that mentions a feed."""
+    """Return the facet for messages that mention a feed."""
     return f"{_FACET}m{feed_key_bytes(feed)[:16].hex()}"
 
 
 @lru_cache(maxsize=5_000)
 def channel_facet(channel: str) -> str:
-    """Return the word for everything in a channel; its name is normalized."""
+    """Return the facet for messages in a channel, given its normalized name."""
     return f"{_FACET}c{channel.encode('utf-8', 'surrogatepass').hex()}"
 
 
 @lru_cache(maxsize=1_000)
 def type_facet(kind: str) -> str:
-    """Return the word for everything of a type."""
+    """Return the facet for messages of a type."""
     return f"{_FACET}t{kind.encode('utf-8', 'surrogatepass').hex()}"
 
 
 REPLY = f"{_FACET}r"
-"""The word for whatever answers something."""
+"""The facet for replies."""
 IMAGE = f"{_FACET}i"
-"""The word for whatever shows a picture."""
+"""The facet for messages with a picture."""
 
 
 def has_tokens(text: str) -> bool:
-    """Tell whether a folded text holds anything that the tokenizer makes words of."""
-    return any(unicodedata.category(sign)[0] in "LMN" for sign in text)
+    """Return whether the tokenizer finds any word in a folded text."""
+    return any(unicodedata.category(char)[0] in "LMN" for char in text)
 
 
 def is_dense(text: str) -> bool:
-    """Tell whether a text is of a script where one sign says as much as a syllable or a word."""
+    """Return whether a text uses a script in which one character is a syllable or a word."""
     return not text.isascii() and _without_spaces().search(text) is not None
 
 
 def named_text(content: Mapping[str, JsonValue]) -> str:
-    """Return the name that a content gives somebody or something, as it is kept."""
+    """Return the folded name that an ``about`` content gives."""
     name = content.get("name") if content.get("type") == "about" else None
     return fold_text(name) if isinstance(name, str) else ""
 
 
 def folded_with_places(text: str) -> tuple[str, Sequence[int]]:
-    """Fold a text sign by sign; return it with the place in ``text`` of each folded sign."""
+    """Fold a text by characters; return it with each character's position in ``text``."""
     if text.isascii():
         return text.lower(), range(len(text))
-    signs = list(map(_folded_signs.__getitem__, text))
-    folded = "".join(signs)
-    if len(folded) == len(text) == sum(map(bool, signs)):
+    chars = list(map(_folded_chars.__getitem__, text))
+    folded = "".join(chars)
+    if len(folded) == len(text) == sum(map(bool, chars)):
         return folded, range(len(text))
-    return folded, [place for place, sign in enumerate(signs) for _ in sign]
+    return folded, [place for place, char in enumerate(chars) for _ in char]
 
 
 @cache
 def _without_spaces() -> re.Pattern[str]:
-    return re.compile(_WITHOUT_SPACES)  # takes 5 ms, so not at the start
+    return re.compile(_WITHOUT_SPACES)  # takes 5 ms, so not at import time
 
 
 def _fold(text: str) -> str:
     text = _MARKS.sub("", unicodedata.normalize("NFKD", text))
     text = unicodedata.normalize("NFC", text).casefold().replace(_FACET, " ")
-    # Parted with the signs kept and joined by spaces: half the time of putting spaces around each.
+    # Splitting and joining takes half the time of substituting spaces around each character.
     return " ".join(_without_spaces().split(text))
 
 
-class _FoldedSigns(dict[str, str]):
-    """A sign to what it is folded to, worked out when first asked."""
+class _FoldedChars(dict[str, str]):
+    """A cache from each character to its folded form."""
 
-    def __missing__(self, sign: str) -> str:
-        if len(self) >= SIGNS_KEPT_MAX:
+    def __missing__(self, char: str) -> str:
+        if len(self) >= CHARS_CACHED_MAX:
             self.clear()
-        folded = self[sign] = " " if sign.isspace() else _fold(sign).strip(" ")
+        folded = self[char] = " " if char.isspace() else _fold(char).strip(" ")
         return folded
 
 
-_folded_signs = _FoldedSigns()
+_folded_chars = _FoldedChars()

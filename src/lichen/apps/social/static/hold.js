@@ -1,15 +1,15 @@
-// Counts down the time to undo, then shows what became of the post. The peer signs it in any case.
+// Counts down the time to undo, then shows the outcome of the post. The peer signs it in any case.
 
 const TICK_MS = 200;
 const ASK_MS = 1000;
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-// Returns what the peer says of it now; null while it still waits, or the peer does not answer.
+// Returns the current state; null while the post is pending, or if the peer does not answer.
 async function outcome(form) {
   const html = await fetch(`${form.action}?stay`, { cache: "no-store" }).then((response) => response.text()).catch(() => "");
   if (!html) return null;
-  const told = new DOMParser().parseFromString(html, "text/html").querySelector("[data-hold]");
-  return told?.dataset.hold === "waiting" ? null : (told ?? ""); // nothing, once the session has ended
+  const state = new DOMParser().parseFromString(html, "text/html").querySelector("[data-hold]");
+  return state?.dataset.hold === "waiting" ? null : (state ?? ""); // nothing, once the session has ended
 }
 
 async function follow(form) {
@@ -23,22 +23,22 @@ async function follow(form) {
     await pause(TICK_MS);
   }
   form.querySelector("text").textContent = 0;
-  let told;
-  while ((told = await outcome(form)) === null) await pause(ASK_MS);
+  let state;
+  while ((state = await outcome(form)) === null) await pause(ASK_MS);
   if (isSent) return;
   if ("alone" in form.dataset) location.replace(form.action);
-  else form.replaceWith(told);
+  else form.replaceWith(state);
 }
 
 document.querySelectorAll("[data-hold=waiting]").forEach(follow);
 
-// A page that one goes back to may be as it was, with a time that is long over.
+// A page restored by the Back button may show an expired countdown.
 const isOld = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
 async function renew() {
   for (const form of document.querySelectorAll("[data-hold=waiting]")) {
     delete form.dataset.alone;
-    const told = await outcome(form);
-    if (told !== null) form.replaceWith(told);
+    const state = await outcome(form);
+    if (state !== null) form.replaceWith(state);
   }
 }
 addEventListener("pageshow", ({ persisted }) => (persisted || isOld) && renew());

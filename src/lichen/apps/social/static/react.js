@@ -6,7 +6,7 @@ dialog.setAttribute("aria-labelledby", "reactions-title");
 let chosenFor = null;
 const busy = new WeakSet();
 
-// Returns the page that the peer answers; null if it does not, which is then said after `near`.
+// Returns the response page. On failure, returns null and shows an error after `near`.
 async function load(near, ...request) {
   near.parentElement.querySelector(".unsent")?.remove();
   try {
@@ -52,7 +52,7 @@ document.addEventListener("submit", (event) => {
 
 document.addEventListener("click", async (event) => {
   const control = event.target.closest(".acts > .reacts");
-  // The second half of a double click would take the reaction back, or choose one unseen.
+  // The second half of a double click would withdraw the reaction, or choose one unseen.
   if ((control || event.target.closest("dialog .react")) && event.detail > 1) return event.preventDefault();
   const link = event.target.closest("a");
   if (!control || !link || event.ctrlKey || event.metaKey || event.shiftKey) return;

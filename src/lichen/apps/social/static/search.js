@@ -1,24 +1,24 @@
-// Results while one types on the search page. Without this module Enter shows them.
+// Search as you type. Without this module Enter shows them.
 
 const voice = document.querySelector("[data-searches]");
 const formIn = (page) => page.querySelector("main form[role=search]");
 const form = formIn(document);
 const field = form.elements.q;
 let isAsking = false;
-let shown = null; // the question as the peer completed it
+let shown = null; // the query as the peer completed it
 
 function replaceAfter(old, renewed) {
   while (old.nextSibling) old.nextSibling.remove();
   while (renewed?.nextSibling) old.parentNode.append(renewed.nextSibling);
 }
 
-// A whole id, an ended session and a peer that is away show no results; Enter says more.
+// A complete id, an expired session or an offline peer shows no results; Enter explains.
 async function search(q) {
   const html = await fetch("/search", { method: "POST", body: new URLSearchParams({ q }), redirect: "manual" })
     .then((response) => response.text())
     .catch(() => "");
   const renewed = formIn(new DOMParser().parseFromString(html, "text/html"));
-  // A question that is not finished is no reason to interrupt a screen reader.
+  // An unfinished query must not interrupt a screen reader.
   for (const alert of renewed?.parentNode.querySelectorAll("[role=alert]") ?? []) alert.removeAttribute("role");
   shown = renewed?.elements.q.value;
   replaceAfter(form, renewed);
@@ -27,7 +27,7 @@ async function search(q) {
   voice.textContent = shown ? voice.dataset.searches.replace("{n}", count) : "";
 }
 
-// One question at a time, however fast somebody types.
+// One request at a time, however fast somebody types.
 field.addEventListener("input", async () => {
   if (isAsking) return;
   isAsking = true;

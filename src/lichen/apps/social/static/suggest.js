@@ -1,7 +1,7 @@
 // Suggestions for @people, #channels and :emoji in a textarea beside an element with data-suggests.
 //
 // The focus stays in the text. Nothing is chosen until an arrow key is pressed, so Enter and Tab do
-// what they always do. Only the word at the caret goes to the peer, in the body of a request.
+// what they usually do. Only the word at the caret goes to the peer, in the body of a request.
 
 const WORD = /(?<![\w/\\@#:&=[`])(?:@(?:[^\s@()[\]]{1,40}(?: [^\s@#:()[\]]{1,40}){0,2})?|#[^\s#@:]{1,30}|:[\p{L}\d_+-]{2,60})$/u;
 const LOOKED_BACK = 130;
@@ -10,7 +10,7 @@ const make = (tag, members) => Object.assign(document.createElement(tag), member
 const list = make("ul", { id: "suggestions", className: "suggest" });
 list.setAttribute("role", "listbox");
 
-let field = null; // the textarea for which something is asked or shown
+let field = null; // the textarea whose suggestions are requested or shown
 let offered = [];
 let chosen = -1;
 let asking = null;
@@ -70,7 +70,7 @@ function optionOf({ label, hint, image }, number) {
   return option;
 }
 
-// A textarea does not tell where its caret is; a copy of the text before it ends at that height.
+// A textarea does not expose its caret position; a copy of the text before it ends at that height.
 function belowCaret() {
   const copy = make("div", { textContent: field.value.slice(0, field.selectionStart) });
   const { fontFamily, fontSize, lineHeight, padding } = getComputedStyle(field);
@@ -94,7 +94,7 @@ function insert(number) {
   close();
   if (!typed) return;
   text.setSelectionRange(end - typed.length, text.value[end] === " " ? end + 1 : end);
-  // Only this way keeps the browser's own undo.
+  // Only this method preserves the browser's undo history.
   if (document.execCommand("insertText", false, words)) return;
   text.setRangeText(words, text.selectionStart, text.selectionEnd, "end");
   text.dispatchEvent(new Event("input", { bubbles: true }));

@@ -1,0 +1,136 @@
+"""Requests and results of the ``activity.`` methods."""
+
+import msgspec
+
+from lichen.apps.activity.rules import GATHERING
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.paths import segment_of
+from lichen.sdk.requests import Request
+
+
+class Item(msgspec.Struct, frozen=True, rename="camel"):
+    """A public message that concerns the owner."""
+
+    kind: str
+    """``mention``, ``reply``, ``reaction``, ``follow``, ``name`` or ``gathering``."""
+    key: MsgId
+    author: FeedId
+    received_no: int
+    """Its position in the log, for ``before``."""
+    shown_ms: float = msgspec.field(name="timestamp")
+    """Its claimed time, but never later than its receipt."""
+    subject: MsgId | None
+    """The post, the gathering or the message that was reacted to."""
+    thread: MsgId | None
+    detail: str
+    """The given name, or the reaction unless it is a plain like. For a gathering, what changed:
+    ``time``, ``place``, ``time and place`` or ``text``."""
+    text: str
+    """The first words of ``subject``."""
+    is_unread: bool
+    is_checked: bool
+    """Whether its signature has been verified."""
+
+    @property
+    def path(self) -> str:
+        """Return the path of the page that shows the subject, or else the author."""
+        if self.subject is None:
+            return f"/people/{segment_of(self.author)}"
+        if self.kind == GATHERING:
+            return f"/gatherings/{segment_of(self.subject)}"
+        return f"/thread/{segment_of(self.subject)}#m-{segment_of(self.subject)}"
+
+
+class ActivityPage(msgspec.Struct, frozen=True, rename="camel"):
+    """A page of activity."""
+
+    items: list[Item]
+    unread: dict[str, int]
+    """The number of unread items of each kind."""
+    up_to: int
+    """The value to pass to ``activity.markRead``."""
+
+
+class ListActivity(Request[ActivityPage]):
+    """Return what concerns the owner, newest first, except hidden and private messages."""
+
+    METHOD = "activity.list"
+    kind: str | None = None
+    """Only items of this kind."""
+    unread: bool = False
+    limit: int = 30
+    """At most 200."""
+    before: int | None = None
+    """Continue before this ``receivedNo``."""
+
+
+class MarkRead(Request[None]):
+    """Mark activity as read on this machine."""
+
+    METHOD = "activity.markRead"
+    kind: str | None = None
+    """Only items of this kind."""
+    up_to: int | None = None
+    """Only items up to this ``receivedNo``."""
+
+
+class ChosenThread(msgspec.Struct, frozen=True):
+    """A followed or muted thread. ``text`` holds its first words."""
+
+    thread: MsgId
+    state: str
+    text: str
+
+
+class ListThreads(Request[list[ChosenThread]]):
+    """Return the followed and muted threads, the latest choice first."""
+
+    METHOD = "activity.threads"
+
+
+class ThreadState(msgspec.Struct, frozen=True):
+    """The state of a thread, and whether the call changed it."""
+
+    thread: MsgId
+    state: str
+    changed: bool
+
+
+class SetThread(Request[ThreadState]):
+    """Follow or mute a public thread, or reset it. The choice is private."""
+
+    METHOD = "activity.setThread"
+    IS_PRIVATE = True
+    id: str
+    """A reply means its thread, unless it is the root of a followed or muted side thread."""
+    state: str
+    """``followed``, ``muted`` or ``default``."""
+    reason: str = ""
+    """The reason for a mute."""
+    until: str | int = ""
+    """The last day of a mute, or a span such as ``7d``."""
+
+
+class HookFailure(msgspec.Struct, frozen=True):
+    """How the last run of the hook failed."""
+
+    code: int | None
+    """Its exit code; null if a limit stopped it."""
+    errors: str
+
+
+class HookStatus(msgspec.Struct, frozen=True):
+    """The notification command, and the failure of its last run."""
+
+    command: list[str]
+    failure: HookFailure | None
+
+
+class Hook(Request[HookStatus]):
+    """Return, set or test the program that the peer runs when there is new activity."""
+
+    METHOD = "activity.hook"
+    command: list[str] | None = None
+    """The program and its arguments; an empty list removes it."""
+    test: bool = False
+    """Run it once."""

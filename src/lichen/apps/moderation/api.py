@@ -1,0 +1,167 @@
+"""Requests and results of the ``moderation.`` methods.
+
+The two that remove a feed are in ``service.py``, because their results are types of the peer.
+"""
+
+import msgspec
+
+from lichen.feed.message import FeedId, MsgId
+from lichen.people.hiding.rules import Cause
+from lichen.sdk.requests import Json, Request, StreamRequest
+
+
+class Person(msgspec.Struct, frozen=True, rename="camel"):
+    """A hidden person."""
+
+    feed: FeedId
+    cause: Cause
+    """Its kind is ``block``, ``mute``, ``list`` or ``circle`` (blocked by enough follows)."""
+    reasons: dict[FeedId, str]
+    """The reason given by each person who blocked or muted them."""
+    is_private: bool = False
+    until_ms: float | None = msgspec.field(default=None, name="until")
+    """The end of a mute, in milliseconds since 1970."""
+
+
+class ListHidden(StreamRequest[Person]):
+    """Stream the hidden people, those whom the owner hid first."""
+
+    METHOD = "moderation.hidden"
+    id: str | None = None
+    """Only this person."""
+
+
+class MutedWord(msgspec.Struct, frozen=True):
+    """A muted word or phrase. ``until`` is in milliseconds since 1970."""
+
+    word: str
+    reason: str
+    until: float | None
+
+
+class MutedThread(msgspec.Struct, frozen=True):
+    """A muted thread with its first words. ``until`` is in milliseconds since 1970."""
+
+    thread: MsgId
+    text: str
+    reason: str
+    until: float | None
+
+
+class Settings(msgspec.Struct, frozen=True):
+    """The owner's moderation choices, apart from blocked and muted people."""
+
+    words: list[MutedWord]
+    threads: list[MutedThread]
+    lists: list[FeedId]
+    """The people whose block lists the owner subscribes to."""
+    shown: list[FeedId]
+    """The people whom blocks by others do not hide."""
+    threshold: int | None
+    """How many blocks by followed people hide somebody; null if they are ignored."""
+
+
+class GetSettings(Request[Settings]):
+    """Return muted words and threads, subscribed block lists, exemptions and the threshold."""
+
+    METHOD = "moderation.settings"
+
+
+class Listed(msgspec.Struct, frozen=True):
+    """A person on a block list."""
+
+    feed: FeedId
+    effect: str
+    """``new``: the list hides them. ``hidden``: they are hidden anyway. ``spared``: the owner's
+    choices keep them visible."""
+    reason: str
+
+
+class PreviewList(StreamRequest[Listed]):
+    """Stream somebody's public blocks, each with the effect of subscribing to them."""
+
+    METHOD = "moderation.preview"
+    id: str
+
+
+class Published(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The new ``message``; ``already`` if nothing changed; or in a dry run the ``content``."""
+
+    message: Json = None
+    already: bool = False
+    content: Json = None
+
+
+class Block(Request[Published]):
+    """Block somebody, publicly or privately."""
+
+    METHOD = "moderation.block"
+    id: str
+    reason: str = ""
+    """As public as the block; at most 300 characters."""
+    private: bool = False
+    dry_run: bool = False
+
+
+class Changed(msgspec.Struct, frozen=True):
+    """Whether a decision changed anything. If not, nothing was published."""
+
+    changed: bool
+
+
+class Unblock(Request[Changed]):
+    """End a block. A private one ends privately and restores an earlier follow."""
+
+    METHOD = "moderation.unblock"
+    id: str
+
+
+class MuteRequest(Request[Changed]):
+    """A request about the mute of a person, a thread or a word."""
+
+    IS_PRIVATE = True
+    id: str | None = None
+    """A feed, or any message of a public thread."""
+    word: str | None = None
+    """Instead of ``id``: a word, phrase or #channel of at most 100 characters."""
+
+
+class Mute(MuteRequest):
+    """Hide a person, a thread or messages with a word. The mute is private."""
+
+    METHOD = "moderation.mute"
+    reason: str = ""
+    until: str | int = ""
+    """The last day, or a span such as ``7d``."""
+
+
+class Unmute(MuteRequest):
+    """End the mute of a person, a thread or a word."""
+
+    METHOD = "moderation.unmute"
+
+
+class SetList(Request[Changed]):
+    """Subscribe privately to somebody's block list, or unsubscribe."""
+
+    METHOD = "moderation.setList"
+    IS_PRIVATE = True
+    id: str
+    on: bool = True
+
+
+class SetShown(Request[Changed]):
+    """Show a person whoever else blocks them, or end that exemption."""
+
+    METHOD = "moderation.setShown"
+    IS_PRIVATE = True
+    id: str
+    on: bool = True
+
+
+class SetThreshold(Request[Changed]):
+    """Set whether somebody is hidden when enough followed people block them."""
+
+    METHOD = "moderation.setThreshold"
+    IS_PRIVATE = True
+    on: bool = True
