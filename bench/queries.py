@@ -35,6 +35,8 @@ from typing import Any
 
 import msgspec
 
+from lichen.people.faces import lookalikes
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
@@ -232,7 +234,7 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
         circle = circle_of(store, own)
         return (
             profiles.open_profile(store, own, about.author, circle=circle),
-            profiles.lookalikes(store, own, about.author, circle=circle),
+            lookalikes(store, own, about.author, circle=circle),
             timeline.profile_page(store, own, about.author, circle=circle),
         )
 

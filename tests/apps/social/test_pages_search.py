@@ -275,7 +275,7 @@ def test_nobody_waits_long_for_who_begins_so(
 def test_what_takes_long_can_be_waited_for(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real = search.answer_question
+    real = search.search_messages
 
     async def slow(*args: Any, **options: Any) -> Any:
         await asyncio.sleep(0.2)

@@ -5,11 +5,12 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.queries import cards, entries, timeline
+from lichen.apps.social.api import Reason
+from lichen.apps.social.queries import cards, timeline
 from lichen.apps.social.queries.entries import Gap
 from lichen.apps.social.queries.timeline import channel_page, count_fresh, home_page, profile_page
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.node.posts.entries import Entry
+from lichen.node.posts.entries import Entry, read_entry
 from lichen.people.circle import Circle
 
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
@@ -36,7 +37,7 @@ def test_home_has_what_i_and_those_i_follow_wrote(desk: Any, anna: Any, bert: An
     assert stranger not in threads_on(page)
     assert page.older_before is None
     assert page.newest_no == desk.number(own)
-    assert page.cards[0].reason == cards.Reason("wrote", (desk.id,))
+    assert page.cards[0].reason == Reason("wrote", (desk.id,))
 
 
 def test_empty_home(desk: Any, anna: Any) -> None:
@@ -60,7 +61,7 @@ def test_reply_of_a_stranger_lifts_nothing_but_one_of_a_followed_does(
     page = home_page(desk.store, desk.id)
     assert threads_on(page) == [old, new]
     assert page.cards[0].newest_no == desk.number(answer)
-    assert page.cards[0].reason == cards.Reason("replied", (carl.id,))
+    assert page.cards[0].reason == Reason("replied", (carl.id,))
     assert page.cards[0].reply_count == 2
 
 
@@ -198,7 +199,7 @@ def test_pages_hold_each_thread_once_in_order(desk: Any, anna: Any, seed: int) -
     newest: dict[Any, int] = {}
     authors = {}
     for stored in desk.store.log.since(0, 1000):
-        entry = entries.read_entry(stored)
+        entry = read_entry(stored)
         if entry.type == "post":
             authors[entry.key] = entry.feed
             if entry.feed in {person.id for person in followed}:
@@ -283,7 +284,7 @@ def test_channel_has_named_and_tagged_posts(desk: Any, anna: Any, bert: Any, car
     page = channel_page(desk.store, desk.id, "#Garden")
     assert threads_on(page) == [other, named]
     assert page.cards[0].newest_no == desk.number(tagged)
-    assert page.cards[0].reason == cards.Reason("channel", ())
+    assert page.cards[0].reason == Reason("channel", ())
     assert channel_page(desk.store, desk.id, "#").cards == ()
 
 

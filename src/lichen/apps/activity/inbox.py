@@ -53,9 +53,6 @@ class Inbox(msgspec.Struct, frozen=True):
 
     ``newest_no``: how far the log was read. ``is_whole``: it was read without gaps. ``moved_ms``:
     when the identity migrated to this machine; 0 if it was created here.
-
-    ``newest_no``: up to where the log was looked at. ``is_whole``: without a gap. ``moved_ms``:
-    when the identity came to this machine, 0 if it began here.
     """
 
     events: Mapping[str, Sequence[Event]]

@@ -45,9 +45,6 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
 
     It is delayed until the log is indexed and the signatures of its items are verified. Private
     messages are only counted.
-
-    News waits until the log is indexed and the signatures of its items are checked. Of private
-    messages it holds only their number.
     """
     if after >= peer.log.last_no:
         return None, peer.log.last_no

@@ -39,10 +39,6 @@ class Interests(msgspec.Struct, frozen=True):
     ``written`` maps each of the owner's messages to its thread. ``joined`` and ``followed`` map a
     thread to the time in ms at which the owner first posted in it or followed it. ``attended`` maps
     a gathering to the time at which the owner announced it or agreed to attend.
-
-    ``written``: each own message to its thread. ``joined`` and ``followed``: a thread to the time
-    in ms at which the owner first wrote in it, or chose to follow it. ``attended``: a gathering
-    to the time at which the owner announced it or promised to come.
     """
 
     owner: FeedId
@@ -58,10 +54,6 @@ class Concern(msgspec.Struct, frozen=True, gc=False):
     ``subject`` is the message to show. For each author, kind and subject only the latest counts,
     even if it ``is_withdrawn``. ``detail`` is the given name, the reaction unless it is a like, or
     what changed in a gathering.
-
-    ``subject``: the message to look at. Of one author, kind and subject the latest counts; that may
-    be one that ``is_withdrawn``. ``detail``: the name given, the reaction unless it is a like, or
-    what was changed of a gathering.
     """
 
     kind: str

@@ -330,8 +330,6 @@ class Reason(msgspec.Struct, frozen=True):
     """Why a thread is shown: ``wrote``, ``replied`` (``feeds``, newest first) or ``channel``.
 
     For a friend of friends, ``by`` lists their followers whom the owner follows.
-
-    ``by``: the followed people who follow a friend of friends.
     """
 
     kind: str

@@ -39,8 +39,6 @@ class Post(msgspec.Struct, frozen=True):
     """A post. ``root``, ``branch`` and ``fork`` place it in a thread.
 
     ``reply`` lists the messages that it answers, each with its author.
-
-    ``reply`` says which messages are answered, and who wrote each.
     """
 
     text: str
@@ -105,8 +103,6 @@ def mentions_in(text: str) -> tuple[Mention, ...]:
     """Return the targets that a Markdown text links to, each once, in order; code is skipped.
 
     A channel keeps its author's spelling, because other peers normalize names differently.
-
-    A channel is written as its author did: other peers compare the names in their own ways.
     """
     mentions: dict[Target, Mention] = {}
     for link in links_in(text):
@@ -157,9 +153,6 @@ def post_size(content: Mapping[str, JsonValue], sequence: int = 9_999_999) -> tu
 
     Both are in UTF-16 units of the signed text, as the classic format counts. The size is exact if
     ``sequence`` is the message's own; the default overestimates it slightly.
-
-    Both count UTF-16 units of the text that is signed, which is what the classic format limits. It
-    is exact for the sequence that the message gets, else some too much.
     """
     text = encode_compact(dict(content)).encode("utf-8", "surrogatepass")
     return draft_units(text, sequence), TEXT_UNITS_MAX

@@ -32,9 +32,6 @@ class Hold:
 
     Forms with the same post have the same ``fingerprint``. ``due_s`` is wall-clock time, for
     display. ``text`` is what will be signed; the draft has the text as typed.
-
-    ``gist`` is equal for forms that say the same. ``due_s`` is of the wall clock, for pages.
-    ``text`` is what will be signed; the draft has what was typed.
     """
 
     __slots__ = (
@@ -42,8 +39,8 @@ class Hold:
         "_signing",
         "_timer",
         "due_s",
-        "fault",
-        "gist",
+        "error",
+        "fingerprint",
         "is_pending",
         "stored",
         "text",

@@ -73,8 +73,6 @@ def post_content(
     """Return the content of a post.
 
     ``answers`` is the one message that it replies to. ``files`` are the mentions of its files.
-
-    ``files``: what its mentions say of the files in the text.
     """
     answered = None if answers is None else store.log.get(answers)
     mentions = tuple(each for each in social.mentions_in(text) if not is_blob_id(each.link))
@@ -193,8 +191,6 @@ def resolve_post(
 
     ``choices`` take precedence over the names that the viewer knows. The authors in ``threads``,
     which the text replies to, can be mentioned as well.
-
-    ``choices`` go before what the viewer knows. ``threads``: those that are answered.
     """
     return resolve(store, viewer, text, choices, _writers(store, threads) if "@" in text else ())
 

@@ -87,8 +87,6 @@ def clean_expression(text: str) -> str:
     """Return a vote's expression as one short line.
 
     Emoji are not cleaned, because Python considers regional flags and newer emoji unprintable.
-
-    Emoji stay whole: Python counts flags of regions, and emoji newer than itself, as unprintable.
     """
     return text if _is_emoji(text) else clean_line(text, EXPRESSION_CHARACTERS_MAX)
 

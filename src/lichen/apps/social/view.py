@@ -72,10 +72,6 @@ class ThreadsView:
     The partial indexes serve the timelines: one feed's latest posts, everybody's latest posts, and
     the threads that a feed started. ``social_starts`` also has types that no app knows, so that
     installing an app needs no new fold.
-
-    The partial indexes are the questions of a timeline: what somebody wrote last in threads, what
-    anybody did, and which threads somebody began. ``social_starts`` also has types that no app
-    knows, so that installing one needs no new fold.
     """
 
     name = "social_threads"
@@ -124,8 +120,6 @@ class ChannelsView:
     """Maps each normalized channel to its posts, each with its thread.
 
     A deleted post is in no channel; ``social_channels_deleted`` excludes it if it is folded later.
-
-    A deleted post is in none; ``social_channels_deleted`` keeps it out if it is folded later.
     """
 
     name = "social_channels"

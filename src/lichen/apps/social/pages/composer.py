@@ -40,14 +40,6 @@ class Composer(msgspec.Struct, frozen=True):
     when the form was rendered. ``used`` and ``limit`` are UTF-16 units of the signed message, or 0
     if not shown. ``said`` is the text with its mentions resolved by ``choices``. ``held`` lists
     other pending or failed posts. ``is_undone`` means that this post was held and then undone.
-
-    ``place`` is that of its draft; ``is_kept``: the text comes from there. ``answers`` is the
-    message of the thread ``root`` that is answered, None for the thread as a whole, and
-    ``answered`` is what it says if it is here. ``since`` is the number of the last own message when
-    the form was made: what the form publishes comes later. Sizes are UTF-16 code units of the
-    message as it will be signed; 0 where they are not shown. ``said`` is the text as it will be
-    signed, with whom it names, by the ``choices`` of the form. ``held``: other posts that wait or
-    failed. ``is_undone``: this one was held.
     """
 
     place: str
@@ -158,8 +150,6 @@ def _typed(visit: Visit) -> Composer:
     """Return the composer for a submitted form, and save its draft. Raises ApiError.
 
     A reply to an invalid id is refused rather than published as a new post.
-
-    What answers a message that cannot be is no new post: it was meant for one thread.
     """
     form = visit.form
     root, answers = form.get("root", ""), form.get(drafts.ANSWERS, "")
@@ -231,8 +221,6 @@ async def write(visit: Visit) -> Answer:
     """Publish or preview a form's post, or move it to another thread.
 
     If a name in it matches several people, the form is shown again to ask which is meant.
-
-    Where several people fit a name in it, the form comes back and asks.
     """
     try:
         written = await attach_files(visit, is_private=False)
@@ -271,8 +259,6 @@ async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
     """Publish a post, or hold it with ``?hold``; return its path. Raises ApiError.
 
     A post that would be refused after the wait is refused at once.
-
-    What would be refused after the wait is refused now.
     """
     peer = visit.peer
     is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.standing().is_guarded

@@ -79,9 +79,6 @@ def place_in(visit: Visit, purpose: str) -> str:
     """Return the place that a form names if it has this purpose, else the one without a token.
 
     If the stored text has changed since the page was rendered, the form gets a new place.
-
-    A page that shows another text than is kept there was open while that text was written: what it
-    sends gets a place of its own.
     """
     place = visit.form.get("draft", "")
     found = _match_key(place)
@@ -120,9 +117,6 @@ def find_draft(visit: Visit, purpose: str) -> Draft | None:
     """Return the draft that a page resumes: the one it names, else the latest for its purpose.
 
     Return None if there is none, with ``?anew``, or if the draft is for another channel.
-
-    None where there is none, where something else is to be begun (``?anew``), or where it is for
-    another channel than the page.
     """
     if "anew" in visit.query:
         return None

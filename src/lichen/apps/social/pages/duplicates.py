@@ -22,8 +22,6 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
 
     A post counts if it has the same text and place and is newer than the form. This happens when
     the response to the first submission was lost.
-
-    The same words at the same place, later than the form was made: its answer got lost on the way.
     """
     form, log, own = visit.form, visit.peer.log, visit.peer.id
     since, last = number_of(form, "since"), log.received(own)

@@ -32,6 +32,7 @@ from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.node.posts.asking import feed_at, number_in
 from lichen.people.circle import Circle, circle_of
+from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.errors import StoreError
 
@@ -103,13 +104,11 @@ async def show_profile(visit: Visit) -> Answer:
     )
 
 
-def _person(
-    visit: Visit, feed: FeedId
-) -> tuple[Circle, profiles.Profile, list[profiles.Lookalike]]:
+def _person(visit: Visit, feed: FeedId) -> tuple[Circle, profiles.Profile, list[Lookalike]]:
     store, own = visit.peer, visit.peer.id
     circle = circle_of(store, own)
     profile = profiles.open_profile(store, own, feed, circle=circle)
-    return circle, profile, profiles.lookalikes(store, own, feed, circle=circle)
+    return circle, profile, lookalikes(store, own, feed, circle=circle)
 
 
 _Written = tuple[dict[str, object], set[FeedId]]

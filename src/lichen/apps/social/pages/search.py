@@ -135,8 +135,6 @@ async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
     """Return the people with a word in their name that starts with the query, nearest first.
 
     Exact names follow, and then feeds whose key starts with it.
-
-    At last those whose key begins so.
     """
     store, viewer, name = visit.peer, visit.peer.id, query.removeprefix("@")
     found = await asyncio.to_thread(people_called, store, viewer, name)

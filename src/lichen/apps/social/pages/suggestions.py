@@ -87,8 +87,6 @@ def _public_name(visit: Visit, feed: FeedId) -> str:
     """Return their own name, else the one that the viewer published, else a part of the id.
 
     The name that pages show cannot be used, because it may be private.
-
-    Not the name that pages show: that may be a private one.
     """
     rows = visit.peer.views.read(
         "SELECT author, value FROM abouts"

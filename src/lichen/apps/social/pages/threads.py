@@ -107,10 +107,6 @@ async def watch_unchecked(visit: Visit) -> JsonValue:
     The outcome is null if the signature is valid, and a label if the message was removed. Pending
     messages are left out. The ``received_no`` is needed because a removed message may have arrived
     again under the same id.
-
-    null: the signature holds. Words: the message was taken back. What still waits is left out. The
-    number of receipt says which text is asked of: one that was taken back may have come again, and
-    then it has the id of the one that is shown.
     """
     asked = visit.query.get("of", "").split(",")[:UNCHECKED_ASKED_MAX]
     return await asyncio.to_thread(_settled, visit, asked)

@@ -26,8 +26,6 @@ class Held(msgspec.Struct, frozen=True):
     """The state of a held post, for display. ``path`` leads to the post or to its draft.
 
     A post that ``failed`` without a ``fault`` was held before the peer restarted.
-
-    One that ``failed`` without a ``fault`` was held before the peer started.
     """
 
     word: str
@@ -44,8 +42,6 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
     """Hold a form's post, unless it is already held; return its token. Raises ApiError.
 
     Its draft is stored under a new key, so that the form is free for another text.
-
-    Its draft gets a place of its own, so that the form can be used for another text meanwhile.
     """
     peer, fingerprint, text = (
         visit.peer,

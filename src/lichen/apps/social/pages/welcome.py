@@ -9,14 +9,13 @@ from lichen.apps.social.api import SetName
 from lichen.apps.social.names import set_name
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.threads import WELCOMED
-from lichen.apps.social.queries import profiles
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.meeting.joining import joined_in, outcome
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.people.circle import circle_of
-from lichen.people.faces import Face
+from lichen.people.faces import Face, faces
 from lichen.store.errors import StoreError
 from lichen.store.views.queries import Page
 
@@ -59,13 +58,13 @@ async def _show(visit: Visit, error: ApiError | None = None, address: str | None
     await visit.peer.folded()
     steps = await read_steps(visit)
     draft = drafts.find_draft(visit, visit.peer.id)
-    faces = await _faces_of(visit, steps)
+    seen = await _faces_of(visit, steps)
     joined = joined_in(visit.query, dict(steps.rooms))
     return Shown(
         "social/welcome.html",
         {
             "steps": steps,
-            "version": _version_of(steps, faces),
+            "version": _version_of(steps, seen),
             "fault": error,
             "joined": joined,
             "outcome": outcome,
@@ -73,7 +72,7 @@ async def _show(visit: Visit, error: ApiError | None = None, address: str | None
             "shown_follows": steps.follows[:FACES_MAX],
             "typed": dict(visit.form) or (draft.fields if draft else {}),
             "own": visit.peer.id,
-            "faces": faces | await visit.peer.faces([joined.peer] if joined else []),
+            "faces": seen | await visit.peer.faces([joined.peer] if joined else []),
             "reachable": visit.peer.standing().addresses,
         },
         400 if error else 200,
@@ -85,7 +84,7 @@ async def read_steps(visit: Visit) -> Steps:
     peer, own = visit.peer, visit.peer.id
     standing = peer.standing()
     near = tuple(visit.peer.neighbours())
-    face = (await asyncio.to_thread(profiles.faces, peer, own, [own]))[own]
+    face = (await asyncio.to_thread(faces, peer, own, [own]))[own]
     circle = await asyncio.to_thread(circle_of, peer, own)
     return Steps(
         name=face.name or "",
@@ -106,8 +105,8 @@ async def _faces_of(visit: Visit, steps: Steps) -> dict[FeedId, Face]:
     return await visit.peer.faces({*steps.near, *steps.follows[:FACES_MAX], *dict(steps.door)})
 
 
-def _version_of(steps: Steps, faces: dict[FeedId, Face]) -> str:
-    return digest_of((steps, sorted((feed, face.name, face.image) for feed, face in faces.items())))
+def _version_of(steps: Steps, seen: dict[FeedId, Face]) -> str:
+    return digest_of((steps, sorted((feed, face.name, face.image) for feed, face in seen.items())))
 
 
 async def watch_welcome(visit: Visit) -> JsonValue:

@@ -62,8 +62,6 @@ class BumpSources(msgspec.Struct, frozen=True):
     """What bumps a thread: a message by one of ``feeds``, or a post in one of ``channels``.
 
     ``besides`` is an SQL list of the marks of feeds whose channel posts are ignored.
-
-    ``besides``: whose posts in channels do not count, as a list of marks for SQL.
     """
 
     feeds: frozenset[int]
@@ -124,8 +122,6 @@ def _parts(
     """Yield the threads that these feeds posted in, for one range of the log at a time.
 
     The first ranges scan all posts; later ones use the index by feed.
-
-    First all posts are looked at, some more each time; then those of each feed.
     """
     end = top = store.log.last_no + 1 if before is None else before
     rows, looked_at = ROWS_FIRST, 0

@@ -45,10 +45,6 @@ class Card(msgspec.Struct, frozen=True):
     All counts are of posts. ``reply_count`` excludes the ``hidden_count`` replies hidden for
     ``causes``. ``unread_count`` includes the root and excludes the viewer's posts. ``thread_no`` is
     the newest post of all, to which the read mark can be set.
-
-    Counts are of posts: ``reply_count`` without the hidden ones, which are ``hidden_count``
-    for ``causes``; ``unread_count`` without the viewer's own, the root included.
-    ``thread_no`` is the newest post of all: what to mark the thread read to.
     """
 
     thread: MsgId
@@ -68,8 +64,6 @@ class Timeline(msgspec.Struct, frozen=True):
     """A page of cards. ``older_before`` is the cursor of the next page, None after the last.
 
     ``newest_no`` is the starting point for ``count_fresh``; 0 if the page is empty.
-
-    ``newest_no`` is what ``count_fresh`` counts from; 0 where there is nothing.
     """
 
     cards: tuple[Card, ...]
@@ -89,8 +83,6 @@ class Sketch(msgspec.Struct, frozen=True):
     """A card's rows from the view, before its messages are read.
 
     ``root`` is the message, or its ``received_no`` if a row has that, or its id if it is missing.
-
-    ``root``: the message, or its number where a row tells that; its id if it is not here.
     """
 
     mark: bytes

@@ -66,9 +66,6 @@ class Person(msgspec.Struct, frozen=True):
 
     ``introduced_by`` holds some of their followers whom the viewer follows; it is not looked up for
     people who follow the viewer. ``storage`` is set in the list ``kept``.
-
-    ``introduced_by``: some of those the viewer follows who follow this feed; none are looked for
-    where they follow the viewer. ``storage`` is given in the list ``kept``.
     """
 
     feed: FeedId
@@ -104,12 +101,6 @@ def people(
     follows. Only the viewer has ``blocked``, ``nearby`` (followed by follows, but not by the
     viewer), ``suggested`` and, on a peer, ``kept`` (ordered by disk usage). With ``name``, the list
     is scanned for names with a word that starts with it, until the page is full.
-
-    ``follows``, ``followers`` and ``friends`` (both) are those ``of`` a feed, by default of the
-    viewer. ``mutual`` are friends of both, ``introducers`` its followers whom the viewer follows.
-    The viewer's alone are ``blocked``, ``nearby`` (whom the followed follow, but not the viewer),
-    ``suggested`` and, of a peer, ``kept`` (by the room they take). With a ``name`` (only those in
-    whose name a word begins so) the names of the list are looked through until the page is full.
     """
     circle = circle or circle_of(store, viewer)
     limit = max(1, min(limit, PEOPLE_PAGE_MAX))

@@ -64,10 +64,6 @@ class Profile(msgspec.Struct, frozen=True):
     ``follows`` and ``followers`` count the known contacts. ``in_common`` are friends of both, and
     ``blocked_by`` are blockers whom the viewer follows; both are empty for the viewer.
     ``message_count`` is the number of stored messages.
-
-    ``follows`` and ``followers`` count what is known here. ``in_common`` are friends of both,
-    ``blocked_by`` whom the viewer follows; of oneself they are not asked. ``message_count`` is how
-    many of its messages are kept.
     """
 
     feed: FeedId

@@ -21,8 +21,6 @@ class Reaction(msgspec.Struct, frozen=True):
     """The likes of a message with one expression; an empty expression is a plain like.
 
     ``feeds`` are some of their authors, nearest first.
-
-    ``feeds``: some of them, nearest first.
     """
 
     expression: str
@@ -37,8 +35,6 @@ def reactions(
     """Return the reactions to some messages, the most frequent first, in one SQL query.
 
     Only each author's latest vote counts, if it is above 0 and the author is not hidden.
-
-    Only votes above 0 count, the latest of each author, and none of a hidden feed.
     """
     circle = circle or circle_of(store, viewer)
     found: dict[MsgId, dict[str, list[FeedId]]] = {}

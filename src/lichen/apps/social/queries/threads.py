@@ -55,14 +55,6 @@ class ThreadPage(msgspec.Struct, frozen=True):
     its oldest replies are left out. ``outer``: the parent of a side thread. ``side_threads``: the
     replies that start threads, with their sizes. ``has_unread_later``: a message after this window
     is unread. ``causes``: why messages are hidden, by author.
-
-    ``items`` are those at ``first`` and after it, of ``length`` in all. ``earlier_after`` and
-    ``later_after`` are what to give as ``after`` for the windows beside this one, None at the ends.
-    ``total`` counts the messages here that are not hidden, the root included; ``is_cut``: there are
-    more than can be put in order, and the oldest replies are left out. ``outer``: the thread that
-    this one is a side thread of. ``side_threads``: replies with threads of their own, and how many
-    messages these have. ``has_unread_later``: something after this window is unread.
-    ``causes``: why messages are hidden, by their author.
     """
 
     thread: MsgId
@@ -107,10 +99,6 @@ def open_thread(
     With ``is_side``, use the thread that starts at the message, even if it is a reply. Without
     ``after``, the window surrounds ``key`` if that is a reply. Otherwise it has the first unread
     reply after ``since_no`` if that is given, or else the end of the thread.
-
-    ``is_side``: of the side thread that begins at the message, also if it is a reply itself.
-    Without ``after`` it is the part around ``key`` if that is a reply, else the end; or, given
-    ``since_no``, the part with the first unread reply that came after it.
     """
     circle = circle or circle_of(store, viewer)
     limit = max(1, min(limit, WINDOW_MAX))
@@ -201,8 +189,6 @@ def with_gaps(
     """Yield a thread's messages, with a gap before the first reference to each missing one.
 
     References by the feeds in ``blocks`` cause no gaps.
-
-    What only ``blocks`` refer to is no gap.
     """
     referred = {
         entry.key: (root, *entry.place.branch[:GAPS_OF_REPLY_MAX])
@@ -233,9 +219,6 @@ def branch_to(store: Records, thread: MsgId, answered: MsgId) -> list[MsgId]:
 
     That message comes first, followed by the heads. The author has seen them all, and naming them
     puts the reply after them in every client.
-
-    That message is named first, and then the heads, as every reply names them: it was written with
-    all of them in sight, and stands after them in every client's order.
     """
     others = [key for key in thread_heads(read_thread(store, thread)) if key != answered]
     return [answered, *others[: BRANCH_MAX - 1]]
@@ -248,9 +231,6 @@ def reply_place(
 
     ``branch`` defaults to the heads of the thread. With ``is_fork``, a reply to a reply starts a
     side thread.
-
-    ``branch``: what is answered, else the heads of the thread. ``is_fork``: begin a side thread at
-    the message if it is a reply itself.
     """
     root, fork = thread_root(store, answered), None
     if is_fork and root != answered:
@@ -289,8 +269,6 @@ def _read_replies(
     """Return a thread's replies, the number by hidden feeds, and the total number.
 
     If there are too many, the newest are read; hidden replies never displace visible ones.
-
-    The newest ones are read if there are too many, and those of hidden feeds take nobody's place.
     """
     rows_max = THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
     rows = _replies(store, thread, rows_max)

@@ -92,8 +92,6 @@ def count_fresh(
     """Return how many threads on Home were bumped after ``after``.
 
     The viewer's own posts do not count. Stops at ``FRESH_MAX``.
-
-    The viewer's own posts do not count. Stops at ``FRESH_MAX``.
     """
     circle = circle or circle_of(store, viewer)
     sources, besides = _bump_sources(store, circle, show), as_marks(circle.hidden | {viewer})

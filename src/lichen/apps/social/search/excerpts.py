@@ -33,8 +33,6 @@ def plain_text(markdown: str) -> str:
     """Return a Markdown text as one line of plain text.
 
     Paragraphs are separated by a dot, so that a heading does not run into the first sentence.
-
-    Paragraphs are kept apart, so that a heading does not run into the first sentence.
     """
     blocks = (clean_line(each, TEXT_CHARACTERS_MAX) for each in blocks_of(markdown))
     return _BETWEEN.join(filter(None, blocks))

@@ -43,8 +43,6 @@ def people_called(
     """Return the people whose displayed name has words that start with this text.
 
     Blocked people are included; only their messages are hidden.
-
-    Blocked people are among them: only what they wrote is hidden.
     """
     term = Term(searched_text(text), is_beginning=True)
     if not term.text:

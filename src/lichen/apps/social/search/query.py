@@ -66,8 +66,6 @@ class Query(msgspec.Struct, frozen=True):
     """A parsed query: one part of each group in ``all_of`` matches, and none in ``none_of``.
 
     ``after`` (inclusive) and ``before`` (exclusive) are local times.
-
-    ``after`` (included) and ``before`` (not included) are times of day where the reader is.
     """
 
     all_of: tuple[tuple[Part, ...], ...] = ()
@@ -167,9 +165,6 @@ def can_match(query: Query, people: Mapping[str, Sequence[FeedId]]) -> bool:
 
     ``people`` maps each of ``query.people()`` to feeds. An unknown name matches nothing and
     excludes nothing.
-
-    ``people``: whom each of ``query.people()`` means. Whoever means nobody is found nowhere, and
-    leaves nothing out.
     """
     return all(any(any(_quoted(part, people)) for part in group) for group in query.all_of)
 

@@ -79,8 +79,6 @@ class Cursor(msgspec.Struct, frozen=True):
     """The start of a page: in the window up to ``top``, after ``written_s`` and ``received_no``.
 
     With ``sort:best``, ``received_no`` counts the messages seen and ``written_s`` is not a time.
-
-    With ``sort:best`` ``received_no`` is how many were seen, and ``written_s`` says nothing.
     """
 
     kind: str
@@ -96,8 +94,6 @@ class Found(msgspec.Struct, frozen=True):
     """A matching message. ``care`` is its content warning, or empty.
 
     ``thread_title`` is the title of a reply's thread, if the root is stored.
-
-    ``thread_title`` names the thread that a reply stands in, as far as it is here.
     """
 
     entry: Entry
@@ -111,9 +107,6 @@ class Answer(msgspec.Struct, frozen=True):
 
     On the first page, ``count`` is the number of matches; there are more unless ``is_count_whole``.
     ``folded`` of the ``total`` messages in the log are indexed.
-
-    On the first page ``count`` says how many fit; more, unless ``is_count_whole``.
-    ``folded`` of ``total`` messages of the log are in the index.
     """
 
     found: tuple[Found, ...] = ()
@@ -239,8 +232,6 @@ class _Search:
         """Yield each match after ``start`` with its cursor; at the scan limit, a cursor and None.
 
         ``at_once`` is the number of messages read per batch.
-
-        ``at_once``: how many messages are read in one go.
         """
         for _ in range(WINDOWS_MAX):
             yield from self._walk_window(window, start, at_once)

@@ -141,10 +141,6 @@ def run_search(
     ``after`` is the cursor from the previous page; an invalid one restarts the search.
     ``is:private`` searches ``private``, and finds nothing without it. The first page of a public
     query also reports whether a private message matches.
-
-    ``after``: where a page goes on, as the answer before said; another text begins anew.
-    ``private``: where ``is:private`` looks; without it that finds nothing. The first page of
-    another question says whether something fits there, too.
     """
     now = dt.datetime.fromtimestamp(now_s)  # noqa: DTZ006 (local time, including summer time)
     query = parse_query(text, now)
