@@ -41,15 +41,13 @@ def test_post_prints_the_id_and_words_apart(lichen: Lichen, client: Any) -> None
     ended = lichen("post", "hello", "--channel", "garden")
     assert ended.out == FIRST + "\n"
     assert "message 7" in ended.err
-    assert client.asked("social.post") == [
-        ({"text": "hello", "dryRun": False, "channel": "garden"},)
-    ]
+    assert client.asked("social.post") == [({"text": "hello", "channel": "garden"},)]
 
 
 def test_post_reads_standard_input(lichen: Lichen, client: Any) -> None:
     client.answers["social.post"] = {"message": item()}
     lichen("post", "-", "--root", FIRST, stdin="grüße\n".encode())
-    assert client.asked("social.post") == [({"text": "grüße", "dryRun": False, "root": FIRST},)]
+    assert client.asked("social.post") == [({"text": "grüße", "root": FIRST},)]
 
 
 def test_empty_post_is_wrong_usage(lichen: Lichen, client: Any) -> None:
@@ -103,13 +101,13 @@ def test_relations_name_a_feed_and_may_be_so_already(
     ended = lichen(verb, ANNA)
     assert ended.code == Exit.DONE
     assert "Nothing to change" in ended.out
-    assert client.asked(f"social.{verb}") == [({"id": ANNA, "dryRun": False},)]
+    assert client.asked(f"social.{verb}") == [({"id": ANNA},)]
 
 
 def test_name(lichen: Lichen, client: Any) -> None:
     client.answers["social.setName"] = {"message": item()}
     lichen("name", ANNA, "anna")
-    assert client.asked("social.setName") == [({"id": ANNA, "name": "anna", "dryRun": False},)]
+    assert client.asked("social.setName") == [({"id": ANNA, "name": "anna"},)]
 
 
 def test_log_shows_the_newest_last_with_names_and_no_escapes(lichen: Lichen, client: Any) -> None:

@@ -2,14 +2,16 @@
 
 from typing import Any
 
+from lichen.apps.social.api import Named, Published, SubjectNames, UsedName
 from lichen.cli.exits import Exit
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes
+from lichen.node.app import to_json
 
 ANNA, BLOB = feed_id_from_bytes(bytes(32)), blob_id_from_bytes(bytes(32))
 
 
 def test_a_private_name_is_given_and_taken_back(lichen: Any, client: Any) -> None:
-    client.answers["social.setPrivateName"] = {"content": {}}
+    client.answers["social.setPrivateName"] = to_json(Published(content={}))
     assert "everybody" not in lichen("name", "--private", "--dry-run", ANNA, "aunt").err
     lichen("name", "--private", "--remove", ANNA)
     assert lichen("name", "--private", ANNA).code == Exit.USAGE
@@ -17,12 +19,12 @@ def test_a_private_name_is_given_and_taken_back(lichen: Any, client: Any) -> Non
 
 
 def test_a_thing_is_found_by_its_name(lichen: Any, client: Any) -> None:
-    name = {"name": "map", "source": "circle", "count": 3, "by": [ANNA]}
+    name = UsedName("map", "circle", 3, [ANNA])
     client.answers |= {
         "social.byName": [],
         "lichen.resolve": [],
-        "social.thingsByName": [{"id": BLOB, "name": "map"}],
-        "social.namesOf": {"names": [name], "lookalikes": []},
+        "social.thingsByName": to_json([Named(BLOB, "map")]),
+        "social.namesOf": to_json(SubjectNames(BLOB, [name], [])),
         "social.names": {ANNA: "anna"},
     }
     out = lichen("names", "map").out

@@ -139,4 +139,4 @@ def test_messages_have_no_names(lichen: Lichen, client: Any) -> None:
     client.answers["social.thread"] = []
     assert lichen("thread", "%AwMD").code == Exit.DONE
     assert not client.asked("social.byName")
-    assert client.asked("social.thread") == [(MESSAGE,)]
+    assert client.asked("social.thread") == [({"id": MESSAGE},)]

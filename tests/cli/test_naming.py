@@ -19,7 +19,7 @@ def person(feed: str, known: str, *by: str) -> dict[str, Any]:
 
 def answer(options: dict[str, Any]) -> dict[str, Any]:
     """Answer as the peer does when two people are called Anna."""
-    if not options["dryRun"]:
+    if not options.get("dryRun"):
         return {"message": {"key": "%x", "value": {"sequence": 1}}}
     is_open = "people" not in options
     fits = [person(ANNA, "followed"), person(OTHER, "nearby", ANNA)]
@@ -34,7 +34,7 @@ def _two_annas(client: Any) -> None:
 
 
 def published(client: Any) -> list[Any]:
-    return [options for (options,) in client.asked("social.post") if not options["dryRun"]]
+    return [options for (options,) in client.asked("social.post") if not options.get("dryRun")]
 
 
 @pytest.mark.parametrize("line", [["hi @Anna"], ["-"], ["--dry-run", "hi @Anna"]])
@@ -60,9 +60,7 @@ def test_the_option_chooses(lichen: Lichen, client: Any) -> None:
 
 def test_as_written_asks_nobody(lichen: Lichen, client: Any) -> None:
     assert lichen("post", "--as-written", "hi @Anna").code == Exit.DONE
-    assert client.asked("social.post") == [
-        ({"text": "hi @Anna", "dryRun": False, "asWritten": True},)
-    ]
+    assert client.asked("social.post") == [({"text": "hi @Anna", "asWritten": True},)]
 
 
 @pytest.mark.parametrize(("typed", "chosen"), [(b"9\n2\n", OTHER), (b"0\n", None)])

@@ -3,8 +3,12 @@
 from collections.abc import Callable
 from typing import Any
 
+from msgspec.structs import replace
+
+from lichen.apps.social.api import Excerpt, SearchHit, SearchPage
 from lichen.cli.exits import Exit
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
+from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.words import N_
 
@@ -13,24 +17,20 @@ ANNA = feed_id_from_bytes(b"\1" * 32)
 KEY = msg_id_from_bytes(b"\3" * 32)
 
 
-def found(text: str, *marks: list[int], care: str = "") -> dict[str, Any]:
+def found(text: str, *marks: tuple[int, int], care: str = "") -> SearchHit:
     content = {"type": "post", "text": text}
     value = {"author": ANNA, "sequence": 7, "timestamp": 1000, "content": content}
-    return {
-        "message": {"key": KEY, "value": value, "timestamp": 1_700_000_000_000},
-        "excerpt": {"text": text, "marks": list(marks)},
-        "care": care,
-        "thread": KEY,
-        "threadTitle": "",
-    }
+    message = {"key": KEY, "value": value, "timestamp": 1_700_000_000_000}
+    return SearchHit(message, Excerpt(text, marks), care, KEY, "")
 
 
-def answer(*items: dict[str, Any], **more: Any) -> dict[str, Any]:
-    return {"found": list(items), "after": None, "notes": [], **more}
+def answer(*hits: SearchHit, **members: Any) -> Any:
+    page = SearchPage(list(hits), None, len(hits), True, 0, 0, {}, None, [])
+    return to_json(replace(page, **members))
 
 
 def test_words_are_one_question(lichen: Lichen, client: Any) -> None:
-    client.answers["social.search"] = answer(found("a stone", [2, 7]))
+    client.answers["social.search"] = answer(found("a stone", (2, 7)))
     client.answers["social.names"] = {ANNA: "anna"}
     ended = lichen("search", "stone", "author:anna", "--limit", "5", "--after", "n1-2-3")
     assert ended.code == Exit.DONE
@@ -44,12 +44,12 @@ def test_words_are_one_question(lichen: Lichen, client: Any) -> None:
 
 
 def test_what_is_looked_for_is_bold(lichen: Lichen, client: Any) -> None:
-    client.answers["social.search"] = answer(found("a stone wall", [2, 7]))
+    client.answers["social.search"] = answer(found("a stone wall", (2, 7)))
     assert "a \x1b[1mstone\x1b[0m wall" in lichen("--color=always", "search", "stone").out
 
 
 def test_json_is_the_answer_as_it_is(lichen: Lichen, client: Any) -> None:
-    client.answers["social.search"] = answer(found("a stone", [2, 7]), after="n1-2-3")
+    client.answers["social.search"] = answer(found("a stone", (2, 7)), after="n1-2-3")
     assert lichen("search", "stone", "--json").lines == [client.answers["social.search"]]
 
 
@@ -78,7 +78,7 @@ def test_care_is_asked_for_before_the_text(lichen: Lichen, client: Any) -> None:
 
 
 def test_found_text_is_harmless(lichen: Lichen, client: Any) -> None:
-    client.answers["social.search"] = answer(found("a \x1b]0;x\x07stone\u202e", [2, 12]))
+    client.answers["social.search"] = answer(found("a \x1b]0;x\x07stone\u202e", (2, 12)))
     out = lichen("search", "stone").out
     assert not {"\x1b", "\x07", "\u202e"} & set(out)
     assert "stone" in out

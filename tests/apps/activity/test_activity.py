@@ -80,7 +80,7 @@ def test_each_kind_is_listed_once_until_it_is_withdrawn(visit: Any, writer: Any)
 
 
 @pytest.mark.usefixtures("either_way")
-def test_host_and_guests_are_told_of_changes_to_a_gathering(visit: Any, writer: Any) -> None:
+def test_host_and_guests_are_notified_of_changes_to_a_gathering(visit: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, bert, start = writer(1), writer(2), {"epoch": 4e12}
         asked = {"title": "Mine", "start": "2131-05-17 18:30"}
@@ -129,7 +129,7 @@ def test_a_block_hides_what_is_listed(visit: Any, writer: Any, is_secret: bool) 
     visit(scene)
 
 
-def test_the_number_goes_away_with_what_was_seen(visit: Any, writer: Any) -> None:
+def test_the_unread_count_drops_when_items_are_seen(visit: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         first = mention(house, anna)
@@ -193,7 +193,7 @@ def test_threads_count_from_joining_or_following_until_muted(
     visit(from_the_log_alone)
 
 
-def test_after_a_move_old_replies_are_found_and_count_as_read(visit: Any, writer: Any) -> None:
+def test_after_a_migration_old_replies_are_found_and_read(visit: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, owner = writer(1), writer(2)
         SignedFeed.__init__(owner, house.service.keyring.identity)
@@ -258,12 +258,12 @@ def test_private_text_stays_out_and_bad_input_is_named(visit: Any, writer: Any) 
         assert await listed(house) == [("reaction", "")]
         for method, options, words in (
             ("setThread", {"id": secret, "state": "muted"}, "is private"),
-            ("setThread", {"id": secret, "state": []}, "followed, muted"),
-            ("setThread", {"id": 7}, "not a message id"),
-            ("list", {"kind": {}}, "mention, reply"),
+            ("setThread", {"id": secret, "state": "x"}, "followed, muted"),
+            ("setThread", {"id": 7, "state": "muted"}, "not a message id"),
+            ("list", {"kind": "x"}, "mention, reply"),
             ("list", {"limit": 0}, "limit"),
             ("markRead", {"upTo": "x"}, "upTo"),
-            ("hook", {"command": "echo x"}, "list of texts"),
+            ("hook", {"command": "echo x"}, "`command`"),
             ("hook", {"command": ["a\0"]}, "list of texts"),
         ):
             with pytest.raises(ApiError, match=words):

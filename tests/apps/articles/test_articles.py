@@ -1,4 +1,4 @@
-"""Articles: long texts, drafts, and blobs that are missing or no text."""
+"""Articles: long texts, drafts, and blobs that are missing or not text."""
 
 import re
 from typing import Any

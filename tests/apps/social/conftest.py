@@ -1,4 +1,4 @@
-"""A small village: made-up people who write messages, and a peer that has received them."""
+"""Fixtures: fictional authors, and a peer that receives their messages."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
@@ -68,7 +68,7 @@ Scene = Callable[[Village], Awaitable[None]]
 
 @pytest.fixture
 def play(tmp_path: Path) -> Callable[[Scene], None]:
-    """Return what plays a scene in a fresh village."""
+    """Return a function that runs a scene against a fresh peer."""
 
     async def play(scene: Scene) -> None:
         async with Village(tmp_path).opened() as village:
@@ -87,8 +87,8 @@ def bert() -> Person:
     return Person(2)
 
 
-class Desk:
-    """A store with the views of the social app, and the person who reads there."""
+class Viewer:
+    """A store with the views of the social app, and the person who reads it."""
 
     def __init__(self, store: Store, me: Person) -> None:
         self.store = store
@@ -100,7 +100,7 @@ class Desk:
         return self.me.id
 
     def receive(self, *people: Person, one_by_one: bool = False) -> None:
-        """Receive what people wrote since the last time."""
+        """Receive the messages that people have written since the last call."""
         fresh = [
             RawMessage(message.author, message.sequence, message.data)
             for person in people
@@ -131,16 +131,16 @@ class Desk:
 
 
 @pytest.fixture
-def desk(tmp_path: Path) -> Iterator[Desk]:
+def viewer(tmp_path: Path) -> Iterator[Viewer]:
     views = views_of(all_apps())
     store = Store.open(
-        tmp_path / "desk",
+        tmp_path / "viewer",
         binding=Binding(b"n" * 32),
         formats={"classic": FORMAT},
         views=views,
         signature_threads=1,
     )
-    yield Desk(store, Person(9))
+    yield Viewer(store, Person(9))
     store.close()
 
 

@@ -1,4 +1,4 @@
-"""Reading is tolerant, writing is exact."""
+"""Parsing is tolerant, and encoding is exact."""
 
 from typing import Any
 
@@ -21,7 +21,7 @@ ROOT, BRANCH = msg_id_from_bytes(b"\2" * 32), msg_id_from_bytes(b"\3" * 32)
 BLOB = blob_id_from_bytes(b"\4" * 32)
 
 
-def test_post_leaves_out_what_it_does_not_say() -> None:
+def test_post_omits_empty_members() -> None:
     assert social.encode_post(Post("hello")) == {"type": "post", "text": "hello"}
 
 
@@ -89,7 +89,7 @@ def test_about_reads_links_and_retractions() -> None:
 
 
 @pytest.mark.parametrize("name", ["", "  ", 3, None, ["a"]])
-def test_empty_names_say_nothing(name: Any) -> None:
+def test_empty_names_are_ignored(name: Any) -> None:
     about = abouts.parse_about({"type": "about", "about": FEED, "name": name})
     assert about == About(FEED, ())
 
@@ -101,7 +101,7 @@ def test_about_nothing_is_no_about() -> None:
 @pytest.mark.parametrize(
     ("value", "read"), [(1, 1), (0, 0), (-1, -1), (0.5, 1), ("1", 0), (None, 0)]
 )
-def test_only_what_is_above_nothing_likes(value: Any, read: Any) -> None:
+def test_only_positive_votes_are_likes(value: Any, read: Any) -> None:
     content = {"type": "vote", "vote": {"link": ROOT, "value": value, "expression": 1}}
     assert social.parse_vote(content) == Vote(ROOT, read)
 
@@ -111,7 +111,7 @@ def test_vote_is_read_back_as_written() -> None:
     assert social.parse_vote(social.encode_vote(vote)) == vote
 
 
-def test_relations_say_both_members_so_that_old_clients_agree() -> None:
+def test_contacts_have_both_members_for_old_clients() -> None:
     assert abouts.encode_follow(FEED)["blocking"] is False
     assert abouts.encode_block(FEED) == {
         "type": "contact", "contact": FEED, "following": False, "blocking": True,

@@ -1,4 +1,4 @@
-"""No question costs more in a larger log: counted in steps of the database, whatever the clock."""
+"""No query costs more in a larger log, measured in SQLite steps rather than time."""
 
 import gzip
 import json
@@ -27,10 +27,10 @@ from lichen.store.views.queries import Page
 AUTHORS = 60
 SMALL, LARGE = 3_000, 15_000
 LIMIT = 3
-"""Of each page, so that there is a full one in the small log."""
+"""The page size, small enough for a full page in the small log."""
 GROWTH_MAX = 1.5
 STEPS_FREE = 500
-"""More that may be for what stands on one page and not on another: a row takes some ten."""
+"""The slack for pages with different rows: a row takes about ten steps."""
 NOW_S = 1.7e9
 
 Steps = dict[str, int]
@@ -38,7 +38,7 @@ Steps = dict[str, int]
 
 @pytest.fixture(scope="module")
 def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
-    """Return the steps of each question in a small log and in a large one."""
+    """Return the steps of each query in a small log and in a large one."""
     counted: list[int] = []
     opening = Readers._open
 
@@ -76,7 +76,7 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
 
 
 class filled:  # noqa: N801 (used as a function)
-    """A store with a corpus, all folded, for a ``with``."""
+    """A context manager for a store with a fully folded corpus."""
 
     def __init__(self, folder: Path, messages: int) -> None:
         generate_corpus(messages, AUTHORS, 1, folder / "corpus")
@@ -105,7 +105,7 @@ def raw_of(value: Any) -> RawMessage:
 
 
 def questions(store: Store, own: FeedId, circle: Circle) -> dict[str, Callable[[], object]]:
-    """Return what is asked, about what is of one size in both logs."""
+    """Return the queries, on subjects that have the same size in both logs."""
     views, last = store.views, store.log.last_no
     root = next(root.key for root in threads.newest_roots(store) if replies(store, root.key) == 3)
     author = max((last, feed) for feed, last in store.log.clock().items() if feed != own)[1]
@@ -135,7 +135,7 @@ def replies(store: Store, root: MsgId) -> int:
     return len(store.views.by_link(root, Page(), rel="root"))
 
 
-def test_no_question_costs_more_in_a_larger_log(steps: tuple[Steps, Steps]) -> None:
+def test_no_query_costs_more_in_a_larger_log(steps: tuple[Steps, Steps]) -> None:
     small, large = steps
     assert min(small.values()) > 10, "steps are counted"
     grown = {name: (small[name], large[name]) for name in small}

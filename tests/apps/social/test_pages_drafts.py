@@ -1,4 +1,4 @@
-"""What was typed stays until it is said: by form, for two windows, across a restart, only once."""
+"""Drafts last until they are published: per form, per window, and across a restart."""
 
 import asyncio
 import html
@@ -15,7 +15,7 @@ Visit = Callable[[Any], None]
 
 
 def form_of(page: str) -> dict[str, str]:
-    """Return the hidden fields of the form that is kept."""
+    """Return the hidden fields of the form that has a draft."""
     form = re.search(r"<form [^>]*data-keep=.*?</form>", page, re.DOTALL)
     assert form is not None
     fields = re.findall(r'<input type="hidden" name="(\w+)" value="([^"]*)"', form[0])
@@ -68,7 +68,7 @@ def test_a_draft_for_one_channel_is_not_shown_for_another(visit: Visit) -> None:
     visit(scene)
 
 
-def test_a_form_that_shows_older_words_writes_over_none(visit: Visit) -> None:
+def test_a_stale_form_does_not_overwrite_the_draft(visit: Visit) -> None:
     """Without scripts two windows can show one draft."""
 
     async def scene(house: Any) -> None:
@@ -128,7 +128,7 @@ def test_a_refused_form_is_kept_although_the_page_is_left(visit: Visit) -> None:
 
 
 @pytest.mark.parametrize("has_restarted", [False, True])
-def test_a_form_whose_answer_got_lost_says_it_once(has_restarted: bool, visit: Visit) -> None:
+def test_a_resubmitted_form_publishes_once(has_restarted: bool, visit: Visit) -> None:
     async def scene(house: Any) -> None:
         fields = {**form_of((await house.get("/write")).text), "text": "once", "act": "publish"}
         first = await house.post("/write", fields)
@@ -137,10 +137,10 @@ def test_a_form_whose_answer_got_lost_says_it_once(has_restarted: bool, visit: V
         again = await house.post("/write", fields)
         assert again.headers["location"] == first.headers["location"]
         assert len(house.own_messages()) == 1
-        # What a page that is being left still hands over is no draft either.
+        # A draft sent by a page that is being closed is not saved either.
         assert (await house.post("/draft", fields)).status_code == 200
         assert house.service.store.local.drafts() == {}
-        # Whoever wants to say the same once more does so in a new form.
+        # A new form can publish the same text again.
         await house.post("/write", {**fields, **form_of((await house.get("/write")).text)})
         assert [post["text"] for post in house.own_messages()] == ["once", "once"]
         await house.post("/write", {**fields, "text": "something else"})
@@ -149,7 +149,7 @@ def test_a_form_whose_answer_got_lost_says_it_once(has_restarted: bool, visit: V
     visit(scene)
 
 
-def test_drafts_of_an_earlier_version_are_gone_on_with(visit: Visit, writer: Any) -> None:
+def test_drafts_of_an_earlier_version_are_resumed(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")

@@ -1,4 +1,4 @@
-"""Reading much: where a long thread opens, how large a page gets, reacting from a feed."""
+"""Long lists: where a thread opens, how large a page gets, and reacting from a timeline."""
 
 import re
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Files in the pages: added by forms, opened for the owner alone, asked for as the rules say."""
+"""Files on pages: attaching them, opening private ones, and requesting missing ones."""
 
 import asyncio
 import json
@@ -27,14 +27,14 @@ def picture() -> bytes:
 
 
 def typed_in(page: str) -> str:
-    """Return what stands in the field of a composer."""
+    """Return the text in the field of a composer."""
     found = re.search(r'<textarea id="text"[^>]*>\n(.*?)</textarea>', page, re.DOTALL)
     assert found is not None
     return found[1].replace("&amp;", "&").replace("&#34;", '"')
 
 
 async def wanted(house: Any) -> set[str]:
-    await asyncio.sleep(0)  # what a thread has asked for reaches the loop
+    await asyncio.sleep(0)  # let a thread's request reach the event loop
     return set(house.service.shell.core._parts.blobs.wants)
 
 
@@ -147,7 +147,7 @@ def test_only_what_friends_show_is_asked_for(
     visit(scene)
 
 
-def test_faults_of_files_are_told_in_words(visit: Visit) -> None:
+def test_file_errors_are_explained(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         answer = await house.post("/files", {}, files={"files": ("a\u202eb.txt", b"")})
         assert json.loads(answer.text) == {"fault": "The file ab.txt is empty."}

@@ -1,4 +1,4 @@
-"""People: profiles, names, follow and block, edit with pictures; whoever they are."""
+"""The pages of people: profiles, names, following, blocking and pictures."""
 
 import asyncio
 import html
@@ -117,7 +117,7 @@ def test_somebody_is_found_in_a_list_by_name(visit: Visit, writer: Any) -> None:
         second = (await house.get(html.unescape(more[1]))).text
         names += re.findall(r'class="name" href="/people/([^"]+)"', second)
         assert len(names) == len(set(names)) == len(people)
-        # Whoever presses a button on the second page comes back to it.
+        # A button on the second page returns to that page.
         (back, *_) = re.findall(r'name="back" value="([^"]+)"', second)
         answer = await house.post(
             path_of(people[0].id, "/relate"), {"act": "follow", "back": html.unescape(back)}
@@ -136,7 +136,7 @@ def test_somebody_is_found_in_a_list_by_name(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
-def test_beyond_the_last_page_nothing_is_said_to_be_missing(visit: Visit, writer: Any) -> None:
+def test_past_the_last_page_the_list_is_not_called_empty(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="hello", channel="bread")
@@ -270,7 +270,7 @@ def test_a_name_alone_can_be_saved(visit: Visit, blobs: Blobs) -> None:
     visit(scene)
 
 
-def test_ones_own_name_for_others_is_given_and_taken_back(visit: Visit, writer: Any) -> None:
+def test_a_name_for_somebody_else_is_set_and_removed(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         anna.write(type="about", about=anna.id, name="Anna")
@@ -293,7 +293,7 @@ def test_ones_own_name_for_others_is_given_and_taken_back(visit: Visit, writer: 
 
 
 @pytest.mark.parametrize("name", ["\u202e", "x" * 500, "a\x07b"])
-def test_a_name_that_cannot_be_is_typed_still(name: str, visit: Visit, writer: Any) -> None:
+def test_an_invalid_name_stays_in_the_form(name: str, visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         fields = {"name": name, "description": "my words"}
         answer = await house.post(path_of(house.own, "/edit"), fields)
@@ -410,7 +410,7 @@ def test_search_finds_or_says_that_nothing_fits(visit: Visit, writer: Any) -> No
     visit(scene)
 
 
-def test_a_picture_beside_a_name_that_cannot_be_is_not_kept(visit: Visit, blobs: Blobs) -> None:
+def test_a_picture_sent_with_an_invalid_name_is_not_stored(visit: Visit, blobs: Blobs) -> None:
     async def scene(house: Any) -> None:
         path, files = path_of(house.own, "/edit"), {"picture": ("a.png", picture())}
         for fields in ({"name": "\x07"}, {"name": "me", "description": "x" * 9000}):
@@ -422,7 +422,7 @@ def test_a_picture_beside_a_name_that_cannot_be_is_not_kept(visit: Visit, blobs:
     visit(scene)
 
 
-def test_only_faces_of_people_who_are_kept_are_asked_for(visit: Visit, writer: Any) -> None:
+def test_only_pictures_of_replicated_people_are_requested(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         asked: list[str] = []
         house.service.shell.blobs.want = asked.append
@@ -449,7 +449,7 @@ def test_only_faces_of_people_who_are_kept_are_asked_for(visit: Visit, writer: A
 
 
 async def until_kept(house: Any, feed: str, *, is_kept: bool) -> None:
-    """Wait for the core, which takes in follows a little later."""
+    """Wait for the core, which processes follows asynchronously."""
     for _ in range(1000):
         if (house.service.shell.core.hops().get(feed, -1) >= 0) is is_kept:
             return

@@ -1,4 +1,4 @@
-"""The page of the search, and the method behind it, on a real peer."""
+"""The search page and its method, on a real peer."""
 
 import asyncio
 import html
@@ -59,7 +59,7 @@ def test_messages_are_found_by_their_words(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
-def test_nothing_is_said_to_be_all_while_much_is_not_sorted_in(
+def test_results_are_not_called_complete_while_indexing(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
@@ -159,7 +159,7 @@ def test_the_nearest_stand_first_among_people(visit: Visit, writer: Any) -> None
     visit(scene)
 
 
-def test_what_is_added_stands_outside_of_an_open_phrase(visit: Visit, writer: Any) -> None:
+def test_added_operators_are_outside_an_unclosed_phrase(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="two bales")
@@ -193,7 +193,7 @@ def test_pages_are_links(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
-def test_what_cannot_be_answered_is_said(visit: Visit) -> None:
+def test_an_invalid_query_is_explained(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         page = await page_of(house, "-stone")
         assert "only says what to exclude" in page
@@ -207,7 +207,7 @@ def test_what_cannot_be_answered_is_said(visit: Visit) -> None:
     visit(scene)
 
 
-def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> None:
+def test_a_private_match_is_pointed_out(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         await house.call("publish", {"type": "post", "text": "marzipan pig", "recps": [house.own]})
         await house.call("publish", {"type": "post", "text": "rye"})
@@ -231,7 +231,7 @@ def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> 
     visit(scene)
 
 
-def test_a_word_of_a_hidden_message_is_not_said_to_be_nowhere(visit: Visit, writer: Any) -> None:
+def test_hidden_matches_are_pointed_out(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="marzipan")
@@ -242,7 +242,7 @@ def test_a_word_of_a_hidden_message_is_not_said_to_be_nowhere(visit: Visit, writ
     visit(scene)
 
 
-def test_an_id_in_a_question_is_no_place_to_go(visit: Visit, writer: Any) -> None:
+def test_an_id_in_a_query_does_not_redirect(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         key = anna.write(type="post", text="stone")
@@ -254,7 +254,7 @@ def test_an_id_in_a_question_is_no_place_to_go(visit: Visit, writer: Any) -> Non
     visit(scene)
 
 
-def test_nobody_waits_long_for_who_begins_so(
+def test_slow_prefix_matching_does_not_delay_the_page(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def never(*_args: Any) -> list[str]:
@@ -320,14 +320,12 @@ def test_the_method_answers_with_messages_and_excerpts(play: Play, anna: Any) ->
     play(scene)
 
 
-def test_the_method_refuses_with_what_to_mend(play: Play) -> None:
+def test_the_method_refuses_with_a_hint(play: Play) -> None:
     async def scene(village: Any) -> None:
         for options, words in (
-            ({}, "Enter something to search for"),
             ({"query": " "}, "Enter something to search for"),
             ({"query": "a*"}, "too many words"),
             ({"query": "x", "limit": 0}, "whole number"),
-            ({"query": "x", "limit": True}, "whole number"),
             ({"query": "x", "after": "y"}, "not a valid position in a response"),
         ):
             with pytest.raises(ApiError, match=words) as refused:

@@ -1,4 +1,4 @@
-"""Who somebody is: names and whose words they are, relations both ways, pages of people."""
+"""Profiles: names and their sources, relations in both directions, and lists of people."""
 
 import random
 from typing import Any
@@ -30,17 +30,17 @@ def crowd(anna: Any, count: int, first: int = 40) -> list[Any]:
     return [type(anna)(number) for number in range(first, first + count)]
 
 
-def test_face_is_my_word_then_theirs_then_the_others(
-    desk: Any, anna: Any, bert: Any, carl: Any
+def test_face_prefers_my_name_then_theirs_then_others(
+    viewer: Any, anna: Any, bert: Any, carl: Any
 ) -> None:
     about(bert, anna, name="annie", image=BLOB)
     about(carl, anna, name="annie")
-    desk.receive(bert, carl)
-    desk.relate("follow", carl)
-    circle = circle_of(desk.store, desk.id)
+    viewer.receive(bert, carl)
+    viewer.relate("follow", carl)
+    circle = circle_of(viewer.store, viewer.id)
 
     def face() -> Face:
-        return faces(desk.store, desk.id, [anna.id], circle=circle)[anna.id]
+        return faces(viewer.store, viewer.id, [anna.id], circle=circle)[anna.id]
 
     assert face() == Face(
         "annie",
@@ -52,12 +52,12 @@ def test_face_is_my_word_then_theirs_then_the_others(
         public_name="annie",
     )
     about(anna, anna, name="Anna", image={"link": OTHER_BLOB, "size": 1})
-    desk.receive(anna)
+    viewer.receive(anna)
     assert face() == Face(
         "Anna", OTHER_BLOB, True, own_name="Anna", source="owner", public_name="Anna"
     )
-    about(desk.me, anna, name="sister")
-    desk.receive(desk.me)
+    about(viewer.me, anna, name="sister")
+    viewer.receive(viewer.me)
     assert face() == Face(
         "sister",
         OTHER_BLOB,
@@ -69,67 +69,67 @@ def test_face_is_my_word_then_theirs_then_the_others(
     )
 
 
-def test_face_of_nobody(desk: Any, anna: Any) -> None:
-    assert faces(desk.store, desk.id, [anna.id]) == {anna.id: Face(None, None, False)}
-    assert faces(desk.store, desk.id, []) == {}
+def test_face_of_nobody(viewer: Any, anna: Any) -> None:
+    assert faces(viewer.store, viewer.id, [anna.id]) == {anna.id: Face(None, None, False)}
+    assert faces(viewer.store, viewer.id, []) == {}
 
 
-def test_faces_of_a_page_are_a_few_questions(
-    desk: Any, anna: Any, monkeypatch: pytest.MonkeyPatch
+def test_faces_of_a_page_take_few_queries(
+    viewer: Any, anna: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     others = crowd(anna, 30)
     for other in others:
         about(other, other, name="x", image=BLOB)
-    desk.receive(*others)
+    viewer.receive(*others)
     asked: list[str] = []
-    read = type(desk.store.views).read
+    read = type(viewer.store.views).read
     monkeypatch.setattr(
-        type(desk.store.views),
+        type(viewer.store.views),
         "read",
         lambda self, sql, b=(): asked.append(sql) or read(self, sql, b),
     )
-    found = faces(desk.store, desk.id, [other.id for other in others])
+    found = faces(viewer.store, viewer.id, [other.id for other in others])
     assert {face.name for face in found.values()} == {"x"}
-    assert len(asked) == 4  # the circle, names, pictures, look-alikes
+    assert len(asked) == 4  # the network, names, pictures, look-alikes
     about(anna, anna, name="anna")
     anna.write(type="about", about=others[0].id, name={"remove": True})
     others[1].write(type="about", about=others[1].id, name={"remove": True})
     about(anna, others[1], name="one")
-    desk.receive(anna, others[1])
+    viewer.receive(anna, others[1])
     asked.clear()
-    found = faces(desk.store, desk.id, [anna.id, others[0].id, others[1].id])
+    found = faces(viewer.store, viewer.id, [anna.id, others[0].id, others[1].id])
     assert [face.name for face in found.values()] == ["anna", "x", "one"]
     assert found[others[1].id].namers == (anna.id,)
-    # What others say is asked where it counts: one name and one picture.
+    # Other people's claims are queried only where needed: for one name and one picture.
     assert len(asked) == 6
 
 
-def test_names_that_would_break_a_line_are_made_fit(desk: Any, anna: Any) -> None:
+def test_names_are_cleaned_to_one_line(viewer: Any, anna: Any) -> None:
     about(anna, anna, name="a\u202eb\n\x00c  d" + "x" * 500)
-    desk.receive(anna)
-    name = faces(desk.store, desk.id, [anna.id])[anna.id].name
+    viewer.receive(anna)
+    name = faces(viewer.store, viewer.id, [anna.id])[anna.id].name
     assert name is not None
     assert name.startswith("ab c dxxx")
     assert len(name) == 120
     about(anna, anna, name="\u202e\u200b")
-    desk.receive(anna)
-    assert faces(desk.store, desk.id, [anna.id])[anna.id].name is None
+    viewer.receive(anna)
+    assert faces(viewer.store, viewer.id, [anna.id])[anna.id].name is None
 
 
 def test_profile_says_who_calls_them_what_nearest_first(
-    desk: Any, anna: Any, bert: Any, carl: Any
+    viewer: Any, anna: Any, bert: Any, carl: Any
 ) -> None:
     far, further = crowd(anna, 2)
-    desk.relate("follow", carl)
+    viewer.relate("follow", carl)
     follow(carl, bert)
     about(far, anna, name="Pilot")
     about(further, anna, name="Pilot")
     about(bert, anna, name="Aurelio")
     about(carl, anna, name="Grandpa")
     about(anna, anna, name="harbour", description="I answer slowly.", image=BLOB)
-    about(desk.me, anna, name="Grandad")
-    desk.receive(anna, bert, carl, far, further, desk.me)
-    profile = open_profile(desk.store, desk.id, anna.id)
+    about(viewer.me, anna, name="Grandad")
+    viewer.receive(anna, bert, carl, far, further, viewer.me)
+    profile = open_profile(viewer.store, viewer.id, anna.id)
     assert profile.face.name == profile.petname == "Grandad"
     assert (profile.own_name, profile.image) == ("harbour", BLOB)
     assert profile.description == "I answer slowly."
@@ -141,81 +141,85 @@ def test_profile_says_who_calls_them_what_nearest_first(
     )
 
 
-def test_what_blocked_people_call_somebody_is_not_listed(desk: Any, anna: Any, bert: Any) -> None:
+def test_what_blocked_people_call_somebody_is_not_listed(viewer: Any, anna: Any, bert: Any) -> None:
     about(bert, anna, name="annoying")
-    desk.receive(bert)
-    desk.relate("block", bert)
-    assert open_profile(desk.store, desk.id, anna.id).other_names == ()
+    viewer.receive(bert)
+    viewer.relate("block", bert)
+    assert open_profile(viewer.store, viewer.id, anna.id).other_names == ()
 
 
-def test_other_names_are_bounded(desk: Any, anna: Any) -> None:
+def test_other_names_are_bounded(viewer: Any, anna: Any) -> None:
     others = crowd(anna, profiles.OTHER_NAMES_MAX + 5)
     for number, other in enumerate(others):
         about(other, anna, name=f"name {number}")
-    desk.receive(*others)
-    profile = open_profile(desk.store, desk.id, anna.id)
+    viewer.receive(*others)
+    profile = open_profile(viewer.store, viewer.id, anna.id)
     assert len(profile.other_names) == profiles.OTHER_NAMES_MAX
 
 
-def test_relations_go_both_ways_and_are_counted(desk: Any, anna: Any, bert: Any, carl: Any) -> None:
-    desk.relate("follow", anna, bert, carl)
-    follow(anna, desk.me, bert, carl)
-    follow(bert, desk.me, anna)
+def test_relations_go_both_ways_and_are_counted(
+    viewer: Any, anna: Any, bert: Any, carl: Any
+) -> None:
+    viewer.relate("follow", anna, bert, carl)
+    follow(anna, viewer.me, bert, carl)
+    follow(bert, viewer.me, anna)
     follow(carl, anna)
-    anna.write(**encode_follow(anna.id))  # following oneself says nothing
-    desk.receive(anna, bert, carl)
-    profile = open_profile(desk.store, desk.id, anna.id)
+    anna.write(**encode_follow(anna.id))  # following oneself has no effect
+    viewer.receive(anna, bert, carl)
+    profile = open_profile(viewer.store, viewer.id, anna.id)
     assert profile.relation == Relation("follows", "follows")
     assert (profile.follows, profile.followers) == (3, 3)
     assert profile.in_common == Some(1, (bert.id,))
     assert profile.followed_by == Some(2, tuple(sorted([bert.id, carl.id])))
     carl.write(**encode_block(bert.id))
-    bert.write(**encode_unfollow(desk.id))
-    bert.write(**encode_block(desk.id))
-    desk.receive(bert, carl)
-    profile = open_profile(desk.store, desk.id, bert.id)
+    bert.write(**encode_unfollow(viewer.id))
+    bert.write(**encode_block(viewer.id))
+    viewer.receive(bert, carl)
+    profile = open_profile(viewer.store, viewer.id, bert.id)
     assert profile.relation == Relation("follows", "blocks")
     assert profile.blocked_by == Some(1, (carl.id,))
 
 
-def test_friends_in_common_follow_each_other_on_both_sides(desk: Any, anna: Any) -> None:
+def test_friends_in_common_follow_each_other_on_both_sides(viewer: Any, anna: Any) -> None:
     common, fan, idol, acquaintance = crowd(anna, 4)
-    desk.relate("follow", common, fan, idol, acquaintance)
+    viewer.relate("follow", common, fan, idol, acquaintance)
     follow(anna, common, idol, acquaintance)
-    follow(common, desk.me, anna)
-    follow(fan, desk.me, anna)  # whom anna does not follow
-    follow(idol, desk.me)  # who does not follow anna
+    follow(common, viewer.me, anna)
+    follow(fan, viewer.me, anna)  # whom anna does not follow
+    follow(idol, viewer.me)  # who does not follow anna
     follow(acquaintance, anna)  # who does not follow me
-    desk.receive(anna, common, fan, idol, acquaintance)
-    assert open_profile(desk.store, desk.id, anna.id).in_common == Some(1, (common.id,))
+    viewer.receive(anna, common, fan, idol, acquaintance)
+    assert open_profile(viewer.store, viewer.id, anna.id).in_common == Some(1, (common.id,))
 
 
-def test_profile_of_a_stranger_is_empty_and_of_oneself_has_no_petname(desk: Any, anna: Any) -> None:
-    profile = open_profile(desk.store, desk.id, anna.id)
+def test_profile_of_a_stranger_is_empty_and_of_oneself_has_no_petname(
+    viewer: Any, anna: Any
+) -> None:
+    profile = open_profile(viewer.store, viewer.id, anna.id)
     assert profile.relation == Relation("none", "none")
     assert (profile.last_heard_ms, profile.message_count) == (None, 0)
     assert (profile.description, profile.other_names, profile.is_forked) == (None, (), False)
-    about(desk.me, desk.me, name="me")
-    desk.receive(desk.me)
-    own = open_profile(desk.store, desk.id, desk.id)
+    about(viewer.me, viewer.me, name="me")
+    viewer.receive(viewer.me)
+    own = open_profile(viewer.store, viewer.id, viewer.id)
     assert (own.petname, own.own_name) == (None, "me")
     assert (own.face.is_own_name, own.face.is_petname) == (True, False)
     assert own.message_count == 1
-    assert own.last_heard_ms == desk.store.log.since(0, 1)[0].received_ms
+    assert own.last_heard_ms == viewer.store.log.since(0, 1)[0].received_ms
 
 
-def test_people_i_follow_are_paged_the_last_followed_first(desk: Any, anna: Any) -> None:
+def test_people_i_follow_are_paged_the_last_followed_first(viewer: Any, anna: Any) -> None:
     others = crowd(anna, 5)
     about(others[1], others[1], name="Zoe")
-    follow(others[1], desk.me)
-    desk.receive(*others)
-    desk.relate("follow", *others)
-    desk.relate("unfollow", others[2])
-    desk.relate("follow", others[2])
-    first = people(desk.store, desk.id, limit=3)
+    follow(others[1], viewer.me)
+    viewer.receive(*others)
+    viewer.relate("follow", *others)
+    viewer.relate("unfollow", others[2])
+    viewer.relate("follow", others[2])
+    first = people(viewer.store, viewer.id, limit=3)
     assert [each.feed for each in first.people] == [others[n].id for n in (2, 4, 3)]
     assert first.people[0].relation == Relation("follows", "none")
-    rest = people(desk.store, desk.id, before=first.older_before, limit=3)
+    rest = people(viewer.store, viewer.id, before=first.older_before, limit=3)
     assert [each.feed for each in rest.people] == [others[1].id, others[0].id]
     assert rest.people[0].relation == Relation("follows", "follows")
     assert rest.people[0].face.name == "Zoe"
@@ -223,64 +227,64 @@ def test_people_i_follow_are_paged_the_last_followed_first(desk: Any, anna: Any)
 
 
 def test_people_nearby_are_introduced_by_those_i_follow(
-    desk: Any, anna: Any, bert: Any, carl: Any
+    viewer: Any, anna: Any, bert: Any, carl: Any
 ) -> None:
     once, twice, blocked = crowd(anna, 3)
-    follow(anna, twice, once, blocked, bert, desk.me)
+    follow(anna, twice, once, blocked, bert, viewer.me)
     follow(bert, twice)
     follow(carl, crowd(anna, 1, first=90)[0])
-    desk.receive(anna, bert, carl)
-    desk.relate("follow", anna, bert)
-    desk.relate("block", blocked)
-    page = people(desk.store, desk.id, "nearby")
+    viewer.receive(anna, bert, carl)
+    viewer.relate("follow", anna, bert)
+    viewer.relate("block", blocked)
+    page = people(viewer.store, viewer.id, "nearby")
     assert [(person.feed, person.introduced_by) for person in page.people] == [
         (twice.id, (bert.id, anna.id)),
         (once.id, (anna.id,)),
     ]
 
 
-def test_followers_and_blocked(desk: Any, anna: Any, bert: Any, carl: Any) -> None:
-    follow(anna, desk.me)
+def test_followers_and_blocked(viewer: Any, anna: Any, bert: Any, carl: Any) -> None:
+    follow(anna, viewer.me)
     follow(carl, bert)
-    desk.receive(anna, carl)
-    desk.relate("follow", carl)
-    desk.relate("block", bert)
-    (follower,) = people(desk.store, desk.id, "followers").people
+    viewer.receive(anna, carl)
+    viewer.relate("follow", carl)
+    viewer.relate("block", bert)
+    (follower,) = people(viewer.store, viewer.id, "followers").people
     assert (follower.feed, follower.relation) == (anna.id, Relation("none", "follows"))
-    (blocked,) = people(desk.store, desk.id, "blocked").people
+    (blocked,) = people(viewer.store, viewer.id, "blocked").people
     assert (blocked.feed, blocked.relation.mine) == (bert.id, "blocks")
     assert blocked.introduced_by == (carl.id,)
 
 
 @pytest.mark.parametrize("kind", ["follows", "followers", "nearby", "blocked"])
 @pytest.mark.parametrize("seed", range(6))
-def test_pages_of_people_hold_everybody_once_whatever_is_said_in_between(
-    desk: Any, seed: int, kind: Any
+def test_pages_of_people_hold_everybody_once_despite_new_contacts(
+    viewer: Any, seed: int, kind: Any
 ) -> None:
     rng = random.Random(seed)
-    crew = crowd(desk.me, 8)
+    crew = crowd(viewer.me, 8)
     friends = crew[:3]
 
     def speak(count: int) -> set[Any]:
         named = set()
         for _ in range(count):
-            source = rng.choice([desk.me, *friends])
-            target = rng.choice([one for one in [desk.me, *crew] if one is not source])
+            source = rng.choice([viewer.me, *friends])
+            target = rng.choice([one for one in [viewer.me, *crew] if one is not source])
             encode = rng.choice([encode_follow, encode_follow, encode_unfollow, encode_block])
             source.write(**encode(target.id))
             named |= {source.id, target.id}
-        desk.receive(desk.me, *friends, one_by_one=True)
+        viewer.receive(viewer.me, *friends, one_by_one=True)
         return named
 
-    desk.relate("follow", *friends)
+    viewer.relate("follow", *friends)
     speak(30)
-    whole = [each.feed for each in people(desk.store, desk.id, kind).people]
-    assert sorted(whole) == sorted(_expected(desk, kind))
+    whole = [each.feed for each in people(viewer.store, viewer.id, kind).people]
+    assert sorted(whole) == sorted(_expected(viewer, kind))
     seen: list[Any] = []
     named: set[Any] = set()
     before = None
     while True:
-        page = people(desk.store, desk.id, kind, before=before, limit=2)
+        page = people(viewer.store, viewer.id, kind, before=before, limit=2)
         seen += [each.feed for each in page.people]
         before = page.older_before
         if before is None:
@@ -288,51 +292,53 @@ def test_pages_of_people_hold_everybody_once_whatever_is_said_in_between(
         if seed % 2:
             named |= speak(1)
     assert len(seen) == len(set(seen))
-    if kind == "nearby" and desk.id in named:
+    if kind == "nearby" and viewer.id in named:
         return  # whoever is followed or left meanwhile changes who introduces whom
     assert [feed for feed in seen if feed not in named] == [f for f in whole if f not in named]
 
 
-def _expected(desk: Any, kind: str) -> set[Any]:
+def _expected(viewer: Any, kind: str) -> set[Any]:
     """Return who belongs on all pages, from the whole graph."""
-    edges = {(each.source, each.target): each.value for each in desk.store.contacts()}
-    mine = {target for (source, target), value in edges.items() if source == desk.id and value == 1}
-    blocked = {t for (s, t), value in edges.items() if s == desk.id and value == -1}
+    edges = {(each.source, each.target): each.value for each in viewer.store.contacts()}
+    mine = {
+        target for (source, target), value in edges.items() if source == viewer.id and value == 1
+    }
+    blocked = {t for (s, t), value in edges.items() if s == viewer.id and value == -1}
     if kind == "follows":
         return mine
     if kind == "blocked":
         return blocked
     if kind == "followers":
-        return {s for (s, t), value in edges.items() if t == desk.id and value == 1}
+        return {s for (s, t), value in edges.items() if t == viewer.id and value == 1}
     near = {t for (s, t), value in edges.items() if s in mine and value == 1}
-    return near - mine - blocked - {desk.id}
+    return near - mine - blocked - {viewer.id}
 
 
 @pytest.mark.parametrize(
     "other", ["harbour_pi1ot", "Harbour Pilot", "hárbour_p\u0456lot", "HARBOURPILOT"]
 )
-def test_names_that_look_alike_are_told(desk: Any, anna: Any, bert: Any, other: str) -> None:
+def test_names_that_look_alike_are_flagged(viewer: Any, anna: Any, bert: Any, other: str) -> None:
     about(anna, anna, name="harbour_pilot")
     about(bert, bert, name=other)
-    desk.receive(anna, bert)
-    assert lookalikes(desk.store, desk.id, anna.id) == [Lookalike(bert.id, other)]
-    assert lookalikes(desk.store, desk.id, bert.id) == [Lookalike(anna.id, "harbour_pilot")]
+    viewer.receive(anna, bert)
+    assert lookalikes(viewer.store, viewer.id, anna.id) == [Lookalike(bert.id, other)]
+    assert lookalikes(viewer.store, viewer.id, bert.id) == [Lookalike(anna.id, "harbour_pilot")]
 
 
 def test_names_that_differ_or_do_not_count_are_no_lookalikes(
-    desk: Any, anna: Any, bert: Any, carl: Any
+    viewer: Any, anna: Any, bert: Any, carl: Any
 ) -> None:
     about(anna, anna, name="Anna")
     about(bert, bert, name="Hannah")
     about(bert, carl, name="anna")
     about(carl, carl, name="Carl")
-    desk.receive(anna, bert, carl)
-    assert lookalikes(desk.store, desk.id, anna.id) == []
-    assert lookalikes(desk.store, desk.id, desk.id) == []
+    viewer.receive(anna, bert, carl)
+    assert lookalikes(viewer.store, viewer.id, anna.id) == []
+    assert lookalikes(viewer.store, viewer.id, viewer.id) == []
 
 
 def test_reactions_are_counted_by_expression_without_blocked_and_withdrawn(
-    desk: Any, anna: Any, bert: Any, carl: Any
+    viewer: Any, anna: Any, bert: Any, carl: Any
 ) -> None:
     root = anna.write(type="post", text="x")
 
@@ -342,28 +348,30 @@ def test_reactions_are_counted_by_expression_without_blocked_and_withdrawn(
     like(anna, 1, "Like")
     like(bert, 1, "Yup")
     like(carl, 1, "\U0001f33f")
-    like(desk.me, 1, "\U0001f33f")
+    like(viewer.me, 1, "\U0001f33f")
     liar, fickle = crowd(anna, 2)
     like(liar, 1, "spam")
     like(fickle)
     like(fickle, 0)
-    desk.receive(anna, bert, carl, desk.me, liar, fickle)
-    desk.relate("block", liar)
-    found = reactions(desk.store, desk.id, [root])
+    viewer.receive(anna, bert, carl, viewer.me, liar, fickle)
+    viewer.relate("block", liar)
+    found = reactions(viewer.store, viewer.id, [root])
     assert found == {
         root: (
             Reaction("", 2, tuple(sorted([anna.id, bert.id])), is_mine=False),
-            Reaction("\U0001f33f", 2, (desk.id, carl.id), is_mine=True),
+            Reaction("\U0001f33f", 2, (viewer.id, carl.id), is_mine=True),
         )
     }
-    assert own_vote(desk.store, desk.id, root) == (1, "\U0001f33f")
-    assert own_vote(desk.store, bert.id, anna.messages[-1].key) is None
+    assert own_vote(viewer.store, viewer.id, root) == (1, "\U0001f33f")
+    assert own_vote(viewer.store, bert.id, anna.messages[-1].key) is None
 
 
-def test_circle_is_read_from_the_contacts(desk: Any, anna: Any, bert: Any, carl: Any) -> None:
-    desk.relate("follow", anna, carl)
-    desk.relate("block", bert)
-    desk.relate("unfollow", carl)
-    assert circle_of(desk.store, desk.id) == Circle(
-        desk.id, frozenset({anna.id}), frozenset({bert.id})
+def test_the_network_is_read_from_the_contacts(
+    viewer: Any, anna: Any, bert: Any, carl: Any
+) -> None:
+    viewer.relate("follow", anna, carl)
+    viewer.relate("block", bert)
+    viewer.relate("unfollow", carl)
+    assert circle_of(viewer.store, viewer.id) == Circle(
+        viewer.id, frozenset({anna.id}), frozenset({bert.id})
     )

@@ -1,4 +1,4 @@
-"""What must not be signed is refused by every way in, and by dry runs in the same words."""
+"""Every method refuses an unpublishable content, and dry runs give the same error."""
 
 from collections.abc import Callable
 from typing import Any

@@ -79,7 +79,7 @@ def test_time_of_receipt_then_claimed_time_then_key_descending() -> None:
     assert sort_thread([late, low, claims_later, high]) == [high, low, claims_later, late]
 
 
-def test_a_circle_loses_no_message() -> None:
+def test_a_cycle_loses_no_message() -> None:
     circle = [message(1, 2), message(2, 1), message(3)]
     assert sorted(item.key for item in sort_thread(circle)) == [key(1), key(2), key(3)]
 

@@ -42,20 +42,20 @@ def say(person: Any, day: float, text: str = "", **members: Any) -> MsgId:
     return message.key
 
 
-def asked(desk: Any, text: str, **options: Any) -> SearchResult:
-    answer = run_search(desk.store, desk.id, text, time.time(), **options)
+def asked(viewer: Any, text: str, **options: Any) -> SearchResult:
+    answer = run_search(viewer.store, viewer.id, text, time.time(), **options)
     assert isinstance(answer, SearchResult), answer
     return answer
 
 
-def found(desk: Any, text: str, **options: Any) -> list[MsgId]:
-    return [one.entry.key for one in asked(desk, text, **options).answer.found]
+def found(viewer: Any, text: str, **options: Any) -> list[MsgId]:
+    return [one.entry.key for one in asked(viewer, text, **options).answer.found]
 
 
-def pages(desk: Any, text: str, limit: int) -> Iterator[list[MsgId]]:
+def pages(viewer: Any, text: str, limit: int) -> Iterator[list[MsgId]]:
     after = ""
     while True:
-        answer = asked(desk, text, after=after, limit=limit).answer
+        answer = asked(viewer, text, after=after, limit=limit).answer
         yield [one.entry.key for one in answer.found]
         if answer.after is None:
             return
@@ -125,11 +125,11 @@ def test_order_slices_and_repetition_change_nothing(rows: list[FoldRow], seed: i
     assert folded(slices) == folded([rows])
 
 
-def test_no_text_is_kept(desk: Any, anna: Any, tmp_path: Path) -> None:
+def test_no_text_is_kept(viewer: Any, anna: Any, tmp_path: Path) -> None:
     say(anna, 1, "a sentence of several words in a row")
-    desk.receive(anna)
-    desk.store.close()
-    files = [path.read_bytes() for path in (tmp_path / "desk").glob("views.db*")]
+    viewer.receive(anna)
+    viewer.store.close()
+    files = [path.read_bytes() for path in (tmp_path / "viewer").glob("views.db*")]
     assert files
     assert not any(b"several words in" in data for data in files)
 
@@ -137,42 +137,42 @@ def test_no_text_is_kept(desk: Any, anna: Any, tmp_path: Path) -> None:
 # What is found
 
 
-def test_words_phrases_beginnings_and_exclusions(desk: Any, anna: Any) -> None:
+def test_words_phrases_beginnings_and_exclusions(viewer: Any, anna: Any) -> None:
     wall = say(anna, 1, "The wall by the sluice: every **stone** was carried by two")
     hay = say(anna, 2, "Two bales of hay, or straw")
     bales = say(anna, 3, "bales, two of them, of STRAW")
-    desk.receive(anna)
-    assert found(desk, "stone") == [wall]
-    assert found(desk, '"two bales"') == [hay]
-    assert found(desk, "bales two") == [bales, hay]
-    assert found(desk, "hay OR stone") == [hay, wall]
-    assert found(desk, "straw -hay") == [bales]
-    assert found(desk, "slui*") == [wall]
-    assert found(desk, "slui") == []
-    assert found(desk, "unheard") == []
-    assert found(desk, "") == []
+    viewer.receive(anna)
+    assert found(viewer, "stone") == [wall]
+    assert found(viewer, '"two bales"') == [hay]
+    assert found(viewer, "bales two") == [bales, hay]
+    assert found(viewer, "hay OR stone") == [hay, wall]
+    assert found(viewer, "straw -hay") == [bales]
+    assert found(viewer, "slui*") == [wall]
+    assert found(viewer, "slui") == []
+    assert found(viewer, "unheard") == []
+    assert found(viewer, "") == []
 
 
-def test_the_newest_by_what_authors_say_come_first(desk: Any, anna: Any, bert: Any) -> None:
+def test_the_newest_by_what_authors_say_come_first(viewer: Any, anna: Any, bert: Any) -> None:
     late = say(anna, 300, "stone")
     early = say(bert, 1, "stone")
     middle = say(bert, 200, "stone")
     future = say(anna, 1_000_000, "stone")
-    desk.receive(anna)
-    desk.receive(bert)
-    # A claim of a time to come counts as received just now.
-    assert found(desk, "stone") == [future, late, middle, early]
+    viewer.receive(anna)
+    viewer.receive(bert)
+    # A timestamp in the future is replaced by the time of receipt.
+    assert found(viewer, "stone") == [future, late, middle, early]
 
 
-def test_operators(desk: Any, anna: Any, bert: Any) -> None:
+def test_operators(viewer: Any, anna: Any, bert: Any) -> None:
     anna.write(type="about", about=anna.id, name="Ánna of the Ovens")
     bert.write(type="about", about=bert.id, name="Bert")
     first = say(anna, 1, "stone", channel="Bread")
-    reply = say(bert, 2, f"stone, I say [@me]({desk.id})", root=first, branch=first,
-                mentions=[{"link": desk.id, "name": "me"}, {"link": "#oven"}])  # fmt: skip
+    reply = say(bert, 2, f"stone, I say [@me]({viewer.id})", root=first, branch=first,
+                mentions=[{"link": viewer.id, "name": "me"}, {"link": "#oven"}])  # fmt: skip
     picture = say(bert, 3, f"stone ![a](&{'A' * 43}=.sha256)")
     talk = say(bert, 4, type="gathering", title="stone talk")
-    desk.receive(anna, bert)
+    viewer.receive(anna, bert)
     everything = [talk, picture, reply, first]
     for text, expected in {
         "stone": everything,
@@ -187,7 +187,7 @@ def test_operators(desk: Any, anna: Any, bert: Any) -> None:
         "stone #bread": [first],
         "channel:oven": [reply],
         "mentions:me": [reply],
-        f"mentions:{desk.id} is:reply": [reply],
+        f"mentions:{viewer.id} is:reply": [reply],
         "stone is:reply": [reply],
         "stone is:post": [picture, reply, first],
         "stone has:image": [picture],
@@ -198,63 +198,63 @@ def test_operators(desk: Any, anna: Any, bert: Any) -> None:
         "is:private stone": [],
         "bread": [first],
     }.items():
-        assert found(desk, text) == expected, text
+        assert found(viewer, text) == expected, text
 
 
 def test_who_is_unknown_leaves_nothing_out_and_adds_nothing(
-    desk: Any, anna: Any, bert: Any
+    viewer: Any, anna: Any, bert: Any
 ) -> None:
     keys = [say(anna, 2, "bread"), say(bert, 1, "bread")]
     anna.write(type="about", about=anna.id, name="Anna")
-    desk.receive(anna, bert)
-    assert found(desk, "bread -author:zzz") == keys
-    assert found(desk, "author:zzz OR bread") == keys
-    assert found(desk, "author:anna author:zzz") == keys[:1]
-    assert found(desk, "bread author:zzz") == found(desk, "mentions:zzz") == []
-    assert str(asked(desk, "bread -author:zzz").notes[0]) == "Nobody here is called zzz."
+    viewer.receive(anna, bert)
+    assert found(viewer, "bread -author:zzz") == keys
+    assert found(viewer, "author:zzz OR bread") == keys
+    assert found(viewer, "author:anna author:zzz") == keys[:1]
+    assert found(viewer, "bread author:zzz") == found(viewer, "mentions:zzz") == []
+    assert str(asked(viewer, "bread -author:zzz").notes[0]) == "Nobody here is called zzz."
 
 
-def test_what_is_said_about_an_answer(desk: Any, anna: Any, bert: Any) -> None:
+def test_notes_on_results(viewer: Any, anna: Any, bert: Any) -> None:
     anna.write(type="about", about=anna.id, name="Same")
     bert.write(type="about", about=bert.id, name="Same")
-    desk.receive(anna, bert)
-    assert asked(desk, "author:same").notes == ("same matches 2 people; all are included.",)
-    assert asked(desk, "author:nobody x").notes == ("Nobody here is called nobody.",)
-    assert "Private" in asked(desk, "is:private x").notes[0]
-    desk.relate("block", anna)
-    assert "You block" in asked(desk, f"author:{anna.id}").notes[0]
-    assert isinstance(run_search(desk.store, desk.id, "a*", 0), InvalidQuery)
+    viewer.receive(anna, bert)
+    assert asked(viewer, "author:same").notes == ("same matches 2 people; all are included.",)
+    assert asked(viewer, "author:nobody x").notes == ("Nobody here is called nobody.",)
+    assert "Private" in asked(viewer, "is:private x").notes[0]
+    viewer.relate("block", anna)
+    assert "You block" in asked(viewer, f"author:{anna.id}").notes[0]
+    assert isinstance(run_search(viewer.store, viewer.id, "a*", 0), InvalidQuery)
 
 
-def test_where_no_word_is_that_is_said(desk: Any, anna: Any) -> None:
+def test_a_query_without_words_gets_a_note(viewer: Any, anna: Any) -> None:
     say(anna, 1, "bread 🌱")
-    desk.receive(anna)
+    viewer.receive(anna)
     for text in ("🌱", "?!", "OR", "-"):
-        (note,) = asked(desk, text).notes
+        (note,) = asked(viewer, text).notes
         assert "You can only search for words and numbers" in note, text
-    assert len(found(desk, "🌱 bread")) == 1
+    assert len(found(viewer, "🌱 bread")) == 1
 
 
-def test_more_people_than_can_be_meant_are_said_to_be_more(
-    desk: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
+def test_a_name_with_too_many_matches_gets_a_note(
+    viewer: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for person in (anna, bert):
         person.write(type="about", about=person.id, name="Kim")
-    desk.receive(anna, bert)
-    assert str(asked(desk, "author:kim").notes[0]) == "kim matches 2 people; all are included."
+    viewer.receive(anna, bert)
+    assert str(asked(viewer, "author:kim").notes[0]) == "kim matches 2 people; all are included."
     for module in (service, meant):
         monkeypatch.setattr(module, "PEOPLE_MAX", 2)
-    assert "kim matches 2 people or more" in str(asked(desk, "author:kim").notes[0])
+    assert "kim matches 2 people or more" in str(asked(viewer, "author:kim").notes[0])
 
 
-def test_the_best_have_the_words_more_often(desk: Any, anna: Any) -> None:
+def test_the_best_have_the_words_more_often(viewer: Any, anna: Any) -> None:
     much = say(anna, 1, "stone on stone on stone")
     say(anna, 2, "a stone, and many other words that say nothing of it at all " * 3)
-    desk.receive(anna)
-    assert found(desk, "stone sort:best")[0] == much
-    assert found(desk, "stone")[0] != much
-    assert next(pages(desk, "stone sort:best", 1)) == [much]
-    assert len(joined(pages(desk, "stone sort:best", 1))) == 2
+    viewer.receive(anna)
+    assert found(viewer, "stone sort:best")[0] == much
+    assert found(viewer, "stone")[0] != much
+    assert next(pages(viewer, "stone sort:best", 1)) == [much]
+    assert len(joined(pages(viewer, "stone sort:best", 1))) == 2
 
 
 # By pages
@@ -262,25 +262,25 @@ def test_the_best_have_the_words_more_often(desk: Any, anna: Any) -> None:
 
 @pytest.mark.parametrize("limit", [1, 3, 7, 50])
 def test_pages_are_whole_and_stable(
-    desk: Any, anna: Any, bert: Any, limit: int, monkeypatch: pytest.MonkeyPatch
+    viewer: Any, anna: Any, bert: Any, limit: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(results, "WINDOW", 10)
     rng = random.Random(limit)
     keys = [say(rng.choice([anna, bert]), rng.randrange(100), f"stone {n}") for n in range(30)]
-    desk.receive(anna, bert, one_by_one=True)
+    viewer.receive(anna, bert, one_by_one=True)
     seen: list[MsgId] = []
-    for page in pages(desk, "stone", limit):
+    for page in pages(viewer, "stone", limit):
         seen += page
         # What arrives in between shifts nothing.
         say(anna, rng.randrange(200), "stone, later")
-        desk.receive(anna)
+        viewer.receive(anna)
     assert sorted(seen) == sorted(keys)
-    fresh = found(desk, "stone later", limit=1)
+    fresh = found(viewer, "stone later", limit=1)
     assert not set(fresh) & set(keys)
 
 
 def test_pages_of_the_best_are_whole_whatever_arrives_and_changes_what_is_best(
-    desk: Any, anna: Any, bert: Any
+    viewer: Any, anna: Any, bert: Any
 ) -> None:
     rng = random.Random(1)
     texts = [
@@ -288,50 +288,50 @@ def test_pages_of_the_best_are_whole_whatever_arrives_and_changes_what_is_best(
         for _ in range(40)
     ]
     keys = [say(anna, day, text) for day, text in enumerate(texts)]
-    desk.receive(anna)
+    viewer.receive(anna)
     seen: list[MsgId] = []
-    for page in pages(desk, "stone OR hay sort:best", 7):
+    for page in pages(viewer, "stone OR hay sort:best", 7):
         seen += page
         for _ in range(20):
             say(bert, rng.randrange(100), "stone stone stone")
-        desk.receive(bert)
+        viewer.receive(bert)
         # Others may ask meanwhile.
-        found(desk, "hay sort:best")
+        found(viewer, "hay sort:best")
     assert sorted(seen) == sorted(keys)
 
 
-def test_the_order_within_a_window_is_that_of_time(desk: Any, anna: Any) -> None:
+def test_the_order_within_a_window_is_that_of_time(viewer: Any, anna: Any) -> None:
     days = random.Random(4).sample(range(500), 40)
     keys = {day: say(anna, day, "stone") for day in days}
-    desk.receive(anna)
-    assert joined(pages(desk, "stone", 7)) == [keys[day] for day in sorted(days, reverse=True)]
+    viewer.receive(anna)
+    assert joined(pages(viewer, "stone", 7)) == [keys[day] for day in sorted(days, reverse=True)]
 
 
-def test_a_foreign_cursor_begins_anew(desk: Any, anna: Any) -> None:
+def test_a_foreign_cursor_restarts_the_search(viewer: Any, anna: Any) -> None:
     key = say(anna, 1, "stone")
-    desk.receive(anna)
+    viewer.receive(anna)
     for after in ("x", "n1", "b1-1-1", "n99999999999999999999-1-1", "n1-1-1\n", "n-1-1-1"):
-        assert found(desk, "stone", after=after) == [key], after
+        assert found(viewer, "stone", after=after) == [key], after
 
 
 def test_much_that_may_not_be_shown_is_looked_through_in_steps(
-    desk: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
+    viewer: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(results, "WINDOW", 5)
     key = say(anna, 1, "stone")
     for day in range(60):
         say(bert, day, "stone")
-    desk.receive(anna, bert)
-    desk.relate("block", bert)
+    viewer.receive(anna, bert)
+    viewer.relate("block", bert)
     monkeypatch.setattr(results, "_numbers_listed", lambda _feeds: "[-1]")
-    steps = list(pages(desk, "stone", 10))
+    steps = list(pages(viewer, "stone", 10))
     assert len(steps) > 1
     assert joined(steps) == [key]
 
 
 @pytest.mark.parametrize("seed", range(3))
 def test_dates_are_found_in_whatever_order_messages_came(
-    desk: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch, seed: int
+    viewer: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
     for module in (view, results):
         monkeypatch.setattr(module, "SPAN_BITS", 2)
@@ -340,12 +340,12 @@ def test_dates_are_found_in_whatever_order_messages_came(
     days = {
         say(rng.choice([anna, bert]), day := rng.randrange(40), "stone"): day for _ in range(60)
     }
-    desk.receive(anna, bert)
+    viewer.receive(anna, bert)
     for _ in range(8):
         first, last = sorted(rng.sample(range(42), 2))
         dates = [time.strftime("%Y-%m-%d", time.localtime(BEGAN_MS / 1000 + 86_400 * day))
                  for day in (first, last)]  # fmt: skip
-        steps = list(pages(desk, f"stone after:{dates[0]} before:{dates[1]}", 7))
+        steps = list(pages(viewer, f"stone after:{dates[0]} before:{dates[1]}", 7))
         assert len(set(joined(steps))) == len(joined(steps))
         assert set(joined(steps)) == {key for key, day in days.items() if first <= day < last}
 
@@ -353,73 +353,73 @@ def test_dates_are_found_in_whatever_order_messages_came(
 # What is not shown
 
 
-def test_what_blocked_people_wrote_is_left_out(desk: Any, anna: Any, bert: Any) -> None:
+def test_what_blocked_people_wrote_is_left_out(viewer: Any, anna: Any, bert: Any) -> None:
     key = say(anna, 1, "stone")
     say(bert, 2, "stone")
-    desk.receive(anna, bert)
-    desk.relate("block", bert)
-    answer = asked(desk, "stone").answer
+    viewer.receive(anna, bert)
+    viewer.relate("block", bert)
+    answer = asked(viewer, "stone").answer
     assert [one.entry.key for one in answer.found] == [key]
     assert answer.count == 1
-    desk.relate("unfollow", bert)
-    assert len(found(desk, "stone")) == 2
+    viewer.relate("unfollow", bert)
+    assert len(found(viewer, "stone")) == 2
 
 
-def test_an_outdated_name_or_description_is_not_found(desk: Any, anna: Any) -> None:
+def test_an_outdated_name_or_description_is_not_found(viewer: Any, anna: Any) -> None:
     anna.write(type="about", about=anna.id, name="Stone", description="I carry stones")
     anna.write(type="about", about=anna.id, description="I carry hay")
-    desk.receive(anna)
-    assert len(found(desk, "stone")) == 1
+    viewer.receive(anna)
+    assert len(found(viewer, "stone")) == 1
     anna.write(type="about", about=anna.id, name="Hay")
-    desk.receive(anna)
-    assert found(desk, "stone") == []
-    assert found(desk, "stones") == []
-    assert len(found(desk, "hay")) == 1
-    # Somebody else's word about her is another matter.
-    desk.me.write(type="about", about=anna.id, description="hard as a stone")
-    desk.receive(desk.me)
-    assert len(found(desk, "stone")) == 1
+    viewer.receive(anna)
+    assert found(viewer, "stone") == []
+    assert found(viewer, "stones") == []
+    assert len(found(viewer, "hay")) == 1
+    # Somebody else's description of her is not outdated by hers.
+    viewer.me.write(type="about", about=anna.id, description="hard as a stone")
+    viewer.receive(viewer.me)
+    assert len(found(viewer, "stone")) == 1
 
 
-def test_a_name_alone_is_found_among_people(desk: Any, anna: Any) -> None:
+def test_a_name_alone_is_found_among_people(viewer: Any, anna: Any) -> None:
     anna.write(type="about", about=anna.id, name="Stone")
-    desk.receive(anna)
-    assert found(desk, "stone") == []
-    assert people_called(desk.store, desk.id, "stone") == {anna.id: "Stone"}
+    viewer.receive(anna)
+    assert found(viewer, "stone") == []
+    assert people_called(viewer.store, viewer.id, "stone") == {anna.id: "Stone"}
 
 
-def test_the_index_leaves_no_ghosts(desk: Any, anna: Any) -> None:
+def test_stale_index_rows_are_not_found(viewer: Any, anna: Any) -> None:
     gone, stays = say(anna, 1, "stone"), say(anna, 2, "stone")
-    desk.receive(anna)
-    number = desk.number(gone)
-    with apsw.Connection(str(desk.store.directory / "log.db")) as log:
+    viewer.receive(anna)
+    number = viewer.number(gone)
+    with apsw.Connection(str(viewer.store.directory / "log.db")) as log:
         row = log.execute("SELECT * FROM messages WHERE received_no = ?", (number,)).get
         assert row
         log.execute("DELETE FROM messages WHERE received_no = ?", (number,))
-    assert found(desk, "stone") == [stays]
-    with apsw.Connection(str(desk.store.directory / "views.db")) as views:
+    assert found(viewer, "stone") == [stays]
+    with apsw.Connection(str(viewer.store.directory / "views.db")) as views:
         # As if the number had gone to a message of another time.
         views.execute("UPDATE search_times SET written_s = written_s + 1")
-    assert found(desk, "stone") == []
+    assert found(viewer, "stone") == []
 
 
-def test_care_is_asked_for_before_the_text(desk: Any, anna: Any) -> None:
+def test_a_content_warning_precedes_the_text(viewer: Any, anna: Any) -> None:
     root = say(anna, 1, "The wall", contentWarning="about stones")
     say(anna, 2, "heavy", root=root)
-    desk.receive(anna)
-    heavy, care = asked(desk, "heavy OR wall").answer.found
+    viewer.receive(anna)
+    heavy, care = asked(viewer, "heavy OR wall").answer.found
     assert (care.care, care.excerpt.text) == ("about stones", "The wall")
     assert heavy.thread_title == "about stones"
 
 
-def test_an_answer_says_what_is_not_in_yet(desk: Any, anna: Any, monkeypatch: Any) -> None:
+def test_results_report_indexing_progress(viewer: Any, anna: Any, monkeypatch: Any) -> None:
     say(anna, 1, "stone")
-    desk.receive(anna)
-    answer = asked(desk, "stone").answer
+    viewer.receive(anna)
+    answer = asked(viewer, "stone").answer
     assert (answer.folded, answer.total) == (1, 1)
     behind = SimpleNamespace(name=SearchView.name, folded=0, total=1)
-    monkeypatch.setattr(type(desk.store.views), "progress", lambda _views: [behind])
-    answer = asked(desk, "stone").answer
+    monkeypatch.setattr(type(viewer.store.views), "progress", lambda _views: [behind])
+    answer = asked(viewer, "stone").answer
     assert (answer.folded, answer.total) == (0, 1)
 
 
@@ -427,27 +427,27 @@ def test_an_answer_says_what_is_not_in_yet(desk: Any, anna: Any, monkeypatch: An
 
 
 def test_people_are_found_by_any_word_of_the_name_that_counts(
-    desk: Any, anna: Any, bert: Any, carl: Any
+    viewer: Any, anna: Any, bert: Any, carl: Any
 ) -> None:
     anna.write(type="about", about=anna.id, name="Ánna of the Ovens")
     bert.write(type="about", about=bert.id, name="Ovid")
     bert.write(type="about", about=carl.id, name="Oven of Carl")
     carl.write(type="about", about=carl.id, name="Carl")
-    desk.receive(anna, bert, carl)
-    me = desk.id
-    assert people_called(desk.store, me, "ov") == {anna.id: "Ánna of the Ovens", bert.id: "Ovid"}
-    assert people_called(desk.store, me, "anna of") == {anna.id: "Ánna of the Ovens"}
-    assert people_called(desk.store, me, "!") == {}
-    assert people_meant(desk.store, me, "@Carl") == (carl.id,)
-    assert people_meant(desk.store, me, "me") == (me,)
-    assert people_meant(desk.store, me, "zz") == ()
+    viewer.receive(anna, bert, carl)
+    me = viewer.id
+    assert people_called(viewer.store, me, "ov") == {anna.id: "Ánna of the Ovens", bert.id: "Ovid"}
+    assert people_called(viewer.store, me, "anna of") == {anna.id: "Ánna of the Ovens"}
+    assert people_called(viewer.store, me, "!") == {}
+    assert people_meant(viewer.store, me, "@Carl") == (carl.id,)
+    assert people_meant(viewer.store, me, "me") == (me,)
+    assert people_meant(viewer.store, me, "zz") == ()
 
 
-def test_channels_by_their_beginning(desk: Any, anna: Any) -> None:
+def test_channels_by_their_beginning(viewer: Any, anna: Any) -> None:
     for channel in ("bread", "breakfast", "brew", "x", "bread"):
         say(anna, 1, "a", channel=channel)
-    desk.receive(anna)
-    assert channels_beginning(desk.store, "Brea") == ["bread", "breakfast"]
-    assert channels_beginning(desk.store, "#br") == ["bread", "breakfast", "brew"]
-    assert channels_beginning(desk.store, "z") == []
-    assert channels_beginning(desk.store, "...") == []
+    viewer.receive(anna)
+    assert channels_beginning(viewer.store, "Brea") == ["bread", "breakfast"]
+    assert channels_beginning(viewer.store, "#br") == ["bread", "breakfast", "brew"]
+    assert channels_beginning(viewer.store, "z") == []
+    assert channels_beginning(viewer.store, "...") == []

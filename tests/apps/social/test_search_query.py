@@ -1,4 +1,4 @@
-"""Any text is a question or a sentence that says what to mend; FTS5 never sees what was typed."""
+"""Any text parses to a query or to an error with a hint; FTS5 never sees raw input."""
 
 import datetime as dt
 from typing import Any
@@ -105,7 +105,7 @@ COMPLAINTS = {
 
 
 @pytest.mark.parametrize("text", READINGS)
-def test_a_question_is_read(text: str) -> None:
+def test_a_query_is_parsed(text: str) -> None:
     assert parse_query(text, NOW) == READINGS[text]
 
 
@@ -121,7 +121,7 @@ def test_the_narrower_of_two_dates_counts() -> None:
 
 
 @pytest.mark.parametrize("text", COMPLAINTS)
-def test_what_cannot_be_answered_says_why_and_what_to_do(text: str) -> None:
+def test_an_invalid_query_has_a_reason_and_a_hint(text: str) -> None:
     complaint = parse_query(text, NOW)
     assert isinstance(complaint, InvalidQuery), complaint
     assert COMPLAINTS[text] in complaint.message
@@ -179,7 +179,7 @@ def index() -> apsw.Connection:
 @example("\ud800")
 @example('x:"word"')
 @example("\uff02 \uff02word\uff02")
-def test_any_text_is_a_question_or_a_complaint(index: apsw.Connection, text: str) -> None:
+def test_any_text_parses_or_is_invalid(index: apsw.Connection, text: str) -> None:
     query = parse_query(text, NOW)
     if isinstance(query, InvalidQuery):
         assert query.message

@@ -1,4 +1,4 @@
-"""What of a text is found, and the part of it that is shown."""
+"""Which parts of a text are indexed, and the excerpt that is shown."""
 
 import apsw
 import pytest

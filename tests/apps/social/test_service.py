@@ -31,7 +31,7 @@ def test_following_twice_publishes_once(play: Play, anna: Any) -> None:
     play(scene)
 
 
-def test_at_once_is_one_after_the_other(play: Play, anna: Any) -> None:
+def test_concurrent_calls_are_serialized(play: Play, anna: Any) -> None:
     async def scene(village: Any) -> None:
         key = anna.write(type="post", text="hello")
         await village.receive(*anna.messages)
@@ -49,7 +49,7 @@ def test_at_once_is_one_after_the_other(play: Play, anna: Any) -> None:
     play(scene)
 
 
-def test_relations_go_round(play: Play, anna: Any) -> None:
+def test_relations_change_in_turn(play: Play, anna: Any) -> None:
     async def scene(village: Any) -> None:
         steps = ["unfollow", "block", "block", "follow", "unfollow", "unfollow", "block"]
         published = [
@@ -211,11 +211,11 @@ def test_post_carries_channel_and_mentions(play: Play, anna: Any) -> None:
         ("social.vote", {"id": NOWHERE, "value": [1]}),
         ("social.vote", {"id": NOWHERE, "expression": "a\nb"}),
         ("social.vote", {"id": NOWHERE, "expression": "x" * 40}),
-        ("social.vote", {"id": NOWHERE, "expression": 7}),
+        ("social.vote", {"id": NOWHERE, "expression": [7]}),
         ("social.vote", {"id": "%x"}),
         ("social.setProfile", {}),
         ("social.setProfile", {"id": "%x", "name": "a"}),
-        ("social.setProfile", {"name": 7}),
+        ("social.setProfile", {"name": [7]}),
         ("social.setProfile", {"description": " "}),
         ("social.setProfile", {"image": NOWHERE}),
         ("social.setProfile", {"image": {"link": BLOB, "size": "3"}}),
@@ -223,7 +223,7 @@ def test_post_carries_channel_and_mentions(play: Play, anna: Any) -> None:
         ("social.post", {"text": "a", "fork": True}),
         ("social.post", {"text": "a", "branch": [NOWHERE]}),
         ("social.names", {"ids": "all"}),
-        ("social.byName", 7),
+        ("social.byName", [7]),
         ("social.name", "#channel"),
     ],
 )
@@ -238,9 +238,7 @@ def test_nonsense_is_refused_in_words(method: str, argument: Any, play: Play) ->
     play(scene)
 
 
-def test_name_is_ones_own_word_then_theirs_then_the_others(
-    play: Play, anna: Any, bert: Any
-) -> None:
+def test_name_prefers_the_owners_then_theirs_then_others(play: Play, anna: Any, bert: Any) -> None:
     async def scene(village: Any) -> None:
         bert.write(type="about", about=anna.id, name="annie")
         await village.receive(*bert.messages)
@@ -365,7 +363,7 @@ def test_side_thread_begins_at_the_reply(play: Play, anna: Any) -> None:
     play(scene)
 
 
-def test_a_text_too_long_is_told_by_how_much(play: Play) -> None:
+def test_a_long_text_is_refused_with_its_excess(play: Play) -> None:
     async def scene(village: Any) -> None:
         used, limit = post_size({"type": "post", "text": ""}, 1)
         with pytest.raises(ApiError, match="about 7 characters too long") as caught:

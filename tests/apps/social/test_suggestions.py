@@ -1,4 +1,4 @@
-"""What is answered while somebody types: suggestions, emoji, results."""
+"""Responses while the user types: suggestions, emoji and search results."""
 
 import html
 from collections.abc import Callable

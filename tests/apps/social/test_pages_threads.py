@@ -1,4 +1,4 @@
-"""Pages to read: home, threads, channels, messages; of friendly, empty and hostile worlds."""
+"""Home, threads, channels and messages, with ordinary, empty and hostile data."""
 
 import asyncio
 import re
@@ -22,7 +22,7 @@ RTL, CONTROL = "\u202e", "".join(map(chr, [*range(1, 32), 127, 0x85, 0x2028, 0xF
 
 
 def texts_of(page: str) -> list[str]:
-    """Return what posts on a page say, in order."""
+    """Return the texts of the posts on a page, in order."""
     return re.findall(r'<div class="voice" dir="auto"><p>(.*?)</p>', page)
 
 
@@ -43,7 +43,7 @@ def test_a_new_peer_is_welcomed_once(visit: Visit) -> None:
     visit(scene)
 
 
-def test_home_goes_on_where_it_ended_and_nothing_is_shown_twice(visit: Visit, writer: Any) -> None:
+def test_home_pages_show_no_thread_twice(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, stranger = writer(1), writer(2)
         for number in range(30):
@@ -96,7 +96,7 @@ def test_a_message_whose_signature_is_not_checked_yet_says_so(visit: Visit, writ
 
 
 @pytest.mark.usefixtures("paused_audit")
-def test_open_pages_are_told_what_became_of_a_signature(visit: Visit, writer: Any) -> None:
+def test_open_pages_learn_the_outcome_of_verification(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         keys = [anna.write(type="post", text=f"{number}") for number in range(3)]
@@ -117,7 +117,7 @@ def test_open_pages_are_told_what_became_of_a_signature(visit: Visit, writer: An
 
 
 @pytest.mark.usefixtures("paused_audit")
-def test_an_open_page_is_not_told_that_a_text_is_right_because_the_true_one_came(
+def test_a_forged_text_is_not_confirmed_when_the_genuine_one_arrives(
     visit: Visit, writer: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -144,7 +144,7 @@ def test_an_open_page_is_not_told_that_a_text_is_right_because_the_true_one_came
     visit(scene)
 
 
-def test_any_place_to_go_on_from_is_a_page(visit: Visit, writer: Any) -> None:
+def test_any_cursor_gives_a_page(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="hello #garden")
@@ -267,7 +267,7 @@ def test_a_thread_without_its_root_can_be_read_and_answered(visit: Visit, writer
     visit(scene)
 
 
-def test_what_is_not_here_says_what_brings_it(visit: Visit) -> None:
+def test_a_missing_message_explains_how_to_get_it(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         for place in ("thread", "message"):
             page = await house.get(f"/{place}/{segment_of(NOWHERE)}")
@@ -281,7 +281,7 @@ def test_what_is_not_here_says_what_brings_it(visit: Visit) -> None:
     visit(scene)
 
 
-def test_circles_and_other_impossible_threads(visit: Visit, writer: Any) -> None:
+def test_cycles_and_other_impossible_threads(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, bert = writer(1), writer(2)
         first = anna.write(type="post", text="first")
@@ -374,7 +374,7 @@ def test_deep_messages_are_shown_as_they_were_signed(visit: Visit, writer: Any) 
     visit(scene)
 
 
-def test_sealed_and_strange_messages_are_said_to_be_so(visit: Visit, writer: Any) -> None:
+def test_encrypted_and_unknown_messages_are_labelled(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         sealed = anna.write("AAAA" * 30 + ".box")
@@ -489,7 +489,7 @@ def test_a_channel_without_a_name_is_none(visit: Visit) -> None:
     visit(scene)
 
 
-def test_pages_tell_what_is_not_sorted_in_yet(
+def test_pages_report_indexing_progress(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
@@ -499,7 +499,7 @@ def test_pages_tell_what_is_not_sorted_in_yet(
         await house.receive(anna)
         paths = ("/", "/channel/garden", "/people", f"/people/{segment_of(anna.id)}")
         paths += (f"/thread/{segment_of(root)}", "/search?q=nowhere")
-        # Nothing to tell: the place where it will be told is there, and hidden.
+        # With nothing to report, the notice is present but hidden.
         for path in paths:
             page = await house.get(path)
             assert re.search(r'data-watch="web.folding[^"]*" hidden', page.text), path
@@ -514,13 +514,13 @@ def test_pages_tell_what_is_not_sorted_in_yet(
             assert told in page.text, path
             assert 'data-watch="web.folding">' in page.text, path
         assert "3 of 11 messages are indexed." in page.text
-        # What came last is shown all the same.
+        # The latest message is shown nevertheless.
         assert texts_of((await house.get("/")).text)[:2] == ["post 8", "first"]
 
     visit(scene)
 
 
-def test_home_is_not_said_to_be_empty_while_much_is_not_sorted_in(
+def test_home_is_not_called_empty_while_indexing(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
@@ -537,7 +537,7 @@ def test_home_is_not_said_to_be_empty_while_much_is_not_sorted_in(
     visit(scene)
 
 
-def test_no_text_of_a_stranger_turns_a_sentence_around(visit: Visit, writer: Any) -> None:
+def test_untrusted_text_cannot_reverse_a_sentence(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, turned, long = writer(1), "so\u202e\u2066\x07", "w" * 4000
         anna.write(type="about", about=anna.id, name=turned + "anna")

@@ -1,4 +1,4 @@
-"""News, the hook that gets it, and the commands."""
+"""Notifications, the hook that receives them, and the commands."""
 
 import asyncio
 import json
@@ -20,7 +20,7 @@ def mention_now(house: Any, author: Any, text: str = "Hello") -> None:
     author.add({"type": "post", "text": text, "mentions": [house.own]}, time.time() * 1000)
 
 
-def test_a_sync_is_one_piece_of_news_without_what_is_old(visit: Any, writer: Any) -> None:
+def test_a_sync_gives_one_notification_without_old_messages(visit: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         for _ in range(50):

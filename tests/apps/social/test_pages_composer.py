@@ -1,4 +1,4 @@
-"""Write, look, publish; what was begun is kept until it is said."""
+"""Writing, previewing and publishing; a draft lasts until it is published."""
 
 import asyncio
 import re
@@ -69,7 +69,7 @@ def test_drafts_are_kept_by_place_and_dropped_when_emptied(visit: Visit, writer:
     visit(scene)
 
 
-def test_naming_somebody_is_said_before_it_is_said(visit: Visit, writer: Any) -> None:
+def test_the_preview_shows_who_is_mentioned(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         anna.write(type="about", about=anna.id, name="Anna")
@@ -104,7 +104,7 @@ def test_while_publishing_waits_nothing_is_lost(visit: Visit) -> None:
     visit(scene)
 
 
-def test_what_cannot_be_said_is_told_how_to_mend(visit: Visit) -> None:
+def test_a_refused_post_gets_a_hint(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         for fields, words in (
             ({"text": " "}, "A post needs text"),
@@ -183,7 +183,7 @@ def test_an_answer_to_nothing_is_no_new_post(visit: Visit) -> None:
     visit(scene)
 
 
-def test_the_size_of_an_answer_counts_where_it_stands(visit: Visit, writer: Any) -> None:
+def test_the_size_of_a_reply_includes_its_place(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")

@@ -1,4 +1,4 @@
-"""Names in a post become mentions of the people one knows; who is meant is never guessed."""
+"""Names in a post become mentions of known people; an ambiguous name is never guessed."""
 
 from collections.abc import Callable
 from typing import Any
@@ -63,7 +63,7 @@ def test_who_is_known(play: Play, anna: Any, bert: Any, carl: Any) -> None:
     play(scene)
 
 
-def test_where_several_fit_the_writer_chooses(play: Play, anna: Any, bert: Any) -> None:
+def test_the_author_resolves_an_ambiguous_name(play: Play, anna: Any, bert: Any) -> None:
     async def scene(village: Any) -> None:
         await name_person(village, anna, "Anna")
         await name_person(village, bert, "anna")
@@ -101,7 +101,7 @@ def test_a_choice_that_makes_no_sense_is_refused(people: Any, play: Play) -> Non
     play(scene)
 
 
-def test_an_answer_says_whom_it_answers(play: Play, anna: Any) -> None:
+def test_a_reply_names_the_answered_author(play: Play, anna: Any) -> None:
     async def scene(village: Any) -> None:
         root = anna.write(type="post", text="root")
         one = anna.write(type="post", text="one", root=root, branch=root)

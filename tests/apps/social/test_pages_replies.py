@@ -1,4 +1,4 @@
-"""An answer to one message of a thread: it names that message, and the form says whose it is."""
+"""A reply to one message of a thread names that message, and the form shows its author."""
 
 import html
 import re
@@ -31,7 +31,7 @@ def link_to_answer(page: str, key: str) -> str:
     ("answered", "branch"),
     [("early", ["early", "late"]), ("late", "late"), ("root", ["root", "late"])],
 )
-def test_the_message_that_was_answered_stands_in_branch(
+def test_the_answered_message_is_in_branch(
     answered: str, branch: str | list[str], visit: Visit, writer: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -60,7 +60,7 @@ def test_the_message_that_was_answered_stands_in_branch(
     visit(scene)
 
 
-def test_the_way_back_to_answering_the_thread_keeps_the_words(visit: Visit, writer: Any) -> None:
+def test_switching_to_a_thread_reply_keeps_the_text(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
@@ -118,11 +118,11 @@ def test_an_answer_in_a_side_thread_stays_there(visit: Visit, writer: Any) -> No
     visit(scene)
 
 
-def test_a_thread_with_many_ends_can_be_answered(visit: Visit, writer: Any) -> None:
+def test_a_thread_with_many_heads_can_be_answered(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
-        # Who writes twice goes on from what they wrote before, so each end is somebody else's.
+        # An author's second reply follows their first, so each head needs another author.
         others = [writer(number) for number in range(2, 2 * BRANCH_MAX + 5)]
         ends = [each.write(type="post", text="end", root=root, branch=root) for each in others]
         await house.receive(anna, *others)

@@ -1,4 +1,4 @@
-"""The composer says whom a text names, and asks where several people fit."""
+"""The composer shows who is mentioned, and asks about ambiguous names."""
 
 import html
 import re
@@ -37,7 +37,7 @@ def test_the_preview_says_who_is_named_and_who_is_not(visit: Visit, writer: Any)
     visit(scene)
 
 
-def test_several_who_fit_are_asked_for_and_nothing_is_lost(visit: Visit, writer: Any) -> None:
+def test_an_ambiguous_name_prompts_and_loses_nothing(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, other = writer(1), writer(2)
         await meet(house, (anna, 'Anna "A"'), (other, 'Anna "A"'))
@@ -69,7 +69,7 @@ def test_several_who_fit_are_asked_for_and_nothing_is_lost(visit: Visit, writer:
     visit(scene)
 
 
-def test_a_form_whose_answer_got_lost_names_nobody_twice(visit: Visit, writer: Any) -> None:
+def test_a_resubmitted_form_mentions_nobody_twice(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         await meet(house, (writer(1), "Anna"))
         fields = {"text": "hi @Anna", "since": "1"}

@@ -1,0 +1,36 @@
+"""The typed requests of the activity app: wrong types, loose forms and ``recps``."""
+
+from typing import Any
+
+import pytest
+
+from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
+from lichen.node.errors import ApiError
+
+FEED, KEY = feed_id_from_bytes(bytes(32)), msg_id_from_bytes(bytes(32))
+REFUSED = [
+    ("activity.list", {"unread": "no"}, "`unread`"),
+    ("activity.list", {"kind": {}}, "`kind`"),
+    ("activity.setThread", {"id": KEY, "state": []}, "`state`"),
+    ("activity.hook", {"command": ["true"], "recps": [FEED]}, "recps"),
+]
+
+
+def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        for method, members, named in REFUSED:
+            with pytest.raises(ApiError, match=named):
+                await house.call(method, members)
+        assert house.own_messages() == []
+
+    visit(scene)
+
+
+def test_loose_forms_are_accepted(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        page = await house.call("activity.list", {"kind": None, "unread": 1, "limit": None})
+        assert page["items"] == []
+        muted = await house.call("activity.setThread", {"id": KEY, "state": "muted", "until": 0})
+        assert muted == {"thread": KEY, "state": "muted", "changed": True}
+
+    visit(scene)
