@@ -1,37 +1,35 @@
 """The activity pages: the list, the settings of a thread, and notifications."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from itertools import islice
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.activity import hook, queries, sentences, threads
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.news import PAUSE_S_MIN, news_after
 from lichen.apps.activity.rules import DEFAULT, KINDS
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.facts import FactsView
 from lichen.node.moderating.mutes import terms_of
 from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch
-from lichen.node.paths import message_of, segment_of
+from lichen.node.paths import segment_of
+from lichen.node.posts.asking import message_at, number_in
 from lichen.people.circle import circle_of
-from lichen.words import N_
 
 PAGE_ITEMS = 30
 COUNTED_MAX = 100
 """The navigation counts unread events up to this number, then shows "99+"."""
-NUMBER_DIGITS_MAX = 18
-"""The most digits of a number in a URL: more than any ``received_no`` has."""
 
 
 async def show_activity(visit: Visit) -> Answer:
     """Show a page of events. If it includes all unread ones, mark them as read."""
     peer, kind = visit.peer, visit.query.get("kind", "")
-    kinds, before = queries.parse_kinds(kind), _number_in(visit.query, "before")
+    kinds, before = queries.parse_kinds(kind), number_in(visit, "before")
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
     fresh = queries.unread_by_kind(peer, inbox)
@@ -73,13 +71,14 @@ async def show_activity(visit: Visit) -> Answer:
 async def mark_read(visit: Visit) -> Answer:
     """Mark events as read up to the newest one that the page showed."""
     kind = visit.form.get("kind", "")
-    queries.mark_read(visit.peer, queries.parse_kinds(kind), _number_in(visit.form, "newest") or 0)
+    newest = number_in(replace(visit, query=visit.form), "newest") or 0
+    queries.mark_read(visit.peer, queries.parse_kinds(kind), newest)
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
 
 async def show_settings(visit: Visit) -> Answer:
     """Show the notification settings, and the followed and muted threads."""
-    peer, first = visit.peer, _number_in(visit.query, "after") or 0
+    peer, first = visit.peer, number_in(visit, "after") or 0
     await peer.private.folded(FactsView.name)
     choices = await asyncio.to_thread(threads.choices_of, peer)
     end = first + PAGE_ITEMS
@@ -100,7 +99,7 @@ async def show_settings(visit: Visit) -> Answer:
 
 async def show_choice(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show whether a thread is followed or muted, with the form that changes it."""
-    thread = _thread_at(visit)
+    thread = message_at(visit)
     state = await threads.state_of(visit.peer, thread)
     texts = await asyncio.to_thread(queries.excerpts, visit.peer, [thread])
     mute = circle_of(visit.peer, visit.peer.id).choices.threads.get(thread)
@@ -120,7 +119,7 @@ async def show_choice(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def choose(visit: Visit) -> Answer:
     """Follow, mute or reset a thread."""
-    thread = _thread_at(visit)
+    thread = message_at(visit)
     try:
         await threads.choose(visit.peer, thread, visit.form.get("state", ""), visit.form)
     except ApiError as error:
@@ -130,7 +129,7 @@ async def choose(visit: Visit) -> Answer:
 
 async def send_news(visit: Visit) -> Answer:
     """Send the browser its next notification; without ``after``, only the cursor."""
-    asked = _number_in(visit.query, "after")
+    asked = number_in(visit, "after")
     after = visit.peer.log.last_no if asked is None else asked
     news, after = await news_after(visit.peer, visit.words, after, visit.now)
     body = {"news": news, "after": after, "pauseMs": PAUSE_S_MIN * 1000 if news else 0}
@@ -145,7 +144,7 @@ async def watch_unread(visit: Visit) -> JsonValue:
 async def watch_fresh(visit: Visit) -> JsonValue:
     """Return a label for the events since the page was rendered; null if there are none."""
     kind = visit.query.get("kind", "")
-    after = _number_in(visit.query, "after") or 0
+    after = number_in(visit, "after") or 0
     count = await _count(visit, (kind,) if kind in KINDS else KINDS, after)
     if count == 0:
         return None
@@ -164,19 +163,6 @@ async def _count(visit: Visit, kinds: Sequence[str], after: int) -> int:
     inbox = await inbox_of(visit.peer)
     events = (each for kind in kinds for each in queries.unread(visit.peer, inbox, kind, after))
     return len(list(islice(events, COUNTED_MAX)))
-
-
-def _thread_at(visit: Visit) -> MsgId:
-    try:
-        return message_of(visit.path["message"])
-    except ValueError as error:
-        raise ApiError("not-found", N_("This page does not exist.")) from error
-
-
-def _number_in(fields: Mapping[str, str], name: str) -> int | None:
-    text = fields.get(name, "")
-    is_number = text.isascii() and text.isdigit() and len(text) <= NUMBER_DIGITS_MAX
-    return int(text) if is_number else None
 
 
 PAGES = (

@@ -5,13 +5,12 @@ from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
 from lichen.apps.moderation import api, queries, service
-from lichen.feed.message import FeedId
 from lichen.node.app import finish
 from lichen.node.errors import ApiError
 from lichen.node.moderating.mutes import terms_of
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
-from lichen.node.paths import feed_of
 from lichen.node.peer import Peer
+from lichen.node.posts.asking import feed_at
 from lichen.people.hiding.rules import threshold
 from lichen.words import N_
 
@@ -44,7 +43,7 @@ async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show by whom and why somebody is hidden, and the forms to mute or block them."""
-    peer, feed = visit.peer, _feed_at(visit)
+    peer, feed = visit.peer, feed_at(visit)
     circle = await queries.own_circle(peer)
     if feed == peer.id:
         return Moved("/moderation")
@@ -62,7 +61,7 @@ async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show whom somebody's block list would hide, and the form to subscribe to it."""
-    peer, feed, part = visit.peer, _feed_at(visit), _part(visit)
+    peer, feed, part = visit.peer, feed_at(visit), _part(visit)
     circle = await queries.own_circle(peer)
     if feed == peer.id:
         return Moved("/moderation")
@@ -83,7 +82,7 @@ async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show what removing a feed would delete, and the forms to block and remove it."""
-    peer, feed = visit.peer, _feed_at(visit)
+    peer, feed = visit.peer, feed_at(visit)
     await queries.own_circle(peer)  # refuses a public token
     if feed == peer.id:
         return Moved("/moderation")
@@ -117,7 +116,7 @@ async def show_storage(visit: Visit, error: ApiError | None = None) -> Answer:
 async def decide(path: str, show: Show, visit: Visit) -> Answer:
     """Perform the action of a form; on failure, show the page again with the input."""
     act = visit.form.get("act", "")
-    feed = _feed_at(visit) if "feed" in visit.path else visit.form.get("id", "")
+    feed = feed_at(visit) if "feed" in visit.path else visit.form.get("id", "")
     action = _actions(visit.peer, feed, visit.form).get(act)
     if action is None:
         raise ApiError("usage", N_("This form could not be read."))
@@ -155,13 +154,6 @@ def _shown(
 ) -> Shown:
     state = {"fault": error, "typed": visit.form, "is_saved": "saved" in visit.query}
     return Shown(template, {**data, **state}, 400 if error else 200)
-
-
-def _feed_at(visit: Visit) -> FeedId:
-    try:
-        return feed_of(visit.path["feed"])
-    except ValueError as error:
-        raise ApiError("not-found", N_("This page does not exist.")) from error
 
 
 def _part(visit: Visit) -> slice:

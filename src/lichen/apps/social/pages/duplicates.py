@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+from msgspec.structs import replace
+
 from lichen.apps.social.holds import holds_of
 from lichen.apps.social.pages.drafts import ANSWERS, TEXT, WARNING
 from lichen.apps.social.posts import resolve_post
@@ -9,10 +11,10 @@ from lichen.feed.message import MsgId
 from lichen.feed.refs import normalize_channel
 from lichen.node.mentions import choices_in
 from lichen.node.page import Visit, digest_of
+from lichen.node.posts.asking import number_in
 from lichen.node.posts.entries import read_entry
 from lichen.text.names import unlink_names
 
-NUMBER_DIGITS_MAX = 16
 OWN_POSTS_SEARCHED_MAX = 100
 """The number of the owner's latest messages that are searched for a duplicate."""
 
@@ -24,7 +26,7 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
     the response to the first submission was lost.
     """
     form, log, own = visit.form, visit.peer.log, visit.peer.id
-    since, last = number_of(form, "since"), log.received(own)
+    since, last = number_of(visit, "since"), log.received(own)
     if since is None or since >= last:
         return None
     answers = tuple(filter(None, [form.get(ANSWERS)]))
@@ -49,7 +51,7 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
 
 def find_held(visit: Visit, root: MsgId | None) -> str | None:
     """Return the token of the hold that is holding a form's post, or has since signed it."""
-    fingerprint, since = fingerprint_of(visit.form, root), number_of(visit.form, "since")
+    fingerprint, since = fingerprint_of(visit.form, root), number_of(visit, "since")
     for word, hold in holds_of(visit.peer).items():
         is_later = hold.stored is not None and since is not None and hold.stored.sequence > since
         if hold.fingerprint == fingerprint and (hold.is_pending or is_later):
@@ -62,11 +64,9 @@ def fingerprint_of(form: Mapping[str, str], root: MsgId | None) -> str:
     return digest_of((_typed(form, root), form.get(ANSWERS, "")))
 
 
-def number_of(form: Mapping[str, str], name: str) -> int | None:
-    """Return the whole number in a field; None for anything else."""
-    text = form.get(name, "")
-    is_number = text.isascii() and text.isdigit() and len(text) < NUMBER_DIGITS_MAX
-    return int(text) if is_number else None
+def number_of(visit: Visit, name: str) -> int | None:
+    """Return the whole number in a field of the form; None for anything else."""
+    return number_in(replace(visit, query=visit.form), name)
 
 
 def _typed(form: Mapping[str, str], root: MsgId | None) -> tuple[str | None, ...]:

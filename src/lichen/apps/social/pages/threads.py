@@ -159,7 +159,8 @@ async def show_thread(visit: Visit) -> Answer:
     if page.total == 0 and page.hidden_count == 0:
         return await show_missing(visit, key)
     items: list[Item] = [page.root, *page.items]
-    feeds = {feed for item in items for feed in feeds_in(item)}
+    feeds = {feed for item in items if isinstance(item, Entry) for feed in cards.named_in(item)}
+    feeds.update(feed for item in items if isinstance(item, Hidden) for feed in item.feeds)
     feeds.update(each.feed for each in page.participants)
     causes = causes_of(circle_of(peer, own), items) if "hidden" in visit.query else {}
     feeds |= named_by([*causes.values(), *page.causes.values()])
@@ -181,13 +182,6 @@ async def show_thread(visit: Visit) -> Answer:
     if not page.has_unread_later:
         peer.desk.mark_read(page.thread, page.newest_no)
     return answer
-
-
-def feeds_in(item: Item) -> set[FeedId]:
-    """Return the feeds that an item of a thread names."""
-    if isinstance(item, Entry):
-        return set(cards.named_in(item))
-    return set(item.feeds) if isinstance(item, Hidden) else set()
 
 
 async def show_missing(visit: Visit, key: MsgId) -> Answer:

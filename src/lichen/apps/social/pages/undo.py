@@ -145,5 +145,5 @@ async def show_wait(visit: Visit) -> Answer:
 
 async def save_wait(visit: Visit) -> Answer:
     """Set how long posts are held."""
-    holds.set_wait(visit.peer, duplicates.number_of(visit.form, "seconds"))
+    holds.set_wait(visit.peer, duplicates.number_of(visit, "seconds"))
     return Moved("/settings/writing?saved")

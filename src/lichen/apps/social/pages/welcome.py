@@ -44,17 +44,15 @@ class Steps(msgspec.Struct, frozen=True):
     """The joined rooms, each with its name."""
 
 
-async def show_welcome(visit: Visit) -> Answer:
-    """Show the steps."""
-    return await _show(visit)
-
-
 async def show_retry(visit: Visit, address: str, error: ApiError) -> Answer:
     """Show the steps with a failed address in its field, and the error."""
-    return await _show(visit, error, address)
+    return await show_welcome(visit, error, address)
 
 
-async def _show(visit: Visit, error: ApiError | None = None, address: str | None = None) -> Answer:
+async def show_welcome(
+    visit: Visit, error: ApiError | None = None, address: str | None = None
+) -> Answer:
+    """Show the steps."""
     await visit.peer.folded()
     steps = await read_steps(visit)
     draft = drafts.find_draft(visit, visit.peer.id)
@@ -124,7 +122,7 @@ async def save_own_name(visit: Visit) -> Answer:
         async with visit.peer.lock(SetName.LOCK):
             await set_name(visit.peer, SetName(own, name))
     except ApiError as error:
-        return await _show(visit, error)
+        return await show_welcome(visit, error)
     with suppress(StoreError):
         drafts.drop(visit, own)
     return Moved("/welcome")

@@ -6,6 +6,7 @@ only the feeds that this peer replicates.
 """
 
 from collections.abc import Collection, Sequence
+from typing import cast
 
 import msgspec
 
@@ -92,7 +93,13 @@ def open_profile(
     circle = circle or circle_of(store, viewer)
     face = faces(store, viewer, [feed], circle=circle)[feed]
     fields = _own_fields(store, viewer, feed)
-    follows, relation_back = _seen_from(store, feed, viewer)
+    (row,) = store.views.read(
+        "SELECT (SELECT count(*) FROM contacts WHERE source = ?1 AND value = 1 AND target != ?2),"
+        " (SELECT count(*) FROM contacts WHERE target = ?2 AND value = 1 AND source != ?1),"
+        " (SELECT value FROM contacts WHERE source = ?1 AND target = ?3 AND target != ?2)",
+        (feed_mark(feed), feed, viewer),
+    )
+    follows, followers, theirs = cast("tuple[int, int, int | None]", row)
     followed_by, in_common = followed_in_between(store, circle, feed)
     blockers = circle.follows & _blockers(store, feed)
     last = store.log.at(feed, store.log.received(feed))
@@ -107,9 +114,9 @@ def open_profile(
         other_names=_other_names(store, feed, circle),
         description=description[:DESCRIPTION_CHARACTERS_MAX] if description else None,
         image=face.image,
-        relation=Relation(circle.word_for(feed), relation_back),
+        relation=Relation(circle.word_for(feed), relation_word(theirs)),
         follows=follows,
-        followers=_count_followers(store, feed),
+        followers=followers,
         in_common=_some(in_common),
         followed_by=_some(followed_by),
         blocked_by=_some(blockers),
@@ -194,26 +201,6 @@ def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherNam
         OtherName(name, in_order[name][:FEEDS_NAMED_MAX], len(in_order[name]))
         for name in sorted(in_order, key=rank)[:OTHER_NAMES_MAX]
     )
-
-
-def _seen_from(store: Records, feed: FeedId, viewer: FeedId) -> tuple[int, str]:
-    """Return the number of a feed's follows, and its relation to the viewer."""
-    ((follows, value),) = store.views.read(
-        "SELECT (SELECT count(*) FROM contacts WHERE source = ?1 AND value = 1 AND target != ?2),"
-        " (SELECT value FROM contacts WHERE source = ?1 AND target = ?3 AND target != ?2)",
-        (feed_mark(feed), feed, viewer),
-    )
-    assert isinstance(follows, int), "a count is a number"
-    return follows, relation_word(value)
-
-
-def _count_followers(store: Records, feed: FeedId) -> int:
-    ((count,),) = store.views.read(
-        "SELECT count(*) FROM contacts WHERE target = ? AND value = 1 AND source != ?",
-        (feed, feed_mark(feed)),
-    )
-    assert isinstance(count, int), "a count is a number"
-    return count
 
 
 def followed_in_between(

@@ -68,7 +68,7 @@ def channel_page(
     name = normalize_channel(channel)
     sources = BumpSources(frozenset(), (name,) if name else (), circle.hidden_marked)
     found = bumped_threads(store, sources, before)
-    return make_page(store, circle, found, limit, _why_channel)
+    return make_page(store, circle, found, limit, lambda _circle, _sketch: Reason("channel", ()))
 
 
 def profile_page(
@@ -83,7 +83,7 @@ def profile_page(
     """Return the threads that a feed started, newest first, even if the feed is hidden."""
     circle = circle or circle_of(store, viewer)
     found = started_threads(store, feed, before)
-    return make_page(store, circle.showing(feed), found, limit, _why_profile)
+    return make_page(store, circle.showing(feed), found, limit, lambda *_: Reason("wrote", (feed,)))
 
 
 def count_fresh(
@@ -154,11 +154,3 @@ def _why_home(store: Records, sources: BumpSources, circle: Circle, sketch: Sket
         return Reason("channel", (), str(channel))
     # The reply that bumped it is older than those that a card examines.
     return Reason("replied", tuple(each.feed for each in store.log.at_numbers([sketch.newest_no])))
-
-
-def _why_profile(circle: Circle, sketch: Sketch) -> Reason:
-    return Reason("wrote", () if sketch.root_feed is None else (sketch.root_feed,))
-
-
-def _why_channel(circle: Circle, sketch: Sketch) -> Reason:
-    return Reason("channel", ())

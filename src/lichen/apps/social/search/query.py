@@ -10,6 +10,7 @@ every term. The module is pure: the time is an argument.
 import datetime as dt
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import cast
 
 import msgspec
@@ -255,12 +256,8 @@ def _read_term(parser: _Parser, text: str, is_beginning: bool, is_excluded: bool
     parser.add(Term(term, is_beginning), is_excluded=is_excluded)
 
 
-def _read_person(kind: str) -> Callable[[_Parser, str, bool], None]:
-    def read(parser: _Parser, value: str, is_excluded: bool) -> None:
-        person = "me" if value.lower() in ME else value
-        parser.add(Facet(kind, person), is_excluded=is_excluded)
-
-    return read
+def _read_person(kind: str, parser: _Parser, value: str, is_excluded: bool) -> None:
+    parser.add(Facet(kind, "me" if value.lower() in ME else value), is_excluded=is_excluded)
 
 
 def _read_channel(parser: _Parser, value: str, is_excluded: bool) -> None:
@@ -285,52 +282,41 @@ def _read_is(parser: _Parser, value: str, is_excluded: bool) -> None:
     elif value in _IS:
         parser.add(Facet("is", _IS[value]), is_excluded=is_excluded)
     elif value != "private":
-        raise _QueryError(
-            N_("{operator} does not support {value}.", operator="is:", value=value), EXAMPLES["is"]
-        )
+        raise _unsupported("is", value)
 
 
 def _read_has(parser: _Parser, value: str, is_excluded: bool) -> None:
     if value.lower() not in _HAS:
-        raise _QueryError(
-            N_("{operator} does not support {value}.", operator="has:", value=value),
-            EXAMPLES["has"],
-        )
+        raise _unsupported("has", value)
     parser.add(Facet("has", _HAS[value.lower()]), is_excluded=is_excluded)
 
 
-def _read_after(parser: _Parser, value: str, is_excluded: bool) -> None:
+def _read_date(operator: str, parser: _Parser, value: str, is_excluded: bool) -> None:
     if is_excluded:
-        raise _not_excluding("after")
-    moment = _moment(value, parser.now, "after")
-    parser.after = moment if parser.after is None else max(moment, parser.after)
-
-
-def _read_before(parser: _Parser, value: str, is_excluded: bool) -> None:
-    if is_excluded:
-        raise _not_excluding("before")
-    moment = _moment(value, parser.now, "before")
-    parser.before = moment if parser.before is None else min(moment, parser.before)
+        other = "before:" if operator == "after" else "after:"
+        raise _QueryError(N_("A date cannot be excluded."), N_("Use {other} instead.", other=other))
+    moment = _moment(value, parser.now, operator)
+    if operator == "after":
+        parser.after = max(moment, parser.after or moment)
+    else:
+        parser.before = min(moment, parser.before or moment)
 
 
 def _read_sort(parser: _Parser, value: str, is_excluded: bool) -> None:
     if value.lower() not in {NEWEST, BEST} or is_excluded:
-        raise _QueryError(
-            N_("{operator} does not support {value}.", operator="sort:", value=value),
-            EXAMPLES["sort"],
-        )
+        raise _unsupported("sort", value)
     parser.order = value.lower()
 
 
 _READERS: dict[str, Callable[[_Parser, str, bool], None]] = {
-    "author": _read_person("author"),
-    "mentions": _read_person("mentions"),
+    "author": partial(_read_person, "author"),
+    "mentions": partial(_read_person, "mentions"),
     "channel": _read_channel,
     "type": _read_type,
     "is": _read_is,
     "has": _read_has,
-    "after": _read_after,
-    "before": _read_before,
+    "after": partial(_read_date, "after"),
+    "before": partial(_read_date, "before"),
     "sort": _read_sort,
 }
 EXAMPLES: dict[str, Phrase] = {
@@ -359,11 +345,9 @@ def _moment(value: str, now: dt.datetime, operator: str) -> dt.datetime:
     return dt.datetime.fromtimestamp(moment.timestamp(), now.tzinfo) if moment.tzinfo else moment
 
 
-def _not_excluding(operator: str) -> _QueryError:
-    return _QueryError(
-        N_("A date cannot be excluded."),
-        N_("Use {other} instead.", other="before:" if operator == "after" else "after:"),
-    )
+def _unsupported(operator: str, value: str) -> _QueryError:
+    message = N_("{operator} does not support {value}.", operator=f"{operator}:", value=value)
+    return _QueryError(message, EXAMPLES[operator])
 
 
 def _merged(groups: Sequence[Sequence[Part]]) -> Iterator[tuple[Part, ...]]:
@@ -381,6 +365,5 @@ def _merged(groups: Sequence[Sequence[Part]]) -> Iterator[tuple[Part, ...]]:
 def _check(query: Query) -> None:
     if query.none_of and not query.all_of:
         raise _QueryError(
-            N_("This only says what to exclude."),
-            N_("Add a word or a person to look for."),
+            N_("This only says what to exclude."), N_("Add a word or a person to look for.")
         )

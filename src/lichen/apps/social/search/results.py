@@ -249,8 +249,10 @@ class _Search:
             places = range(start.received_no if start.written_s == 0 else 0, len(rows))
         else:
             key = (start.written_s, start.received_no)
-            places = range(bisect_right(rows, (-key[0], -key[1]), key=_backwards), len(rows))
-        for chunk in _chunks(places, at_once):
+            seen = bisect_right(rows, (-key[0], -key[1]), key=lambda row: (-row[1], -row[0]))
+            places = range(seen, len(rows))
+        for first in range(0, len(places), at_once):
+            chunk = places[first : first + at_once]
             entries = self._entries([rows[place] for place in chunk])
             for place in chunk:
                 number, at_s = rows[place]
@@ -380,11 +382,6 @@ def _sql(table: str, *, has_words: bool, is_best: bool) -> str:
     )
 
 
-def _backwards(row: tuple[int, int]) -> tuple[int, int]:
-    number, at_s = row
-    return -at_s, -number
-
-
 def _outdated(store: Records, entries: Iterable[Entry]) -> set[int]:
     """Return the ``about`` messages whose fields their author has all replaced since."""
     abouts = {}
@@ -410,8 +407,3 @@ def _outdated(store: Records, entries: Iterable[Entry]) -> set[int]:
         for number, (subject, author, sequence, fields) in abouts.items()
         if all(later.get((subject, author, field), 0) > sequence for field in fields)
     }
-
-
-def _chunks(places: range, at_once: int) -> Iterator[range]:
-    for first in range(0, len(places), at_once):
-        yield places[first : first + at_once]
