@@ -57,11 +57,11 @@ def test_loose_forms_are_accepted(visit: Any) -> None:
 def test_a_lone_surrogate_in_a_post_reaches_the_caller(visit: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, text = writer(1), "heron \ud83d"
-        anna.write(type="post", text=text, contentWarning=text)
+        anna.write(type="post", text=text)
         await house.call("social.follow", anna.id)
         await house.receive(anna)
         home, found = await Home().call(house), await Search("heron").call(house)
         assert lossless_json(home)["threads"][0]["root"]["value"]["content"]["text"] == text
-        assert lossless_json(found)["found"][0]["care"] == text
+        assert lossless_json(found)["found"][0]["message"]["value"]["content"]["text"] == text
 
     visit(scene)

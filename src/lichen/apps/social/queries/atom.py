@@ -16,14 +16,16 @@ def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:
     if is_feed_id(subject):
         page = Page(limit=limit, newest_first=True)
         return [] if subject in circle.blocks else peer.views.by_author(subject, page, kind="post")
-    source, key = (
-        ("social_threads WHERE is_post = 1 AND thread", message_mark(subject))
-        if is_msg_id(subject)
-        else ("social_channels WHERE channel", subject[1:])
-    )
-    rows = peer.views.read(
-        f"SELECT received_no FROM {source} = ?"  # noqa: S608 (constant SQL)
-        " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
-        (key, circle.hidden_marked, limit),
-    )
+    if is_msg_id(subject):
+        rows = peer.views.read(
+            "SELECT received_no FROM social_threads WHERE thread = ? AND is_post = 1"
+            " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
+            (message_mark(subject), circle.hidden_marked, limit),
+        )
+    else:
+        rows = peer.views.read(
+            "SELECT received_no FROM social_channels WHERE channel = ?"
+            " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
+            (subject[1:], circle.hidden_marked, limit),
+        )
     return peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])

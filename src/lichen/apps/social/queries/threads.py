@@ -1,8 +1,7 @@
 """Queries for threads, as one viewer sees them."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from typing import cast
+from collections.abc import Collection, Iterator, Sequence
 
 import msgspec
 
@@ -120,7 +119,7 @@ def open_thread(
         thread=thread,
         asked=key,
         title=title_of(root) if root and thread not in hidden else "",
-        root=Gap(thread) if root is None else Hidden(1, (root.feed,)) if thread in hidden else root,
+        root=_root_item(thread, root, hidden),
         items=tuple(items[start : start + limit]),
         first=start,
         length=len(items),
@@ -133,7 +132,7 @@ def open_thread(
             Participant(feed, count)
             for feed, count in Counter(entry.feed for entry in shown).items()
         ),
-        outer=root.place.root if root and root.place.root != root.key else None,
+        outer=_outer(root),
         side_threads=_side_threads(store, thread, ordered),
         newest_no=max(
             (entry.received_no for entry in ordered if entry.feed not in circle.hidden), default=0
@@ -271,31 +270,61 @@ def _read_replies(
 
     If there are too many, the newest are read; hidden replies never displace visible ones.
     """
-    mark, rows_max = message_mark(thread), THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
-    replies = "FROM social_threads WHERE thread = ?1 AND role > 0"
-    newest = "ORDER BY received_no DESC LIMIT ?2"
-    rows = store.views.read(f"SELECT received_no, feed {replies} {newest}", (mark, rows_max))
+    rows_max = THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
+    rows = _replies(store, thread, rows_max)
     marks = set(map(feed_mark, blocks))
-    shown = [row for row in rows if row[1] not in marks]
-    hidden = [row for row in rows if row[1] in marks]
+    shown = [number for number, feed in rows if feed not in marks]
+    hidden = [number for number, feed in rows if feed in marks]
     hidden_count, count = len(hidden), len(rows)
     if count == rows_max:
         # Replies of one kind may lie behind very many of the other.
-        is_hidden, blocked = "feed IN (SELECT value FROM json_each(?3))", as_marks(blocks)
-        shown, hidden = (
-            store.views.read(
-                f"SELECT received_no {replies} AND {by} {newest}", (mark, most, blocked)
-            )
-            for by, most in (
-                (f"NOT {is_hidden}", THREAD_MESSAGES_MAX),
-                (is_hidden, HIDDEN_MESSAGES_MAX),
-            )
+        blocked = as_marks(blocks)
+        shown = _replies_of(store, thread, blocked, "NOT IN", THREAD_MESSAGES_MAX)
+        hidden = _replies_of(store, thread, blocked, "IN", HIDDEN_MESSAGES_MAX)
+        hidden_count, count = _count_replies(store, thread, blocked)
+    numbers = shown[:THREAD_MESSAGES_MAX] + hidden[:HIDDEN_MESSAGES_MAX]
+    return [read_entry(one) for one in store.log.at_numbers(numbers)], hidden_count, count
+
+
+def _replies(store: Records, thread: MsgId, rows_max: int) -> list[tuple[int, object]]:
+    """Return the newest replies of a thread, each with the mark of its author."""
+    return [
+        (number, feed)
+        for number, feed in store.views.read(
+            "SELECT received_no, feed FROM social_threads WHERE thread = ? AND role > 0"
+            " ORDER BY received_no DESC LIMIT ?",
+            (message_mark(thread), rows_max),
         )
-        sql = f"SELECT count(*) FILTER (WHERE {is_hidden}), count(*) {replies} LIMIT ?2"
-        hidden_count, count = cast("tuple[int, int]", store.views.read(sql, (mark, 1, blocked))[0])
-    chosen = shown[:THREAD_MESSAGES_MAX] + hidden[:HIDDEN_MESSAGES_MAX]
-    found = store.log.at_numbers([cast("int", row[0]) for row in chosen])
-    return [*map(read_entry, found)], hidden_count, count
+        if isinstance(number, int)
+    ]
+
+
+def _replies_of(
+    store: Records, thread: MsgId, blocked: str, condition: str, rows_max: int
+) -> list[int]:
+    """Return the newest replies of a thread by feeds that are, or are not, blocked."""
+    return [
+        number
+        for (number,) in store.views.read(
+            "SELECT received_no FROM social_threads WHERE thread = ? AND role > 0"  # noqa: S608
+            f" AND feed {condition} (SELECT value FROM json_each(?))"
+            " ORDER BY received_no DESC LIMIT ?",
+            (message_mark(thread), blocked, rows_max),
+        )
+        if isinstance(number, int)
+    ]
+
+
+def _count_replies(store: Records, thread: MsgId, blocked: str) -> tuple[int, int]:
+    """Return the number of replies by hidden feeds, and the total number."""
+    ((hidden, total),) = store.views.read(
+        "SELECT count(*) FILTER (WHERE feed IN (SELECT value FROM json_each(?))), count(*)"
+        " FROM social_threads WHERE thread = ? AND role > 0",
+        (blocked, message_mark(thread)),
+    )
+    assert isinstance(hidden, int), "a count is a number"
+    assert isinstance(total, int), "a count is a number"
+    return hidden, total
 
 
 def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
@@ -317,6 +346,19 @@ def _window_start(
         if not isinstance(item, Hidden) and item.key == key:
             return max(0, min(place - limit // 2, last))
     return last if unread is None else max(0, min(unread - min(READ_SHOWN, limit - 1), last))
+
+
+def _root_item(thread: MsgId, root: Entry | None, hidden: Collection[MsgId]) -> Item:
+    if root is None:
+        return Gap(thread)
+    return Hidden(1, (root.feed,)) if thread in hidden else root
+
+
+def _outer(root: Entry | None) -> MsgId | None:
+    """Return the thread in which the root of a side thread is a reply."""
+    if root is None or root.place.root == root.key:
+        return None
+    return root.place.root
 
 
 def _side_threads(store: Records, thread: MsgId, entries: Sequence[Entry]) -> dict[MsgId, int]:
