@@ -23,12 +23,13 @@ from pathlib import Path
 import apsw
 import msgspec
 
+from lichen.web.live import ask
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
 import queries
 
-from lichen.apps.social.search.asking import ask
 from lichen.apps.social.search.view import SearchView
 from lichen.feed.identity import parse_secret_file
 from lichen.store.schema import delete_database

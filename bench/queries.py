@@ -34,6 +34,8 @@ from typing import Any
 
 import msgspec
 
+from lichen.people.faces import lookalikes
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
@@ -43,15 +45,15 @@ from lichen_peer import LichenPeer
 
 from lichen.apps import all_apps
 from lichen.apps.social.content import parse_vote
-from lichen.apps.social.reading import people, profiles, threads, timeline
-from lichen.apps.social.reading.entries import read_entry
-from lichen.apps.social.reading.reactions import reactions
+from lichen.apps.social.queries import people, profiles, threads, timeline
+from lichen.apps.social.queries.reactions import reactions
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus import generate_corpus
 from lichen.node.app import views_of
 from lichen.people.circle import circle_of, read_circle
+from lichen.sdk.posts.entries import read_entry
 from lichen.store.binding import read_binding
 from lichen.store.log import Stored
 from lichen.store.schema import delete_database
@@ -233,7 +235,7 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
         circle = circle_of(store, own)
         return (
             profiles.open_profile(store, own, about.author, circle=circle),
-            profiles.lookalikes(store, own, about.author, circle=circle),
+            lookalikes(store, own, about.author, circle=circle),
             timeline.profile_page(store, own, about.author, circle=circle),
         )
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.service import NAMES_ASKED_MAX
+from lichen.apps.social.names import NAMES_ASKED_MAX
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
@@ -139,4 +139,4 @@ def test_messages_have_no_names(lichen: Lichen, client: Any) -> None:
     client.answers["social.thread"] = []
     assert lichen("thread", "%AwMD").code == Exit.DONE
     assert not client.asked("social.byName")
-    assert client.asked("social.thread") == [(MESSAGE,)]
+    assert client.asked("social.thread") == [({"id": MESSAGE},)]

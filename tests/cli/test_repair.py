@@ -14,7 +14,7 @@ import apsw
 import orjson
 import pytest
 
-from lichen.apps.mirror import keeper
+from lichen.apps.mirror import replicator
 from lichen.cli.exits import Exit
 from lichen.daemon import LOCK_POLL_S
 from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
@@ -216,7 +216,7 @@ def test_what_dies_instead_of_coming_back_is_reported(
 
     begin(peer, lichen)
     peer.corrupt(11)
-    source = keeper.LoneKeeper.source
+    source = replicator.LoneKeeper.source
 
     async def and_kill(self: Any, name: str, *args: Any) -> Any:
         peer.process.kill()

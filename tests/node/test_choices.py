@@ -11,7 +11,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.cli.main import run
 from lichen.feed.message import FeedId
 from lichen.gossip import events
-from lichen.gossip.choices import Choice, Choices, Why
+from lichen.gossip.status import Choice, Choices, Why
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings
 from lichen.node.neighbours.reasons import REASONS, advice

@@ -6,7 +6,9 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
-from lichen.apps.mirror import app, blobs, keeper
+from lichen.apps.mirror import app, replicator
+from lichen.apps.mirror import replicator as blobs
+from lichen.apps.mirror import replicator as keeper
 from lichen.node.offline import sync
 from lichen.node.work import at_work
 

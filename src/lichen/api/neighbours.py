@@ -6,7 +6,7 @@ from collections.abc import Callable
 from lichen.api.call import OwnCall
 from lichen.api.saved_settings import save_setting
 from lichen.feed.canonical import JsonValue
-from lichen.gossip.choices import Choice
+from lichen.gossip.status import Choice
 from lichen.node.app import Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.neighbours.reasons import (

@@ -14,9 +14,8 @@ from math import inf
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.gossip.events import FeedsSought
+from lichen.gossip.events import FeedsSought as FeedsKept
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
-from lichen.gossip.further.events import FeedsKept
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.logs import log

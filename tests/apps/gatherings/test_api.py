@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.apps.gatherings import api
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 
 SWAP = {"title": "Swap", "start": "2131-05-17T18:30", "zone": "UTC"}

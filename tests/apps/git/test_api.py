@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.apps.git import api
 from lichen.apps.git.issues import api as issues
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 
 REFUSED = [

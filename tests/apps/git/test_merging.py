@@ -133,7 +133,7 @@ def test_a_public_token_does_not_undo_a_private_block(
         await house.receive()
         while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (there is no event for it)
             await asyncio.sleep(0.01)
-        seen = await open_mirror(PublicOnlooker(house.service, APP), made.repo)
+        seen = await open_mirror(PublicScriptPeer(house.service, APP), made.repo)
         assert other.id not in seen.resolved.pushed
 
     visit(scene)

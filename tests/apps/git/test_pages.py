@@ -8,6 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.api.tokens import create_token
 from lichen.apps.git.issues.pages import PAGES as ISSUE_PAGES
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.pages.routes import PAGES

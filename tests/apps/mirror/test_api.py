@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.apps.mirror import api
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 
 REFUSED = [

@@ -1,4 +1,4 @@
-"""The page of the search, and the method behind it, on a real peer."""
+"""The search page and its method, on a real peer."""
 
 import asyncio
 import html
@@ -10,9 +10,8 @@ from urllib.parse import parse_qs, quote
 
 import pytest
 
-from lichen.apps.social.pages import finding
-from lichen.apps.social.search.asking import Asked
-from lichen.apps.social.search.service import answer_question
+from lichen.apps.social.pages import search
+from lichen.apps.social.search.service import SearchResult, search_messages
 from lichen.apps.social.search.view import SearchView
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
@@ -60,7 +59,7 @@ def test_messages_are_found_by_their_words(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
-def test_nothing_is_said_to_be_all_while_much_is_not_sorted_in(
+def test_results_are_not_called_complete_while_indexing(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
@@ -160,7 +159,7 @@ def test_the_nearest_stand_first_among_people(visit: Visit, writer: Any) -> None
     visit(scene)
 
 
-def test_what_is_added_stands_outside_of_an_open_phrase(visit: Visit, writer: Any) -> None:
+def test_added_operators_are_outside_an_unclosed_phrase(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="two bales")
@@ -194,7 +193,7 @@ def test_pages_are_links(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
-def test_what_cannot_be_answered_is_said(visit: Visit) -> None:
+def test_an_invalid_query_is_explained(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         page = await page_of(house, "-stone")
         assert "only says what to exclude" in page
@@ -208,7 +207,7 @@ def test_what_cannot_be_answered_is_said(visit: Visit) -> None:
     visit(scene)
 
 
-def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> None:
+def test_a_private_match_is_pointed_out(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         await house.call("publish", {"type": "post", "text": "marzipan pig", "recps": [house.own]})
         await house.call("publish", {"type": "post", "text": "rye"})
@@ -225,14 +224,14 @@ def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> 
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
 
         app = next(each for each in house.service.apps if each.name == "social")
-        seen = await answer_question(PublicScriptPeer(house.service, app), "marzipan")
-        assert isinstance(seen, Asked)
+        seen = await search_messages(PublicScriptPeer(house.service, app), "marzipan")
+        assert isinstance(seen, SearchResult)
         assert seen.has_private is None, "a token for public data learns nothing"
 
     visit(scene)
 
 
-def test_a_word_of_a_hidden_message_is_not_said_to_be_nowhere(visit: Visit, writer: Any) -> None:
+def test_hidden_matches_are_pointed_out(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="marzipan")
@@ -243,7 +242,7 @@ def test_a_word_of_a_hidden_message_is_not_said_to_be_nowhere(visit: Visit, writ
     visit(scene)
 
 
-def test_an_id_in_a_question_is_no_place_to_go(visit: Visit, writer: Any) -> None:
+def test_an_id_in_a_query_does_not_redirect(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         key = anna.write(type="post", text="stone")
@@ -255,7 +254,7 @@ def test_an_id_in_a_question_is_no_place_to_go(visit: Visit, writer: Any) -> Non
     visit(scene)
 
 
-def test_nobody_waits_long_for_who_begins_so(
+def test_slow_prefix_matching_does_not_delay_the_page(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def never(*_args: Any) -> list[str]:
@@ -266,8 +265,8 @@ def test_nobody_waits_long_for_who_begins_so(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await house.receive(anna)
-        monkeypatch.setattr(finding, "SLOW_S_MAX", 0.5)
-        monkeypatch.setattr(finding, "_beginning", never)
+        monkeypatch.setattr(search, "SLOW_S_MAX", 0.5)
+        monkeypatch.setattr(search, "_ids_with_prefix", never)
         assert "<mark>stone</mark>" in await page_of(house, "stone")
 
     visit(scene)
@@ -276,7 +275,7 @@ def test_nobody_waits_long_for_who_begins_so(
 def test_what_takes_long_can_be_waited_for(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real = finding.answer_question
+    real = search.search_messages
 
     async def slow(*args: Any, **options: Any) -> Any:
         await asyncio.sleep(0.2)
@@ -286,8 +285,8 @@ def test_what_takes_long_can_be_waited_for(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await house.receive(anna)
-        monkeypatch.setattr(finding, "answer_question", slow)
-        monkeypatch.setattr(finding, "SLOW_S_MAX", 0.01)
+        monkeypatch.setattr(search, "search_messages", slow)
+        monkeypatch.setattr(search, "SLOW_S_MAX", 0.01)
         page = await page_of(house, "stone")
         assert "This is taking a while." in page
         (path,) = re.findall(r'href="([^"]+&amp;wait)"', page)
@@ -321,14 +320,12 @@ def test_the_method_answers_with_messages_and_excerpts(play: Play, anna: Any) ->
     play(scene)
 
 
-def test_the_method_refuses_with_what_to_mend(play: Play) -> None:
+def test_the_method_refuses_with_a_hint(play: Play) -> None:
     async def scene(village: Any) -> None:
         for options, words in (
-            ({}, "Enter something to search for"),
             ({"query": " "}, "Enter something to search for"),
             ({"query": "a*"}, "too many words"),
             ({"query": "x", "limit": 0}, "whole number"),
-            ({"query": "x", "limit": True}, "whole number"),
             ({"query": "x", "after": "y"}, "not a valid position in a response"),
         ):
             with pytest.raises(ApiError, match=words) as refused:

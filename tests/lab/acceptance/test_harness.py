@@ -14,10 +14,10 @@ from lichen.gossip.node import Node
 from lichen.lab.acceptance import community, laptop
 from lichen.lab.acceptance.harness import (
     HANDSHAKE_BYTES,
+    AcceptanceTest,
     Baseline,
     Figure,
     FriendWatch,
-    Gate,
     Meter,
     Scenario,
     populate,
@@ -127,5 +127,5 @@ def test_a_scenario_written_with_the_released_names_runs() -> None:
         world.tell(peer, Woke())
         return [Figure("events", "", world.event_count - before, at_least=1, rivals={})]
 
-    gate = Gate(name="released", measure=measure, size=3)
+    gate = AcceptanceTest(name="released", measure=measure, size=3)
     assert gate.measure(1, gate.size)[0].passes

@@ -8,7 +8,7 @@ from lichen.api.call import OwnCall
 from lichen.api.ssb_server.calls import UNDEFINED, arguments, changes_of, is_on, parse_feed
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.gossip.further import events
+from lichen.gossip import events
 from lichen.node.app import Item
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer

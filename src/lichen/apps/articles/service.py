@@ -1,39 +1,196 @@
-"""The ``articles.`` methods."""
+"""Listing, reading and publishing articles: the ``articles.`` methods."""
 
 import asyncio
+import hashlib
 from collections.abc import AsyncIterator
 
-from lichen.apps.articles.reading import find_article, list_articles, read_text
-from lichen.apps.articles.writing import publish_article
-from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, Method, answer, source
-from lichen.node.values import to_json
+import msgspec
+
+from lichen.apps.articles.api import (
+    Article,
+    ArticleText,
+    GetArticle,
+    ListArticles,
+    PublishArticle,
+    Published,
+    State,
+)
+from lichen.apps.articles.content import LINES, TEXT_BYTES_MAX, TYPE, blob_of, line_of
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.formats.classic import draft_units
+from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
+from lichen.feed.refs import blob_id_from_bytes, is_blob_id
+from lichen.feed.texts import TextError, decode_text
+from lichen.node.errors import ApiError
+from lichen.node.net.blobs import ADDED, SENT
+from lichen.node.peer import Peer
+from lichen.people.circle import Circle, circle_of
+from lichen.people.mutes import Cause
+from lichen.sdk.methods import method_table
+from lichen.sdk.posts.answers import published
+from lichen.sdk.posts.asking import Options, find_entry
+from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.posts.linking import Linked, link_text
+from lichen.store.views.queries import EVERYTHING, Page
+from lichen.text.excerpts import first_words
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+PAGE_ARTICLES = 20
+LOOKED_AT_MAX = 200
+"""The most articles read for one page, in case most are deleted or hidden."""
+MENTIONS_MAX = 100
+"""The most mentions tried in the message; fewer fit. The others remain links in the text."""
 
 
-async def publish(call: Call) -> JsonValue:
-    """Publish an article: ``{title, text, summary, people, dryRun}``."""
-    return await publish_article(call.peer, call.options())
+async def find_article(peer: Peer, key: str | None) -> Article:
+    """Return an article. Raises ApiError."""
+    entry = await find_entry(peer, key)
+    if entry.type != TYPE:
+        raise ApiError("not-found", N_("The message {id} is not an article.", id=entry.key))
+    return _article(peer, entry)
 
 
-async def get(call: Call) -> JsonValue:
-    """Return ``{article, state, text}`` for ``{id}``; peers are asked for a missing text."""
-    article = await find_article(call.peer, call.options().get("id"))
-    state, text = await read_text(call.peer, article, asks=True)
-    return {"article": to_json(article), "state": state, "text": text}
+def list_articles(
+    peer: Peer, before: int | None, *, shows_hidden: bool = False
+) -> tuple[list[Article], int | None]:
+    """Return a page of articles, last received first, and the cursor of the next page."""
+    circle = circle_of(peer, peer.id)
+    messages = peer.views.by_type(TYPE, Page(LOOKED_AT_MAX, before=before or EVERYTHING))
+    found: list[Article] = []
+    for entry in map(read_entry, messages):
+        is_shown = shows_hidden or not circle.cause_of(entry.feed, entry.content)
+        if is_shown and entry.change != "deleted":
+            if len(found) == PAGE_ARTICLES:
+                return found, entry.received_no + 1
+            found.append(_article(peer, entry))
+    return found, messages[-1].received_no if len(messages) == LOOKED_AT_MAX else None
 
 
-async def stream(call: Call) -> AsyncIterator[JsonValue]:
-    """Stream all articles without their texts, last received first."""
-    await call.peer.folded()
+def cause_of(circle: Circle, article: Article) -> Cause | None:
+    """Return why an article is hidden; None if it is not."""
+    text = f"{article.title}\n{article.summary}\n{article.content_warning}"
+    return circle.cause_of(article.author, {"text": text})
+
+
+async def read_text(peer: Peer, article: Article, *, asks: bool = False) -> tuple[State, str]:
+    """Return the text. A missing one is requested if its feed is replicated, or with ``asks``."""
+    if article.blob is None:
+        return "deleted" if article.is_deleted else "unreadable", ""
+    if (peer.blobs.size(article.blob) or 0) > TEXT_BYTES_MAX:
+        return "large", ""
+    data = await peer.blobs.read(article.blob, 0, TEXT_BYTES_MAX)
+    if data is None:
+        if not (asks or peer.is_kept(article.author)):
+            return "unasked", ""
+        peer.blobs.want(article.blob)
+        return "asked", ""
+    try:
+        return "here", decode_text(data).replace("\r\n", "\n")
+    except TextError:
+        return "unreadable", ""
+
+
+def _article(peer: Peer, entry: Entry) -> Article:
+    return Article(
+        entry.key,
+        entry.feed,
+        entry.shown_ms,
+        line_of(entry.content, "title"),
+        line_of(entry.content, "summary"),
+        line_of(entry.content, "contentWarning"),
+        blob_of(entry.content, "blog"),
+        blob_of(entry.content, "thumbnail"),
+        is_deleted=entry.change == "deleted",
+        is_checked=peer.log.is_checked(entry.stored),
+    )
+
+
+async def publish_article(peer: Peer, request: PublishArticle) -> Published:
+    """Store the text durably, then publish its message, unless it equals the owner's last one."""
+    options: Options = {"people": {**request.people}, "dryRun": request.dry_run}
+    linked = await link_text(peer, _checked_text(request), options)
+    data = _encode(linked.said.text)
+    blob = blob_id_from_bytes(hashlib.sha256(data).digest())
+    mentions = linked.mentions[:MENTIONS_MAX]
+    content: dict[str, JsonValue] = {
+        "type": TYPE,
+        "title": clean_line(request.title, LINES["title"]),
+        "summary": clean_line(request.summary, LINES["summary"]) or first_words(linked.said.text),
+        "blog": blob,
+        "mentions": mentions,
+    }
+    while mentions and draft_units(encode_compact(content).encode(), 10**9) > TEXT_UNITS_MAX:
+        mentions.pop()
+    has_key = peer.key_guard.check([content, linked.said.text])
+    if request.dry_run:
+        return msgspec.convert({"content": content, **linked.describe()}, Published)
+    async with peer.lock("articles"):
+        await peer.blobs.add(data, is_shared=False)
+        await peer.folded("index")
+        last = peer.views.by_author(peer.id, Page(1), kind=TYPE)
+        is_new = not last or read_entry(last[0]).content != content
+        (stored,) = await peer.publish([content]) if is_new else last
+    peer.blobs.share(blob)
+    linked.share(peer)
+    _offer_files(peer, linked)
+    if has_key:
+        peer.key_guard.allow(False)
+    return msgspec.convert({"id": stored.key, **published(stored if is_new else None)}, Published)
+
+
+def _offer_files(peer: Peer, linked: Linked) -> None:
+    """Offer the owner's files in the text to any peer: the message may not list them all."""
+    for mention in linked.mentions:
+        blob = mention.get("link") if isinstance(mention, dict) else None
+        if is_blob_id(blob) and peer.blobs.mark(blob) == SENT:
+            peer.blobs.set_mark(blob, ADDED)
+
+
+def _checked_text(request: PublishArticle) -> str:
+    if request.recps:
+        raise ApiError("usage", N_("An article is public; it has no recipients."))
+    if not (clean_line(request.title, LINES["title"]) and request.text.strip()):
+        raise ApiError("usage", N_("An article needs a title and text."))
+    if len(request.title) > LINES["title"] or len(request.summary) > LINES["summary"]:
+        words = N_(
+            "The title can have {title} characters, and the summary {summary}.",
+            title=LINES["title"],
+            summary=LINES["summary"],
+        )
+        raise ApiError("usage", words)
+    return _encode(request.text.replace("\r\n", "\n")).decode()
+
+
+def _encode(text: str) -> bytes:
+    data = text.encode("utf-8", "replace")
+    if len(data) > TEXT_BYTES_MAX:
+        raise ApiError(
+            "limit",
+            N_(
+                "The text has {size} bytes; the limit is {most}.",
+                size=len(data),
+                most=TEXT_BYTES_MAX,
+            ),
+            N_("Shorten it, or publish it in several parts."),
+        )
+    return data
+
+
+async def get_article(peer: Peer, request: GetArticle) -> ArticleText:
+    """Return an article with its text."""
+    article = await find_article(peer, request.id)
+    return ArticleText(article, *await read_text(peer, article, asks=True))
+
+
+async def stream_articles(peer: Peer, _request: ListArticles) -> AsyncIterator[Article]:
+    """Stream all articles without their texts."""
+    await peer.folded()
     before: int | None = 0
     while before is not None:
-        articles, before = await asyncio.to_thread(list_articles, call.peer, before)
+        articles, before = await asyncio.to_thread(list_articles, peer, before)
         for article in articles:
-            yield to_json(article)
+            yield article
 
 
-METHODS: dict[str, Method] = {
-    "articles.publish": answer(publish),
-    "articles.get": answer(get, reads="always"),
-    "articles.list": source(stream, reads="always"),
-}
+METHODS = method_table(publish_article, get_article, stream_articles)

@@ -26,7 +26,7 @@ from lichen.apps.gatherings.queries import (
 )
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.attachments.attaching import label_of
+from lichen.node.attachments.files import label_of
 from lichen.node.attachments.pictures import prepare_picture
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch, digest_of

@@ -19,7 +19,7 @@ from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
 from lichen.words import N_
 
 LOOK_S = 1.0

@@ -20,7 +20,6 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.values import to_json
 from lichen.people.abouts import link_of
 from lichen.sdk.methods import method_table
 from lichen.store.views.queries import EVERYTHING

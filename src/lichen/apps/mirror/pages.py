@@ -8,7 +8,6 @@ from lichen.apps.mirror.replicator import Replicator
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.values import to_json

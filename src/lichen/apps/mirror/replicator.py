@@ -19,7 +19,6 @@ from lichen.apps.mirror.tallies import Tallies
 from lichen.apps.mirror.view import ListsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId
-from lichen.node.app import finish, to_json
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.peer import Peer

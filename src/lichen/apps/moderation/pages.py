@@ -1,75 +1,54 @@
-"""Moderation in a browser: what is hidden, one person, a block list, and what feeds take."""
+"""The moderation pages: hidden items, one person, a block list, and disk usage."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
-from lichen.apps.moderation import deciding, reading
-from lichen.feed.message import FeedId
+from lichen.apps.moderation import api, queries, service
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
-from lichen.node.paths import feed_of
 from lichen.node.peer import Peer
 from lichen.node.values import finish
 from lichen.people.mutes import threshold
 from lichen.sdk.moderation.mutes import terms_of
+from lichen.sdk.posts.asking import feed_at
 from lichen.words import N_
 
 PAGE_PEOPLE = 40
-"""People on one page."""
 NAMED_MAX = 8
-"""People by whom something without a name is told."""
+"""The most people listed to identify a nameless conversation or account."""
 MEGABYTE = 1_000_000
 
-
-async def _set_limit(peer: Peer, form: deciding.Options) -> None:
-    typed = str(form.get("megabytes", "")).strip()
-    is_number = typed.isdecimal() and len(typed) < 10
-    await peer.storage.limit.change(int(typed) * MEGABYTE if is_number else None)
-
-
-ACTS: dict[str, Callable[[Peer, deciding.Options], Awaitable[object]]] = {
-    "mute": deciding.mute,
-    "unmute": deciding.unmute,
-    "block": deciding.block,
-    "unblock": deciding.unblock,
-    "remove": deciding.remove,
-    "limit": _set_limit,
-    "compact": lambda peer, _form: finish(peer.storage.compact()),
-    "list": deciding.set_list,
-    "shown": deciding.set_shown,
-    "threshold": deciding.set_threshold,
-}
 
 Show = Callable[[Visit, ApiError | None], Awaitable[Answer]]
 
 
-async def show_all(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show who and what is hidden, and whose blocks count."""
+async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show who and what is hidden, and whose blocks apply."""
     peer, part = visit.peer, _part(visit)
-    circle = await reading.own_circle(peer)
-    chosen, causes = circle.choices, await asyncio.to_thread(reading.causes_in, circle)
-    people = await asyncio.to_thread(reading.explain, peer, circle, causes[part])
+    circle = await queries.own_circle(peer)
+    chosen, causes = circle.choices, await asyncio.to_thread(queries.causes_in, circle)
+    people = await asyncio.to_thread(queries.explain, peer, circle, causes[part])
     named = {feed for each in people for feed in (each.feed, *each.cause.named)}
     data = {
         "people": people,
         "next_first": part.stop if part.stop < len(causes) else None,
         "choices": chosen,
-        "threads": await asyncio.to_thread(reading.muted_threads, peer, circle),
+        "threads": await asyncio.to_thread(queries.muted_threads, peer, circle),
         "threshold": threshold(len(circle.follows)),
         "faces": await peer.faces(named | chosen.lists | chosen.shown),
     }
-    return _shown(visit, "moderation/all.html", data, fault)
+    return _shown(visit, "moderation/all.html", data, error)
 
 
-async def show_person(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show by whom and why somebody is hidden, and the forms to mute or block them."""
-    peer, feed = visit.peer, _feed_at(visit)
-    circle = await reading.own_circle(peer)
+    peer, feed = visit.peer, feed_at(visit)
+    circle = await queries.own_circle(peer)
     if feed == peer.id:
         return Moved("/moderation")
     cause = circle.cause_of(feed)
-    people = await asyncio.to_thread(reading.explain, peer, circle, [cause] if cause else [])
+    people = await asyncio.to_thread(queries.explain, peer, circle, [cause] if cause else [])
     data = {
         "feed": feed,
         "hidden": people[0] if people else None,
@@ -77,34 +56,34 @@ async def show_person(visit: Visit, fault: ApiError | None = None) -> Answer:
         "is_shown": feed in circle.choices.shown,
         "faces": await peer.faces([feed, *(cause.by if cause else ())]),
     }
-    return _shown(visit, "moderation/person.html", data, fault)
+    return _shown(visit, "moderation/person.html", data, error)
 
 
-async def show_list(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show whom somebody's block list would hide, and the form to subscribe to it."""
-    peer, feed, part = visit.peer, _feed_at(visit), _part(visit)
-    circle = await reading.own_circle(peer)
+    peer, feed, part = visit.peer, feed_at(visit), _part(visit)
+    circle = await queries.own_circle(peer)
     if feed == peer.id:
         return Moved("/moderation")
-    effects = await asyncio.to_thread(reading.effects_of, peer, circle, feed)
-    listed = await asyncio.to_thread(reading.with_reasons, peer, feed, [*effects.items()][part])
+    effects = await asyncio.to_thread(queries.effects_of, peer, circle, feed)
+    listed = await asyncio.to_thread(queries.with_reasons, peer, feed, [*effects.items()][part])
     data = {
         "feed": feed,
         "listed": listed,
-        "count": [*effects.values()].count(reading.NEW),
+        "count": [*effects.values()].count(queries.NEW),
         "next_first": part.stop if part.stop < len(effects) else None,
         "is_subscribed": feed in circle.choices.lists,
         "is_blocked": feed in circle.blocks,
         "is_kept": peer.is_kept(feed),
         "faces": await peer.faces([feed, *(each.feed for each in listed)]),
     }
-    return _shown(visit, "moderation/list.html", data, fault)
+    return _shown(visit, "moderation/list.html", data, error)
 
 
-async def show_removal(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show what goes with somebody's feed, and the forms to block and remove it."""
-    peer, feed = visit.peer, _feed_at(visit)
-    await reading.own_circle(peer)  # refuses a public token
+async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show what removing a feed would delete, and the forms to block and remove it."""
+    peer, feed = visit.peer, feed_at(visit)
+    await queries.own_circle(peer)  # refuses a public token
     if feed == peer.id:
         return Moved("/moderation")
     removal = await peer.storage.preview(feed)
@@ -115,13 +94,13 @@ async def show_removal(visit: Visit, fault: ApiError | None = None) -> Answer:
         "named_max": NAMED_MAX,
         "faces": await peer.faces([feed, *named]),
     }
-    return _shown(visit, "moderation/remove.html", data, fault)
+    return _shown(visit, "moderation/remove.html", data, error)
 
 
-async def show_storage(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show the largest feeds, the limit per feed, and the space that can be given back."""
+async def show_storage(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show the largest feeds, the limit per feed, and the disk space that can be reclaimed."""
     peer, part = visit.peer, _part(visit)
-    await reading.own_circle(peer)  # refuses a public token
+    await queries.own_circle(peer)  # refuses a public token
     feeds = await peer.storage.largest(part.stop + 1)
     data = {
         "feeds": feeds[part],
@@ -131,34 +110,50 @@ async def show_storage(visit: Visit, fault: ApiError | None = None) -> Answer:
         "unused_bytes": peer.storage.unused_bytes(),
         "faces": await peer.faces(each.id for each in feeds[part]),
     }
-    return _shown(visit, "moderation/storage.html", data, fault)
+    return _shown(visit, "moderation/storage.html", data, error)
 
 
 async def decide(path: str, show: Show, visit: Visit) -> Answer:
-    """Do what a form of a page asks; if that fails, show the page with what was typed."""
-    act = ACTS.get(visit.form.get("act", ""))
-    if act is None:
+    """Perform the action of a form; on failure, show the page again with the input."""
+    act = visit.form.get("act", "")
+    feed = feed_at(visit) if "feed" in visit.path else visit.form.get("id", "")
+    action = _actions(visit.peer, feed, visit.form).get(act)
+    if action is None:
         raise ApiError("usage", N_("This form could not be read."))
-    about = {"id": _feed_at(visit)} if "feed" in visit.path else {}
     try:
-        await act(visit.peer, {**visit.form, **about})
-    except ApiError as fault:
-        return await show(visit, fault)
+        await action()
+    except ApiError as error:
+        return await show(visit, error)
     return Moved(f"{path.format_map(visit.path)}?saved")
 
 
+def _actions(
+    peer: Peer, feed: str, form: Mapping[str, str]
+) -> dict[str, Callable[[], Awaitable[object]]]:
+    """Return the action for each value of a form's ``act``."""
+    word, reason, until = form.get("word"), form.get("reason", ""), form.get("until", "")
+    is_on, is_private = bool(form.get("on", True)), bool(form.get("private"))
+    size = form.get("megabytes", "").strip()
+    limit = int(size) * MEGABYTE if size.isdecimal() and len(size) < 10 else None
+    return {
+        "mute": lambda: service.mute(peer, api.Mute(feed, word, reason, until)),
+        "unmute": lambda: service.unmute(peer, api.Unmute(feed, word)),
+        "block": lambda: service.block(peer, api.Block(feed, reason, is_private)),
+        "unblock": lambda: service.unblock(peer, api.Unblock(feed)),
+        "remove": lambda: service.remove(peer, service.Remove(feed, reason, is_private)),
+        "list": lambda: service.set_list(peer, api.SetList(feed, is_on)),
+        "shown": lambda: service.set_shown(peer, api.SetShown(feed, is_on)),
+        "threshold": lambda: service.set_threshold(peer, api.SetThreshold(is_on)),
+        "limit": lambda: peer.storage.limit.change(limit),
+        "compact": lambda: finish(peer.storage.compact()),
+    }
+
+
 def _shown(
-    visit: Visit, template: str, data: Mapping[str, object], fault: ApiError | None
+    visit: Visit, template: str, data: Mapping[str, object], error: ApiError | None
 ) -> Shown:
-    state = {"fault": fault, "typed": visit.form, "is_saved": "saved" in visit.query}
-    return Shown(template, {**data, **state}, 400 if fault else 200)
-
-
-def _feed_at(visit: Visit) -> FeedId:
-    try:
-        return feed_of(visit.path["feed"])
-    except ValueError as error:
-        raise ApiError("not-found", N_("This page does not exist.")) from error
+    state = {"fault": error, "typed": visit.form, "is_saved": "saved" in visit.query}
+    return Shown(template, {**data, **state}, 400 if error else 200)
 
 
 def _part(visit: Visit) -> slice:

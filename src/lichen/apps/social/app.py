@@ -1,22 +1,22 @@
-"""The social app as the peer takes it: its views, its methods, its pages, its types of messages."""
+"""The definition of the social app."""
 
 from collections import ChainMap
 from collections.abc import Mapping
 
-from lichen.apps.social.holding import UNDO_METHODS, hold_posts
+from lichen.apps.social.holds import hold_posts
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, Kind, Place
 from lichen.node.later import later
-from lichen.text.excerpts import first_line as first_words
+from lichen.text.excerpts import first_line
 from lichen.words import N_
 
 
 def _title(content: Mapping[str, JsonValue]) -> str:
-    """Return the first words of what is said; where the author asks for care, that alone."""
-    said = map(content.get, ("contentWarning", "text", "name", "description"))
-    return next((first_words(text) for text in said if isinstance(text, str) and text), "")
+    """Return the first words of a content, or of its content warning if it has one."""
+    texts = map(content.get, ("contentWarning", "text", "name", "description"))
+    return next((first_line(text) for text in texts if isinstance(text, str) and text), "")
 
 
 APP = App(
@@ -25,14 +25,13 @@ APP = App(
     views=(ThreadsView(), ChannelsView(), VotesView(), SearchView()),
     private_views=(PrivateSearchView(),),
     private_pages=("/search", "/message/{message}"),
-    newest_posts=later("lichen.apps.social.reading.atom:newest_posts"),
+    newest_posts=later("lichen.apps.social.queries.atom:newest_posts"),
     work=hold_posts,
     methods=ChainMap(
         later("lichen.apps.social.service:METHODS"),
-        later("lichen.apps.social.listing:PEOPLE_METHODS"),
-        later("lichen.apps.social.search.service:SEARCH_METHODS"),
-        later("lichen.apps.social.home:HOME_METHODS"),
-        UNDO_METHODS,
+        later("lichen.apps.social.people:METHODS"),
+        later("lichen.apps.social.search.service:METHODS"),
+        later("lichen.apps.social.home:METHODS"),
     ),
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),
@@ -54,4 +53,4 @@ APP = App(
     ),
 )
 SOCIAL_APP = APP
-"""Its name in the first release."""
+"""The released name of ``APP``."""

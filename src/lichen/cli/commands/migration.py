@@ -30,7 +30,7 @@ from lichen.node.home import (
 )
 from lichen.node.migration.config import read_config, served_folder
 from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
-from lichen.node.migration.predecessor import WAITING, fork_warning, never_again, owner_of
+from lichen.node.migration.predecessor import WAITING, never_again, owner_of
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
 
@@ -58,7 +58,7 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
 def warn_at_start(out: Output, service: Service) -> None:
     """Print the warnings for a user who migrates from ssb-server."""
     served, home = service.settings.ssb_folder, service.home
-    first = fork_warning(service)
+    first = service.predecessors.fork_warning()
     # A served folder holds the secret even if ssb-server never ran there.
     if warning := first or (served and never_again(served)):
         warn_or_log(out, WORDS.tell(warning))

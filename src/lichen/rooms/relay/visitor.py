@@ -7,7 +7,7 @@ from time import monotonic
 import orjson
 
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.ping import PingBall
+from lichen.gossip.exchange.ping import PingCall
 from lichen.node.net.links import Link, LinkOwner
 from lichen.rooms import limits
 from lichen.rooms.token_bucket import TokenBucket

@@ -56,7 +56,7 @@ class _WithoutDrafts(PrivateMessages):
 
     @property
     def drafts(self) -> PrivateDrafts:
-        return PrivateDrafts(self._service.keyring, _ReadOnlyDesk(self._service.store.local.desk))
+        return PrivateDrafts(self._context.keyring, _ReadOnlyDesk(self._context.store.local.desk))
 
 
 class _Sealed(_WithoutDrafts):
@@ -97,7 +97,7 @@ class PublicScriptPeer(ScriptPeer):
     @property
     def private(self) -> PrivateMessages:
         """Return private messages that never decrypt. Reading their tables raises ApiError."""
-        return _Sealed(self._service)
+        return _Sealed(self._service.context)
 
     @property
     def groups(self) -> Groups:

@@ -8,10 +8,10 @@ import msgspec
 
 from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
-from lichen.cli.command import OPENS_DATA, command, limit_option, section, usage_error
+from lichen.cli.command import DATA_EXITS, command, command_group, limit_option, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.output import Output
 from lichen.cli.publishing import check_files, dry_run_option, encoding_option, read_stdin
 from lichen.cli.session import Session, text_member
@@ -21,8 +21,8 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import encode_compact
 from lichen.node.times import local_zone
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
-PUBLISHES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
+PUBLISHES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
 _OPTIONS = (
     click.option("--start", metavar="TIME", help=_("Date and time, such as 2031-05-17 18:30.")),
     click.option("--end", metavar="TIME", help=_("Date and time, or a time alone such as 21:00.")),
@@ -64,19 +64,19 @@ async def list_command(
     Times are in the time zone of this computer. Gatherings without a date are only in "newest".
     """
     async with session.client() as client:
-        key = None if after is None else await resolve(client, after, MESSAGE)
+        key = None if after is None else await resolve_id(client, after, MESSAGE)
         request = msgspec.structs.asdict(api.List(which, limit, key))
         page = await since.page(client, api.List.METHOD, request, "startMs")
         found = msgspec.convert(page, list[api.Gathering])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
-        session.out.words(_("No gatherings in this list. Announce one: lichen gathering new"))
+        session.out.info(_("No gatherings in this list. Announce one: lichen gathering new"))
     elif len(found) == limit:
         more = _("There may be more: lichen gathering list {list} --after {id}")
         if since.ms is not None:
             more = _("There may be more. Add: --after {id}")
-        session.out.words(more.format(list=which, id=found[-1].id))
+        session.out.info(more.format(list=which, id=found[-1].id))
 
 
 @command("show", examples=("lichen gathering show %Kwa6Ey",), exits=FINDS)
@@ -84,10 +84,10 @@ async def list_command(
 async def show_command(session: Session, gathering: str) -> None:
     """Show a gathering and who attends."""
     async with session.client() as client:
-        one = await api.Get(await resolve(client, gathering, MESSAGE)).call(client)
+        one = await api.Get(await resolve_id(client, gathering, MESSAGE)).call(client)
         names = Names(client)
         await names.learn([one.host, *one.editors, *one.attendees])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     span, local_span = (
         times.format_span(WORDS, one.start_ms, one.end_ms, zone)
         for zone in (one.zone, times.local_zone())
@@ -126,10 +126,10 @@ async def reminders_command(session: Session, before: str | None, dismiss: bool)
     """List the gatherings you attend that start soon or have started."""
     async with session.client() as client:
         found = await api.Reminders(before, dismiss).call(client)
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
-        session.out.words(_("No reminder is due."))
+        session.out.info(_("No reminder is due."))
 
 
 @command(
@@ -145,10 +145,10 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
     Without ID: the upcoming ones and those of the last 30 days. Those you attend have an alarm.
     """
     async with session.client() as client:
-        key = None if gathering is None else await resolve(client, gathering, MESSAGE)
+        key = None if gathering is None else await resolve_id(client, gathering, MESSAGE)
         request = api.Calendar(key, attending, WORDS.language)
         text = "".join([piece async for piece in request.stream(client)])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     if session.out.is_json:
         session.out.line_of_json({"calendar": text})
     else:
@@ -268,7 +268,7 @@ def _print_time(out: Output, published: api.Published) -> None:
         if start := fields.get(START):
             end_ms = fields[END].epoch_ms if END in fields else None
             span = times.format_span(WORDS, start.epoch_ms, end_ms, start.text)
-            out.words(f"{_('When')}: {span}")
+            out.info(f"{_('When')}: {span}")
 
 
 def _find_file(name: str | None) -> str:
@@ -286,7 +286,7 @@ async def _write(session: Session, request: api.WriteRequest, encoding: str | No
         request.description = read_stdin(encoding)
     async with session.client() as client:
         if isinstance(request, api.Edit):
-            request.id = await resolve(client, request.id, MESSAGE)
+            request.id = await resolve_id(client, request.id, MESSAGE)
         if path:
             request.image = text_member(await client.call("blobs.attach", {"path": path}), "link")
         published = await request.call(client)
@@ -295,7 +295,7 @@ async def _write(session: Session, request: api.WriteRequest, encoding: str | No
 
 async def _attend(session: Session, request: api.Attend) -> None:
     async with session.client() as client:
-        request.id = await resolve(client, request.id, MESSAGE)
+        request.id = await resolve_id(client, request.id, MESSAGE)
         published = await request.call(client)
     _print_result(session.out, published, request.dry_run)
 
@@ -308,11 +308,11 @@ def _print_result(out: Output, published: api.Published, is_dry_run: bool) -> No
         out.value(published, "\n".join(lines))
         _print_time(out, published)
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
-        out.words(words.format(count=WORDS.number(len("".join(lines).encode()))))
+        out.info(words.format(count=WORDS.number(len("".join(lines).encode()))))
     else:
         out.value(published, published.id)
         _print_time(out, published)
-        out.words(_("Published. Show it: lichen gathering show {id}").format(id=published.id))
+        out.info(_("Published. Show it: lichen gathering show {id}").format(id=published.id))
 
 
 gathering_command = command_group(

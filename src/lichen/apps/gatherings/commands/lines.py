@@ -5,6 +5,6 @@ from lichen.cli.app import Content, NameLookup
 from lichen.cli.words import _
 
 
-def gathering_line(content: Content, _author: str, _names: Naming) -> str:
+def gathering_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe the announcement of a gathering, with its title on a second line."""
     return (_("announces a gathering") + "\n" + title_of(content)).strip()

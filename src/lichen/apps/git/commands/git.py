@@ -24,7 +24,7 @@ from lichen.apps.git.commands.working_copy import (
 from lichen.apps.git.content import Repo
 from lichen.apps.git.process import find_git
 from lichen.apps.git.remote.checks import check_version
-from lichen.cli.command import command, limit_option, section, usage_error
+from lichen.cli.command import command, command_group, limit_option, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.session import Session
@@ -121,14 +121,14 @@ def _announce(session: Session, repo: Repo, remote: str | None) -> None:
         remote = url
     elif session.named_home:
         local_git("config", "lichen.home", str(session.home.directory))
-    session.out.words(_("Published. Push to it: git push {remote} HEAD").format(remote=remote))
+    session.out.info(_("Published. Push to it: git push {remote} HEAD").format(remote=remote))
     _check_path(session)
 
 
 def _check_path(session: Session) -> None:
     if shutil.which("git-remote-ssb") is None:
         words = _("Git cannot find git-remote-ssb. Add this folder to PATH: {path}")
-        session.out.words(words.format(path=sysconfig.get_path("scripts")))
+        session.out.info(words.format(path=sysconfig.get_path("scripts")))
 
 
 @command("clone", examples=("lichen git clone notes", "lichen git clone %Kwa6Ey work"), exits=EXITS)
@@ -216,11 +216,9 @@ def _end_page(
     session: Session, items: Sequence[Repo | api.LoggedPush], limit: int, if_empty: str
 ) -> None:
     if not items:
-        session.out.words(if_empty)
+        session.out.info(if_empty)
     elif len(items) == limit:
-        session.out.words(
-            _("For more, add: --before {number}").format(number=items[-1].received_no)
-        )
+        session.out.info(_("For more, add: --before {number}").format(number=items[-1].received_no))
 
 
 @command("list", examples=("lichen git list", "lichen git list --kept --json"), exits=EXITS)
@@ -334,7 +332,7 @@ async def who_command(
     session.out.value(who, "\n".join(lines))
     for feed in who.withheld:
         words = _("Not all pushes by {who} were fetched. To get them: lichen git sync --from {id}")
-        session.out.words(words.format(who=names.name(feed), id=feed))
+        session.out.info(words.format(who=names.name(feed), id=feed))
 
 
 @command("sync", examples=("lichen git sync --replicas 2",), exits=(*EXITS, Exit.PARTLY_DONE))
@@ -375,7 +373,7 @@ async def sync_command(
             raise ApiError("unreachable", _("Copies need a running peer. Run lichen start."))
         request.authors = await resolve_feeds(client, authors)
         if replicas:
-            session.out.words(_("Waiting for other peers to confirm their copies…"))
+            session.out.info(_("Waiting for other peers to confirm their copies…"))
         async for state in request.stream(client):
             if isinstance(state, api.Progress):
                 print_phrases(session, state.progress)
@@ -389,7 +387,7 @@ async def sync_command(
     )
     session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
     if len(holders) < replicas:
-        session.out.words(
+        session.out.info(
             _("Too few copies. Connect to more friends, or to a pub that follows you.")
         )
     return Exit.DONE if state.is_complete and len(holders) >= replicas else Exit.PARTLY_DONE

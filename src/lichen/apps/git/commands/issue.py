@@ -19,8 +19,8 @@ from lichen.apps.git.issues import api
 from lichen.apps.git.issues.api import IssueWithRevisions
 from lichen.apps.git.issues.content import LIKE, Change
 from lichen.apps.git.issues.rules import Event, Issue, Revision
-from lichen.cli.command import LichenCommand, command, limit_option, section, usage_error
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.command import LichenCommand, command, command_group, limit_option, usage_error
+from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.publishing import read_stdin
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
@@ -56,7 +56,7 @@ def _message_text(
     try:
         yield text
     except ApiError:
-        session.out.words(_("Your text was:") + f"\n\n{text}\n")
+        session.out.info(_("Your text was:") + f"\n\n{text}\n")
         raise
 
 
@@ -228,7 +228,7 @@ async def list_command(
     )
     async with session.client() as client:
         if request.assignee:
-            request.assignee = await resolve(client, request.assignee, FEED)
+            request.assignee = await resolve_id(client, request.assignee, FEED)
         page = await since.page(client, request.METHOD, asdict(request), "createdMs")
         found = msgspec.convert(page, list[Issue])
         names = Names(client)
@@ -249,9 +249,9 @@ async def list_command(
         ]
         out.table(("ID", _("State"), _("Author"), _("Labels"), _("Title")), rows)
     else:
-        out.words(_("Nothing found."))
+        out.info(_("Nothing found."))
     if len(found) == limit:
-        out.words(_("For more, add: --before {number}").format(number=found[-1].received_no))
+        out.info(_("For more, add: --before {number}").format(number=found[-1].received_no))
 
 
 @command("show", examples=("lichen git issue show %Kwa6Ey",), exits=EXITS)

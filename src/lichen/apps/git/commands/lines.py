@@ -2,19 +2,19 @@
 
 from lichen.apps.git.content import HEADS, listed
 from lichen.apps.git.issues.content import title_of
-from lichen.cli.app import Content, Naming
+from lichen.cli.app import Content, NameLookup
 from lichen.cli.session import text_member
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import _
 
 
-def git_repo_line(content: Content, _author: str, _names: Naming) -> str:
+def git_repo_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a new repository or fork, with its name on a second line."""
     does = _("forks a repository") if content.get("upstream") else _("creates a repository")
     return f"{does}\n{text_member(content, 'name')}".strip()
 
 
-def git_update_line(content: Content, _author: str, _names: Naming) -> str:
+def git_update_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a push: its refs, then the titles of its commits."""
     refs = content.get("refs")
     if not refs and (head := clean_line(text_member(content, "head").removeprefix(HEADS), 60)):
@@ -26,16 +26,16 @@ def git_update_line(content: Content, _author: str, _names: Naming) -> str:
     return "\n".join([_("pushes to {names}").format(names=names), *titles])
 
 
-def issue_line(content: Content, _author: str, _names: Naming) -> str:
+def issue_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a new issue, with its title on a second line."""
     return f"{_('opens an issue')}\n{title_of(content)}"
 
 
-def pull_request_line(content: Content, _author: str, _names: Naming) -> str:
+def pull_request_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a new pull request, with its title on a second line."""
     return f"{_('opens a pull request')}\n{title_of(content)}"
 
 
-def issue_edit_line(_content: Content, _author: str, _names: Naming) -> str:
+def issue_edit_line(_content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a change of an issue."""
     return _("changes an issue or pull request")

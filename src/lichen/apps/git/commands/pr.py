@@ -12,7 +12,7 @@ from lichen.apps.git.commands.issue import id_argument, text_options
 from lichen.apps.git.commands.working_copy import EXITS, local_git, print_phrases, resolve_repo
 from lichen.apps.git.issues import api
 from lichen.apps.git.process import find_git
-from lichen.cli.command import command, section, usage_error
+from lichen.cli.command import command, command_group, usage_error
 from lichen.cli.session import Session
 from lichen.cli.terminal import clean_block, clean_line
 from lichen.cli.words import _

@@ -7,9 +7,9 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from lichen.apps.git.process import find_git
-from lichen.cli.command import OPENS_DATA, usage_error
+from lichen.cli.command import DATA_EXITS, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, resolve
+from lichen.cli.ids import FEED, resolve_id
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -17,9 +17,9 @@ from lichen.feed.message import FeedId
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
-EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
+EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
 
 
 def local_git(*arguments: str) -> str | None:
@@ -57,12 +57,12 @@ def resolve_repo(given: str | None) -> str:
 
 async def resolve_feeds(client: "Client", texts: Iterable[str]) -> list[FeedId]:
     """Resolve names, ids or id prefixes of people. Raises ApiError."""
-    return [FeedId(await resolve(client, each, FEED)) for each in texts]
+    return [FeedId(await resolve_id(client, each, FEED)) for each in texts]
 
 
 def print_phrases(session: Session, phrases: list[JsonValue]) -> None:
     """Print the phrases of a result, and translate them in place for ``--json``."""
     for index, phrase in enumerate(phrases):
         text = WORDS.tell(parse_phrase(phrase) or str(phrase))
-        session.out.words(text)
+        session.out.info(text)
         phrases[index] = text

@@ -24,7 +24,8 @@ from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.node.posts.linking import Linked, link_text
+from lichen.node.values import to_json
+from lichen.sdk.posts.linking import Linked, link_text
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -26,9 +26,9 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import Options, message_at, number_in
-from lichen.node.posts.forms import TextForm, Typed
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
+from lichen.sdk.posts.asking import Options, message_at, number_in
+from lichen.sdk.posts.forms import TextForm, Typed
 from lichen.store.views.queries import EVERYTHING
 from lichen.text.lines import split_commas
 

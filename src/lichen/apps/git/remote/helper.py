@@ -22,7 +22,6 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 
 from lichen.api.socket_client import running_peer
 from lichen.apps.git.remote import checks
-from lichen.node.api.calling import running_peer
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings, find_home
 from lichen.node.logs import log

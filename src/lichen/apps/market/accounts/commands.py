@@ -1,7 +1,5 @@
 """The ``market account`` commands."""
 
-from lichen.cli.ids import resolve_id
-
 from collections.abc import Iterator
 from decimal import Decimal
 
@@ -14,7 +12,7 @@ from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
 from lichen.cli.command import DATA_EXITS, command, command_group, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.private_groups import find_group
 from lichen.cli.session import Session, text_member

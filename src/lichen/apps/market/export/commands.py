@@ -1,7 +1,5 @@
 """The ``market export`` command."""
 
-from lichen.cli.ids import resolve_id
-
 import os
 from pathlib import Path
 
@@ -11,7 +9,7 @@ from lichen.apps.market.export.api import ExportMarket
 from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
 from lichen.cli.files import atomic_file, refuse_existing
-from lichen.cli.ids import MESSAGE
+from lichen.cli.ids import MESSAGE, resolve_id
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _

@@ -1,7 +1,5 @@
 """``market nearby``, ``offer``, ``have``, ``need``, ``renew`` and ``withdraw``."""
 
-from lichen.cli.ids import resolve_id
-
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -16,7 +14,7 @@ from lichen.apps.market.offers.content import KINDS, WAYS, Offer
 from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names
+from lichen.cli.ids import MESSAGE, Names, resolve_id
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import check_files, dry_run_option
 from lichen.cli.session import Session, text_member

@@ -47,7 +47,7 @@ async def _change(
     session: Session, kind: type[api.ChangeRequest], who: Sequence[str], *, is_list: bool
 ) -> None:
     async with session.client() as client:
-        ids = [await resolve(client, each, FEED) for each in who]
+        ids = [await resolve_id(client, each, FEED) for each in who]
         result = await kind(ids, is_list).call(client)
     same = _("Nothing to change; nothing was published.")
     session.out.value(result, _("Your choice is saved.") if result.changed else same)
@@ -58,7 +58,7 @@ async def _change(
 async def list_command(session: Session, who: str | None) -> None:
     """Show what is mirrored here, or somebody's published list."""
     async with session.client() as client:
-        owner, names = None if who is None else await resolve(client, who, FEED), Names(client)
+        owner, names = None if who is None else await resolve_id(client, who, FEED), Names(client)
         entries = [each async for each in api.List(owner).stream(client)]
         status = None if owner else await api.SetQuota().call(client)
         await names.learn(entry.id for entry in entries)
@@ -75,9 +75,9 @@ async def list_command(session: Session, who: str | None) -> None:
         session.out.value(entry, "\n".join([title, *map(indented, lines)]))
     session.out.flush()
     if not entries:
-        session.out.words(_("No feeds are listed."))
+        session.out.info(_("No feeds are listed."))
     if status:
-        session.out.words("\n".join(texts.status_lines(WORDS, status)))
+        session.out.info("\n".join(texts.status_lines(WORDS, status)))
 
 
 @command(
@@ -107,7 +107,7 @@ async def publish_command(session: Session, daily: bool | None, dry_run: bool) -
 async def copies_command(session: Session, who: str | None) -> None:
     """Show who holds a copy of your feed, or of another one."""
     async with session.client() as client:
-        feed, names = None if who is None else await resolve(client, who, FEED), Names(client)
+        feed, names = None if who is None else await resolve_id(client, who, FEED), Names(client)
         copies = await api.GetCopies(feed).call(client)
         await names.learn(holder.id for holder in copies.holders)
     lines = [texts.copies_text(WORDS, copies)]
@@ -136,12 +136,12 @@ async def quota_command(
     session.out.value(status, "\n".join(texts.status_lines(WORDS, status)))
 
 
-def mirror_line(_content: Content, _author: str, _names: Naming) -> str:
+def mirror_line(_content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a change of somebody's list."""
     return _("updates their list of mirrored feeds")
 
 
-mirror_command = section(
+mirror_command = command_group(
     "mirror",
     SUMMARY,
     *(add_command, remove_command, list_command),

@@ -1,7 +1,5 @@
 """The ``private`` command, which lists and shows conversations."""
 
-from lichen.cli.ids import resolve_id
-
 from typing import TYPE_CHECKING
 
 import click
@@ -9,7 +7,7 @@ import click
 from lichen.apps.private import api
 from lichen.cli.command import DATA_EXITS, PAGE_MAX, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names
+from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.rendering import first_words, indented, local_time
 from lichen.cli.session import Session

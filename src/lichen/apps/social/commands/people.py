@@ -1,19 +1,31 @@
-"""``follow``, ``unfollow`` and ``block``: what one says about others."""
+"""``people``, ``follow``, ``unfollow`` and ``block``."""
 
 import click
 
+from lichen.apps.social.api import (
+    PEOPLE_KINDS,
+    Block,
+    ContactRequest,
+    Follow,
+    ListedPerson,
+    ListPeople,
+    Unfollow,
+)
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
-from lichen.cli.command import DATA_EXITS, command
+from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, resolve_id
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.ids import resolve_id as resolve
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import dry_run_option, report_published
 from lichen.cli.removal import block_and_remove
-from lichen.cli.retry import offer_retry
+from lichen.cli.retry import offer_retry as giving_back
 from lichen.cli.session import Session
-from lichen.cli.words import _
+from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
+LIMIT_DEFAULT = 50
 
 
 @command("follow", examples=("lichen follow @8UlX9W", "lichen follow @anna"), exits=EXITS)
@@ -24,7 +36,7 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 
     Everybody can see whom you follow. If you already follow the feed, nothing is published.
     """
-    await _relate(session, "social.follow", who, is_dry_run, _("Next: lichen peers, lichen log"))
+    await _relate(session, Follow, who, is_dry_run, _("Next: lichen peers, lichen log"))
 
 
 @command("unfollow", examples=("lichen unfollow @anna",), exits=EXITS)
@@ -32,7 +44,7 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 @dry_run_option
 async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None:
     """Unfollow or unblock a feed. Messages already fetched are kept."""
-    await _relate(session, "social.unfollow", who, is_dry_run, "")
+    await _relate(session, Unfollow, who, is_dry_run, "")
 
 
 @command(
@@ -65,14 +77,85 @@ async def block_command(
             asked = {**more, "id": await resolve_id(client, who, FEED), "dryRun": is_dry_run}
             report_published(session.out, await client.call("moderation.block", {**asked}), "")
         return
-    await _relate(session, "social.block", who, is_dry_run, _("Undo: lichen unfollow ID"))
+    await _relate(session, Block, who, is_dry_run, _("Undo: lichen unfollow ID"))
 
 
 async def _relate(
-    session: Session, method: str, who: str, is_dry_run: bool, next_step: str
+    session: Session, request: type[ContactRequest], who: str, is_dry_run: bool, next_step: str
 ) -> None:
-    with offer_retry(session, method.removeprefix("social."), who, is_dry_run=is_dry_run):
+    with giving_back(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
         async with session.client() as client:
-            feed = await resolve_id(client, who, FEED)
-            answer = await client.call(method, {"id": feed, "dryRun": is_dry_run})
+            feed = await resolve(client, who, FEED)
+            answer = await request(feed, dry_run=is_dry_run).call(client)
     report_published(session.out, answer, next_step)
+
+
+@command(
+    "people",
+    examples=(
+        "lichen people",
+        "lichen people --name ann                 # Anna, Mary Ann",
+        "lichen people followers --limit 10",
+        "lichen people mutual --of anna",
+        "lichen people kept",
+        "lichen people nearby --json | jq -r '.people[].id'",
+    ),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+)
+@click.argument("kind", type=click.Choice(tuple(PEOPLE_KINDS)), default="follows", metavar="[LIST]")
+@click.option("--of", metavar="ID", help=_("Show the list of this person instead of yours."))
+@click.option(
+    "--name", metavar="TEXT", help=_("Only people with a word in their name that begins like this.")
+)
+@limit_option(LIMIT_DEFAULT)
+@click.option(
+    "--before", type=int, metavar="NUMBER", help=_("Continue where the previous list ended.")
+)
+async def people_command(
+    session: Session, kind: str, of: str | None, name: str | None, limit: int, before: int | None
+) -> int:
+    """List people, the most recently followed or blocked first.
+
+    follows: whom you follow. followers: who follows you. nearby: whom the people you follow follow.
+    blocked: whom you block, also privately. friends: who follows you back. suggested: whom to
+    follow. kept: everybody whose messages you keep, by storage used.
+
+    With --of: follows, followers, friends, mutual (friends of you both) and introducers (their
+    followers whom you follow).
+
+    With --json, the output is one object, as returned by social.people. Exit code 4: nobody found.
+    """
+    async with session.client() as client:
+        feed = None if of is None else await resolve(client, of, FEED)
+        page = await ListPeople(kind, feed, name or "", limit, before).call(client)
+        if session.out.is_json:
+            session.out.line_of_json(page)
+        else:
+            names = Names(client)
+            await names.learn(ref for each in page.people for ref in (each.id, *each.introduced_by))
+            for person in page.people:
+                session.out.text(_render(person, names))
+            if page.before is not None:
+                session.out.info(_("For more, add: --before {number}").format(number=page.before))
+            elif not page.people:
+                session.out.info(_("Nobody."))
+            await warn_if_incomplete(session.out, client)
+    return Exit.DONE if page.people else Exit.NOT_FOUND
+
+
+def _render(person: ListedPerson, names: Names) -> str:
+    line = names.name(person.id)
+    if person.looks_like:
+        line = f"{line} ({_('look-alike')})"
+    if person.message_bytes:
+        messages, files = WORDS.size(person.message_bytes), WORDS.size(person.file_bytes or 0)
+        words = _("{name}: {messages} of messages, {files} of files")
+        return words.format(name=line, messages=messages, files=files)
+    if person.is_blocked_privately:
+        return _("{name}, blocked privately").format(name=line)
+    if person.theirs == "follows":
+        return _("{name}, follows you").format(name=line)
+    if person.introduced_by:
+        who = ", ".join(map(names.name, person.introduced_by))
+        return _("{name}, followed by {people}").format(name=line, people=who)
+    return line

@@ -1,17 +1,94 @@
-"""``thread``: what people have said to each other."""
+"""``home``, ``channels`` and ``thread``."""
 
 import click
+import msgspec
 
-from lichen.apps.social.commands.home import cause_line
-from lichen.cli.command import DATA_EXITS, command
+from lichen.apps.social.api import (
+    ALL,
+    FILTERS,
+    Home,
+    HomeThread,
+    ListChannels,
+    Subscribe,
+    Thread,
+    lossless_json,
+)
+from lichen.cli.command import DATA_EXITS, command, limit_option, usage_error
+from lichen.cli.command import DATA_EXITS as OPENS_DATA
 from lichen.cli.exits import Exit
 from lichen.cli.ids import MESSAGE, Names, resolve_id
 from lichen.cli.notices import warn_if_incomplete
+from lichen.cli.output import Output
+from lichen.cli.publishing import report_published
 from lichen.cli.rendering import INDENT, show_messages, written_ms
 from lichen.cli.session import Session, member, text_member
 from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import short_id
-from lichen.cli.words import _
+from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.words import WORDS, _
+from lichen.people.mutes import Cause
+
+before_option = click.option(
+    "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue an earlier list.")
+)
+
+
+@command(
+    "home",
+    examples=("lichen home", "lichen home --show nearby", "lichen home --json | jq -r .thread"),
+    exits=OPENS_DATA,
+)
+@click.option(
+    "--show",
+    type=click.Choice(FILTERS, case_sensitive=False),
+    help=_("Whose threads; nearby means friends of friends."),
+)
+@click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
+@limit_option(12)
+@before_option
+@since_option
+async def home_command(
+    session: Session, since: Since, show: str | None, hidden: bool, limit: int, before: int | None
+) -> None:
+    """Show the threads of people you follow, friends of friends and your channels, and why."""
+    out, request = session.out, Home(show or ALL, hidden, limit, before, since.ms)
+    async with session.client() as client:
+        page, names = await request.call(client), Names(client)
+        own = text_member(await client.call("whoami"), "id")
+        for each in page.threads:
+            out.value(lossless_json(each), out.style(await _reason_line(each, names, own), "dim"))
+            if not out.is_json and each.root:
+                await show_messages(out, names, [each.root])
+        _end(out, page.older_before, is_empty=not page.threads)
+        await warn_if_incomplete(out, client)
+
+
+@command(
+    "channels",
+    examples=("lichen channels", "lichen channels --subscribe bread"),
+    exits=(*OPENS_DATA, Exit.UNREACHABLE),
+)
+@click.option("--subscribe", metavar="NAME", help=_("Show this channel on Home."))
+@click.option("--unsubscribe", metavar="NAME", help=_("End the subscription."))
+@before_option
+async def channels_command(
+    session: Session, subscribe: str | None, unsubscribe: str | None, before: int | None
+) -> None:
+    """List your channels, then the others by their newest post. Subscriptions are public."""
+    if subscribe is not None and unsubscribe is not None:
+        raise usage_error(_("Give either --subscribe or --unsubscribe."))
+    async with session.client() as client:
+        if subscribe is not None or unsubscribe is not None:
+            request = Subscribe(subscribe or unsubscribe or "", bool(subscribe))
+            report_published(session.out, await request.call(client), "")
+            return
+        page = await ListChannels(before).call(client)
+        found = [*page.subscribed, *page.others]
+        for each in found:
+            posts = "99+" if each.posts > 99 else each.posts
+            state = "  " + _("subscribed") if each.is_subscribed else ""
+            session.out.value(each, f"{posts:>4}  #{clean_line(each.name)}{state}")
+        _end(session.out, page.older_before, is_empty=not found)
+        await warn_if_incomplete(session.out, client)
 
 
 @command(
@@ -30,16 +107,15 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
     async with session.client() as client:
         key = await resolve_id(client, message, MESSAGE)
         names = Names(client)
-        async for item in client.source(
-            "social.thread", {"id": key, "hidden": True} if hidden else key
-        ):
+        async for item in Thread(key, hidden).stream(client):
             if not since.includes(written_ms(item)):
                 continue
             if member(item, "isMissing"):
                 gap = _("··· {id} is missing").format(id=short_id(text_member(item, "key")))
                 session.out.value(item, INDENT + gap + "\n")
             elif why := member(item, "hidden"):
-                gap = _("··· hidden; --hidden shows it.") + " " + await cause_line(why, names)
+                cause = await _cause_line(msgspec.convert(why, Cause), names)
+                gap = _("··· hidden; --hidden shows it.") + " " + cause
                 session.out.value(item, INDENT + gap + "\n")
             else:
                 content = member(item, "value", "content")
@@ -47,3 +123,33 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
                     content["title"] = member(item, "title")
                 await show_messages(session.out, names, [item])
         await warn_if_incomplete(session.out, client)
+
+
+async def _cause_line(cause: Cause, names: Names) -> str:
+    return cause.sentence(WORDS).format(people=await _named(cause.named, names))
+
+
+async def _named(feeds: tuple[str, ...], names: Names) -> str:
+    await names.learn(feeds)
+    return ", ".join(map(names.name, feeds))
+
+
+async def _reason_line(thread: HomeThread, names: Names, own: str) -> str:
+    reason, count = thread.reason, thread.replies
+    people, by = await _named(reason.feeds, names), await _named(reason.by, names)
+    parts = [reason.sentence(WORDS, own).format(people=people, by=by, channel=f"#{reason.channel}")]
+    if count:
+        parts.append(WORDS.ngettext("{n} reply", "{n} replies", count).format(n=count))
+    if thread.hidden:
+        parts.append(await _cause_line(thread.hidden, names))
+    if not thread.root:
+        parts.append(_("··· {id} is missing").format(id=short_id(thread.thread)))
+    return clean_line(" · ".join(parts))
+
+
+def _end(out: Output, before: int | None, *, is_empty: bool) -> None:
+    out.flush()
+    if before:
+        out.info(_("For older items add: --before {n}").format(n=before))
+    elif is_empty:
+        out.info(_("Nothing here yet"))

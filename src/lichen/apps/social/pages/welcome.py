@@ -1,91 +1,88 @@
-"""The first page: a list of steps that ticks itself off while it is open."""
+"""The welcome page: a checklist of first steps that updates while it is open."""
 
 import asyncio
 from contextlib import suppress
 
 import msgspec
 
+from lichen.apps.social.api import SetName
+from lichen.apps.social.names import set_name
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.reading import WELCOMED
-from lichen.apps.social.pages.shared import folded, viewer_of
-from lichen.apps.social.reading import profiles
-from lichen.apps.social.service import set_name
+from lichen.apps.social.pages.threads import WELCOMED
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.invites.join import joined_in, outcome
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.people.circle import circle_of
-from lichen.people.faces import Face
+from lichen.people.faces import Face, faces
 from lichen.store.errors import StoreError
 from lichen.store.views.queries import Page
 
 ONE = Page(limit=1)
 FACES_MAX = 8
-"""Faces of followed people: one row on a phone."""
+"""The number of followed people shown: one row on a phone."""
 
 
 class Steps(msgspec.Struct, frozen=True):
-    """What is done of the first steps, and what the undone ones show."""
+    """The progress of the first steps, and the data that the open ones show."""
 
     name: str
     has_picture: bool
     lan: str
     door: tuple[tuple[FeedId, str], ...]
-    """Who is heard nearby, and at which address."""
+    """The peers discovered on the local network, with their addresses."""
     near: tuple[FeedId, ...]
-    """Who is connected."""
+    """The connected peers."""
     follows: tuple[FeedId, ...]
     has_written: bool
     is_guarded: bool
     has_met: bool = False
-    """Somebody is or was connected, or messages of others have come in a file."""
+    """Whether a peer has ever connected, or other people's messages were imported."""
     has_proxy: bool = False
     rooms: tuple[tuple[FeedId, str], ...] = ()
     """The joined rooms, each with its name."""
 
 
-async def show_welcome(visit: Visit) -> Answer:
+async def show_retry(visit: Visit, address: str, error: ApiError) -> Answer:
+    """Show the steps with a failed address in its field, and the error."""
+    return await show_welcome(visit, error, address)
+
+
+async def show_welcome(
+    visit: Visit, error: ApiError | None = None, address: str | None = None
+) -> Answer:
     """Show the steps."""
-    return await _show(visit)
-
-
-async def show_retry(visit: Visit, address: str, fault: ApiError) -> Answer:
-    """Show the steps with an address that did not work in its field, and the reason."""
-    return await _show(visit, fault, address)
-
-
-async def _show(visit: Visit, fault: ApiError | None = None, address: str | None = None) -> Answer:
-    await folded(visit)
+    await visit.peer.folded()
     steps = await read_steps(visit)
-    draft = drafts.find_draft(visit, viewer_of(visit))
-    faces = await _faces_of(visit, steps)
+    draft = drafts.find_draft(visit, visit.peer.id)
+    seen = await _faces_of(visit, steps)
     joined = joined_in(visit.query, dict(steps.rooms))
     return Shown(
         "social/welcome.html",
         {
             "steps": steps,
-            "version": _version_of(steps, faces),
-            "fault": fault,
+            "version": _version_of(steps, seen),
+            "fault": error,
             "joined": joined,
             "outcome": outcome,
             "bad_address": address,
             "shown_follows": steps.follows[:FACES_MAX],
             "typed": dict(visit.form) or (draft.fields if draft else {}),
-            "own": viewer_of(visit),
-            "faces": faces | await visit.peer.faces([joined.peer] if joined else []),
+            "own": visit.peer.id,
+            "faces": seen | await visit.peer.faces([joined.peer] if joined else []),
             "reachable": visit.peer.standing().addresses,
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
 
 
 async def read_steps(visit: Visit) -> Steps:
-    """Return how far the person is."""
-    peer, own = visit.peer, viewer_of(visit)
+    """Return the owner's progress."""
+    peer, own = visit.peer, visit.peer.id
     standing = peer.standing()
     near = tuple(visit.peer.neighbours())
-    face = (await asyncio.to_thread(profiles.faces, peer, own, [own]))[own]
+    face = (await asyncio.to_thread(faces, peer, own, [own]))[own]
     circle = await asyncio.to_thread(circle_of, peer, own)
     return Steps(
         name=face.name or "",
@@ -106,32 +103,32 @@ async def _faces_of(visit: Visit, steps: Steps) -> dict[FeedId, Face]:
     return await visit.peer.faces({*steps.near, *steps.follows[:FACES_MAX], *dict(steps.door)})
 
 
-def _version_of(steps: Steps, faces: dict[FeedId, Face]) -> str:
-    return digest_of((steps, sorted((feed, face.name, face.image) for feed, face in faces.items())))
+def _version_of(steps: Steps, seen: dict[FeedId, Face]) -> str:
+    return digest_of((steps, sorted((feed, face.name, face.image) for feed, face in seen.items())))
 
 
 async def watch_welcome(visit: Visit) -> JsonValue:
-    """Tell that another step is done, somebody else is near, or their name has come."""
+    """Return a version that changes with the steps, the nearby peers and their names."""
     steps = await read_steps(visit)
     return {"version": _version_of(steps, await _faces_of(visit, steps))}
 
 
-async def name_oneself(visit: Visit) -> Answer:
-    """Publish what the person calls themselves."""
-    name, own = visit.form.get("name", ""), viewer_of(visit)
+async def save_own_name(visit: Visit) -> Answer:
+    """Publish the owner's name."""
+    name, own = visit.form.get("name", ""), visit.peer.id
     with suppress(StoreError):
-        drafts.keep(visit, own, {"name": name})
+        drafts.save(visit, own, {"name": name})
     try:
-        async with visit.peer.lock("social.about"):
-            await set_name(visit.peer, {"id": own, "name": name})
-    except ApiError as fault:
-        return await _show(visit, fault)
+        async with visit.peer.lock(SetName.LOCK):
+            await set_name(visit.peer, SetName(own, name))
+    except ApiError as error:
+        return await show_welcome(visit, error)
     with suppress(StoreError):
         drafts.drop(visit, own)
     return Moved("/welcome")
 
 
 async def leave_welcome(visit: Visit) -> Answer:
-    """Go home, and do not come back by oneself."""
+    """Redirect to Home, and stop showing the welcome page automatically."""
     visit.peer.set_note(WELCOMED, True)
     return Moved("/")

@@ -1,48 +1,77 @@
-"""The method ``social.search`` for local programs."""
+"""Runs a search from its typed text, for the search page and ``social.search``."""
 
 import asyncio
+import datetime as dt
 import time
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
-from lichen.apps.social.search.asking import Asked, ask, asks_for_private
-from lichen.apps.social.search.query import Complaint
-from lichen.apps.social.search.reading import LIMIT_DEFAULT, LIMIT_MAX, Found, parse_cursor
+import msgspec
+
+from lichen.apps.social.api import Search, SearchHit, SearchPage
+from lichen.apps.social.publish import lossless_method, message_json
+from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
+from lichen.apps.social.search.query import BEST, InvalidQuery, Query, parse_query
+from lichen.apps.social.search.results import (
+    BEST_WINDOW,
+    LIMIT_DEFAULT,
+    LIMIT_MAX,
+    WINDOW,
+    Answer,
+    answer_query,
+    find,
+    parse_cursor,
+    private_index,
+)
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
-from lichen.feed.canonical import JsonValue, parse_json
-from lichen.node.app import Call, Method, answer
+from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
-from lichen.node.values import to_json
+from lichen.node.private.messages import PrivateMessages
+from lichen.node.values import phrase_json
+from lichen.people.circle import Circle, circle_of
 from lichen.people.view import NamesView
-from lichen.store.log import Log
-from lichen.words import N_
+from lichen.store.records import Records
+from lichen.words import N_, N_many, Phrase
 
 FOLD_S_MAX = 1.0
-"""After so long an answer is given from what is in the index, and says what is not."""
+"""After this time a search uses the index as it is, and reports how far behind it is."""
 PRIVATE_S_MAX = 0.5
-"""How long a question about public messages waits for the index of private ones."""
+"""How long a public query waits for the private index."""
 VIEWS = (SearchView.name, NamesView.name, "contacts")
+WORD_CHARACTERS_SHOWN = 60
+"""The most characters of user input quoted in a note."""
 
 
-async def answer_question(
+class SearchResult(msgspec.Struct, frozen=True):
+    """The parsed query, the feeds that its names mean, the matches, and notes for the user."""
+
+    query: Query
+    people: Mapping[str, tuple[FeedId, ...]]
+    answer: Answer
+    notes: tuple[Phrase, ...]
+    has_private: bool | None = None
+    """Whether a private message also matches a public query; None if unknown."""
+
+
+async def search_messages(
     peer: Peer,
     text: str,
     *,
     after: str = "",
     limit: int = LIMIT_DEFAULT,
     shows_hidden: bool = False,
-) -> Asked | Complaint:
-    """Answer a question as it was typed, without holding up the peer."""
-    # For all views: whoever waits for some of them has these folded first, and from the oldest on.
+) -> SearchResult | InvalidQuery:
+    """Run a search in a thread, after waiting briefly for the index."""
+    # Wait for all views: waiting for only some would fold those first, oldest messages first.
     await peer.folded_all(FOLD_S_MAX)
     if asks_for_private(text):
         await peer.private.folded(PrivateSearchView.name)
     else:
-        with suppress(ApiError, TimeoutError):  # the answer says that they were not searched
+        with suppress(ApiError, TimeoutError):  # the result reports that they were not searched
             await asyncio.wait_for(peer.private.folded(PrivateSearchView.name), PRIVATE_S_MAX)
     return await asyncio.to_thread(
-        ask,
+        run_search,
         peer,
         peer.id,
         text,
@@ -54,56 +83,157 @@ async def answer_question(
     )
 
 
-async def search(call: Call) -> JsonValue:
-    """Answer ``{query, limit, after}``: what fits, newest first, and where the next page begins.
-
-    ``{found: [{message, excerpt: {text, marks}, care, thread, threadTitle}], after, count,
-    isCountWhole, folded, total, people, notes, hasPrivate}``; marks are pairs of places in the
-    text, counted in code points. A question that cannot be answered is refused with what to mend.
-    """
-    options = call.options()
-    text, limit = options.get("query"), options.get("limit", LIMIT_DEFAULT)
-    after = options.get("after", "")
-    if not isinstance(text, str) or not text.strip():
+async def search(peer: Peer, request: Search) -> SearchPage:
+    """Return a page of search results."""
+    text, limit, after = request.query, request.limit, request.after
+    if not text.strip():
         raise ApiError(
             "usage", N_("Enter something to search for."), N_("For example: bread -white")
         )
-    if not isinstance(limit, int) or isinstance(limit, bool) or not 1 <= limit <= LIMIT_MAX:
+    if not 1 <= limit <= LIMIT_MAX:
         raise ApiError("usage", N_("limit must be a whole number up to {most}.", most=LIMIT_MAX))
-    if not isinstance(after, str) or (after and parse_cursor(after) is None):
+    if after and parse_cursor(after) is None:
         raise ApiError(
             "usage",
             N_("This is not a valid position in a response."),
             N_("Use “after” from the previous response, or omit it."),
         )
-    asked = await answer_question(call.peer, text, after=after, limit=limit)
-    if isinstance(asked, Complaint):
-        raise ApiError("usage", asked.message, asked.hint)
-    return _encode(call.peer.log, asked)
+    result = await search_messages(peer, text, after=after, limit=limit)
+    if isinstance(result, InvalidQuery):
+        raise ApiError("usage", result.message, result.hint)
+    page = result.answer
+    hits = [
+        SearchHit(
+            message_json(peer, each.entry.stored),
+            each.excerpt,
+            each.care,
+            each.entry.place.root or each.entry.key,
+            each.thread_title,
+        )
+        for each in page.found
+    ]
+    return SearchPage(
+        hits,
+        page.after,
+        page.count,
+        page.is_count_whole,
+        page.folded,
+        page.total,
+        dict(result.people),
+        result.has_private,
+        [*map(phrase_json, result.notes)],
+    )
 
 
-def _encode(messages: Log, asked: Asked) -> JsonValue:
-    return {
-        "found": [_encode_found(messages, one) for one in asked.answer.found],
-        "after": asked.answer.after,
-        "count": asked.answer.count,
-        "isCountWhole": asked.answer.is_count_whole,
-        "folded": asked.answer.folded,
-        "total": asked.answer.total,
-        "people": {typed: list(feeds) for typed, feeds in asked.people.items()},
-        "hasPrivate": asked.has_private,
-        "notes": [to_json(note.to_json()) for note in asked.notes],
-    }
+def run_search(
+    store: Records,
+    viewer: FeedId,
+    text: str,
+    now_s: float,
+    *,
+    after: str = "",
+    limit: int = LIMIT_DEFAULT,
+    private: PrivateMessages | None = None,
+    shows_hidden: bool = False,
+) -> SearchResult | InvalidQuery:
+    """Run a search as it was typed. Dates are in this machine's time zone.
+
+    ``after`` is the cursor from the previous page; an invalid one restarts the search.
+    ``is:private`` searches ``private``, and finds nothing without it. The first page of a public
+    query also reports whether a private message matches.
+    """
+    now = dt.datetime.fromtimestamp(now_s)  # noqa: DTZ006 (local time, including summer time)
+    query = parse_query(text, now)
+    if isinstance(query, InvalidQuery):
+        return query
+    people = {typed: people_meant(store, viewer, typed) for typed in query.people()}
+    circle = circle_of(store, viewer)
+    # Mutes and the blocks of others hide public messages only.
+    private_circle = Circle(viewer, circle.follows, circle.blocks)
+    if query.is_private:
+        circle = private_circle
+    elif shows_hidden:
+        circle = circle.showing_all()
+    answer = answer_query(
+        store,
+        viewer,
+        query,
+        people,
+        after=parse_cursor(after),
+        limit=limit,
+        circle=circle,
+        index=private_index(private) if private and query.is_private else None,
+    )
+    notes = [*_notes(query, people, answer, circle)]
+    if query.is_private or query.is_empty or after:
+        return SearchResult(query, people, answer, tuple(notes))
+    has_private = (
+        _matches_private(store, query, people, private_circle, private) if private else None
+    )
+    if has_private:
+        notes.append(N_("There are results in your private messages. Add is:private to see them."))
+    elif has_private is None and private and not answer.found:
+        notes.append(N_("Private messages were not searched. Add is:private to search them."))
+    return SearchResult(query, people, answer, tuple(notes), has_private)
 
 
-def _encode_found(messages: Log, found: Found) -> JsonValue:
-    return {
-        "message": parse_json(encode_for_program(messages, found.entry.stored)),
-        "excerpt": to_json(found.excerpt),
-        "care": found.care,
-        "thread": found.entry.place.root or found.entry.key,
-        "threadTitle": found.thread_title,
-    }
+def _matches_private(
+    store: Records,
+    query: Query,
+    people: Mapping[str, tuple[FeedId, ...]],
+    circle: Circle,
+    private: PrivateMessages,
+) -> bool | None:
+    """Return whether a private message matches; None if the index is behind or unreadable."""
+    try:
+        index = private_index(private)
+    except ApiError:
+        return None
+    result = msgspec.structs.replace(query, is_private=True)
+    matched = find(store, result, people, circle, limit=1, index=index)
+    if matched.entries:
+        return True
+    return None if matched.after or index.views.behind(index.view.name) else False
 
 
-SEARCH_METHODS: dict[str, Method] = {"social.search": answer(search, reads="always")}
+def asks_for_private(text: str) -> bool:
+    """Return whether a query is for private messages."""
+    query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (dates do not matter here)
+    return isinstance(query, Query) and query.is_private
+
+
+def _notes(
+    query: Query, people: Mapping[str, tuple[FeedId, ...]], answer: Answer, circle: Circle
+) -> Iterator[Phrase]:
+    if query.is_empty:
+        yield N_("You can only search for words and numbers, and there are none here.")
+    if query.is_private:
+        yield N_("Private messages and groups were searched; public messages were not.")
+    for typed, feeds in people.items():
+        shown = typed[:WORD_CHARACTERS_SHOWN]
+        if not feeds:
+            yield N_("Nobody here is called {name}.", name=shown)
+        elif len(feeds) >= PEOPLE_MAX:
+            yield N_(
+                "{name} matches {n} people or more; those closest to you are used.",
+                n=PEOPLE_MAX,
+                name=shown,
+            )
+        elif len(feeds) > 1:
+            yield N_many(
+                "{name} matches {n} person; all are included.",
+                "{name} matches {n} people; all are included.",
+                len(feeds),
+                name=shown,
+            )
+        elif feeds[0] in circle.blocks:
+            yield N_("You block {name}; messages by blocked people are left out.", name=shown)
+        elif feeds[0] in circle.hidden:
+            yield N_("{name} is hidden; their profile shows their messages.", name=shown)
+    if query.order == BEST and not answer.is_count_whole:
+        yield N_("The best of the {n} newest results.", n=BEST_WINDOW)
+    elif answer.count is not None and not answer.is_count_whole:
+        yield N_("More than {n} results. Add a word or an operator to narrow them down.", n=WINDOW)
+
+
+METHODS = lossless_method(Search, search)

@@ -73,8 +73,7 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
 
 def _plans(path: Path | None, seeds: str | None) -> "list[Plan]":
     """Return the plans that a file or the seeds select. Raises ApiError."""
-    from lichen.lab.faults.draw import draw_plan  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.lab.faults.plan import read_plan  # noqa: PLC0415 (see above)
+    from lichen.lab.faults.plan import draw_plan, read_plan  # noqa: PLC0415 (not for --help)
     from lichen.research.seeds import parse_seeds  # noqa: PLC0415
 
     if (path is None) == (seeds is None):

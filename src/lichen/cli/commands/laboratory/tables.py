@@ -48,7 +48,7 @@ def reproduce_command(
     """
     names = list(NAMES) if is_all else _wanted(tables)
     require_libraries()
-    from lichen.research.parallel import WorkerLost  # noqa: PLC0415 (see above)
+    from lichen.research.parallel import WorkerError  # noqa: PLC0415 (see above)
     from lichen.research.reproduce.catalogue import load  # noqa: PLC0415 (see above)
     from lichen.research.reproduce.jobs import reproduce  # noqa: PLC0415
     from lichen.research.reproduce.table import Effort  # noqa: PLC0415

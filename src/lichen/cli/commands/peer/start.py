@@ -144,7 +144,7 @@ async def _write_line(out: Output, line: bytes) -> None:
 async def _introduce(out: Output, service: "Service") -> None:
     from lichen.node.values import pause_json  # noqa: PLC0415 (slow, and not for --help)
 
-    if service.predecessors or service.settings.ssb_folder:
+    if service.predecessors.known or service.settings.ssb_folder:
         from lichen.cli.commands.migration import warn_at_start  # noqa: PLC0415 (slow)
 
         warn_at_start(out, service)

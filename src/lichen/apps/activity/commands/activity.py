@@ -1,0 +1,163 @@
+"""``activity``: list activity, and follow or mute threads."""
+
+from typing import TYPE_CHECKING
+
+import click
+from msgspec.structs import replace
+
+from lichen.apps.activity import sentences
+from lichen.apps.activity.api import (
+    ActivityPage,
+    ChosenThread,
+    Item,
+    ListActivity,
+    ListThreads,
+    MarkRead,
+    SetThread,
+    ThreadState,
+)
+from lichen.apps.activity.rules import DEFAULT, FOLLOWED, KINDS, MUTED
+from lichen.cli.command import DATA_EXITS, PAGE_MAX, command, limit_option, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
+from lichen.cli.output import Output
+from lichen.cli.rendering import indented, local_time
+from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
+from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.words import WORDS, _
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
+
+LIMIT_DEFAULT = 30
+
+
+@command(
+    "activity",
+    examples=(
+        "lichen activity",
+        "lichen activity --unread --mark-read",
+        "lichen activity --kind mention --json | jq -r .text",
+        "lichen activity --mute-thread %Zk3p",
+    ),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+)
+@click.option("--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("Only this kind."))
+@click.option("--unread", is_flag=True, help=_("Only what is unread."))
+@limit_option(LIMIT_DEFAULT)
+@click.option(
+    "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue before this receivedNo.")
+)
+@click.option(
+    "--mark-read", "is_marking", is_flag=True, help=_("Then mark all as read, or all of --kind.")
+)
+@click.option("--follow-thread", FOLLOWED, metavar="ID", help=_("List new replies in this thread."))
+@click.option("--mute-thread", MUTED, metavar="ID", help=_("Hide this thread, also on Home."))
+@click.option(
+    "--reset-thread", DEFAULT, metavar="ID", help=_("Neither follow nor mute this thread.")
+)
+@click.option(
+    "--threads", "lists_threads", is_flag=True, help=_("List followed and muted threads.")
+)
+@since_option
+async def activity_command(
+    session: Session,
+    since: Since,
+    kind: str | None,
+    unread: bool,
+    limit: int,
+    before: int | None,
+    is_marking: bool,
+    lists_threads: bool,
+    **states: str | None,
+) -> None:
+    """List what concerns you, newest first: mentions, replies, reactions, follows and names.
+
+    Replies are those in threads that you wrote in or follow. Hidden people and private messages
+    are left out. With --json there is a line for each item.
+    """
+    chosen = [(state, text) for state, text in states.items() if text is not None]
+    is_listing = bool(is_marking or kind or unread or before)
+    if len(chosen) + lists_threads + (is_listing or since.ms is not None) > 1:
+        raise usage_error(_("Use an option for threads on its own."))
+    async with session.client() as client:
+        if chosen:
+            ((state, text),) = chosen
+            key = await resolve_id(client, text, MESSAGE)
+            answer = await SetThread(key, state).call(client)
+            session.out.value(answer, _thread_line(answer))
+        elif lists_threads:
+            await _show_threads(session.out, client)
+        else:
+            request = ListActivity(kind, unread, limit, before)
+            await _show_items(session.out, client, request, since, is_marking=is_marking)
+
+
+async def _show_items(
+    out: Output, client: "Client", request: ListActivity, since: Since, *, is_marking: bool
+) -> None:
+    page, names = await _read_since(client, request, since), Names(client)
+    items = page.items
+    await names.learn(each.author for each in items)
+    for each in items:
+        out.value(each, _item_lines(each, names, out))
+    out.flush()
+    if not items:
+        out.info(_("There is no such activity."))
+    elif len(items) == request.limit:
+        out.info(_("For older items add: --before {n}").format(n=items[-1].received_no))
+    if is_marking:
+        await MarkRead(request.kind, page.up_to).call(client)
+    elif any(page.unread.values()):
+        out.info(_("Unread: {summary}").format(summary=sentences.summary(WORDS, page.unread)))
+        out.info(_("Next: lichen activity --mark-read"))
+    await warn_if_incomplete(out, client)
+
+
+async def _read_since(client: "Client", request: ListActivity, since: Since) -> ActivityPage:
+    """Return a page of recent items. An old item does not end it: it may have arrived late."""
+    if since.ms is None:
+        return await request.call(client)
+    paged = replace(request, limit=PAGE_MAX)
+    first = page = await paged.call(client)
+    items: list[Item] = []
+    while page.items:
+        items += [each for each in page.items if since.includes(each.shown_ms)]
+        if len(items) >= request.limit:
+            break
+        page = await replace(paged, before=page.items[-1].received_no).call(client)
+    return replace(first, items=items[: request.limit])
+
+
+async def _show_threads(out: Output, client: "Client") -> None:
+    threads = await ListThreads().call(client)
+    for each in threads:
+        out.value(each, _with_text(_thread_line(each), each.text))
+    if not threads:
+        out.info(_("You have not followed or muted a thread."))
+
+
+def _item_lines(item: Item, names: Names, out: Output) -> str:
+    detail = clean_line(item.detail)
+    name = out.style(names.name(item.author), "bold")
+    head = [
+        out.style(local_time(item.shown_ms), "dim"),
+        sentences.sentence(WORDS, item.kind, detail).format(name=name, detail=detail),
+        out.style(short_id(item.subject or item.key), "dim"),
+    ]
+    if item.is_unread:
+        head.append(out.style(_("new"), "yellow"))
+    if not item.is_checked:
+        head.append(_("not checked yet"))
+    return _with_text("  ".join(head), item.text)
+
+
+def _thread_line(thread: ChosenThread | ThreadState) -> str:
+    return f"{short_id(thread.thread)}  {sentences.state_words(WORDS, thread.state)}"
+
+
+def _with_text(head: str, text: str) -> str:
+    text = clean_line(text)
+    return f"{head}\n{indented(text)}" if text else head

@@ -1,0 +1,62 @@
+"""Sentences that describe events, shared by pages, commands and notifications."""
+
+from collections.abc import Mapping
+
+from lichen.apps.activity import rules
+from lichen.apps.activity.rules import (
+    FOLLOW,
+    FOLLOWED,
+    GATHERING,
+    MENTION,
+    MUTED,
+    NAME,
+    REACTION,
+    REPLY,
+)
+from lichen.words import Words
+
+
+def sentence(words: Words, kind: str, detail: str) -> str:
+    """Return what happened, with ``{name}`` and ``{detail}`` still to be filled in."""
+    if kind == GATHERING:
+        return {
+            rules.TIME: words.gettext("{name} changed the time of a gathering"),
+            rules.PLACE: words.gettext("{name} changed the place of a gathering"),
+            rules.TIME_AND_PLACE: words.gettext("{name} changed the time and place of a gathering"),
+            rules.TEXT: words.gettext("{name} changed the title or description of a gathering"),
+        }[detail]
+    if kind == REACTION and not detail:
+        return words.gettext("{name} liked your message")
+    return {
+        MENTION: words.gettext("{name} mentioned you"),
+        REPLY: words.gettext("{name} replied"),
+        REACTION: words.gettext("{name} reacted with {detail} to your message"),
+        FOLLOW: words.gettext("{name} follows you"),
+        NAME: words.gettext("{name} calls you “{detail}”"),
+    }[kind]
+
+
+def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
+    """Return a sentence with the number of events of each kind. It has no untrusted text."""
+    forms = {
+        MENTION: words.ngettext("{n} mention", "{n} mentions", counts[MENTION]),
+        REPLY: words.ngettext("{n} reply", "{n} replies", counts[REPLY]),
+        REACTION: words.ngettext("{n} reaction", "{n} reactions", counts[REACTION]),
+        FOLLOW: words.ngettext("{n} new follower", "{n} new followers", counts[FOLLOW]),
+        NAME: words.ngettext("{n} name for you", "{n} names for you", counts[NAME]),
+        GATHERING: words.ngettext(
+            "{n} change to a gathering", "{n} changes to gatherings", counts[GATHERING]
+        ),
+        "private": words.ngettext("{n} private message", "{n} private messages", private),
+    }
+    counts = {**counts, "private": private}
+    return ", ".join(forms[kind].format(n=words.number(n)) for kind, n in counts.items() if n)
+
+
+def state_words(words: Words, state: str) -> str:
+    """Return the sentence for the state of a thread."""
+    if state == FOLLOWED:
+        return words.gettext("You follow this thread.")
+    if state == MUTED:
+        return words.gettext("You muted this thread.")
+    return words.gettext("Replies are listed if you wrote in this thread.")

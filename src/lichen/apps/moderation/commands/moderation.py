@@ -1,0 +1,202 @@
+"""``mute``, ``unmute``, ``unblock``, ``hidden`` and ``blocklist``."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from lichen.apps.moderation import api
+from lichen.cli.command import DATA_EXITS, command, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.ids import ANY, FEED, Names, resolve_id
+from lichen.cli.ids import resolve_id as resolve
+from lichen.cli.rendering import indented, local_time
+from lichen.cli.session import Session
+from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.words import WORDS, _
+from lichen.people.mutes import BLOCK, NAMED_MAX
+
+EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
+word_option = click.option("--word", metavar="TEXT", help=_("A word, phrase or #channel."))
+if TYPE_CHECKING:
+    from lichen.api.client import Client
+
+
+@command(
+    "mute",
+    examples=(
+        'lichen mute @anna --reason "too many photos"',
+        "lichen mute %Zk3p --until 7d",
+        'lichen mute --word "season finale" --until 2030-01-31',
+    ),
+    exits=EXITS,
+)
+@click.argument("what", metavar="[ID]", required=False)
+@word_option
+@click.option("--reason", metavar="TEXT", help=_("Why; only you can read it."))
+@click.option("--until", metavar="END", help=_("The last day, or a span such as 12h, 7d or 2w."))
+async def mute_command(
+    session: Session, what: str | None, word: str | None, reason: str | None, until: str | None
+) -> None:
+    """Hide a person, the thread of a message, or messages with a word.
+
+    The messages are still fetched and passed on. The mute is an encrypted message to yourself.
+    """
+    await _mute(session, what, api.Mute(word=word, reason=reason or "", until=until or ""))
+
+
+@command("unmute", examples=("lichen unmute @anna", "lichen unmute --word finale"), exits=EXITS)
+@click.argument("what", metavar="[ID]", required=False)
+@word_option
+async def unmute_command(session: Session, what: str | None, word: str | None) -> None:
+    """End the mute of a person, a thread or a word."""
+    await _mute(session, what, api.Unmute(word=word))
+
+
+@command("unblock", examples=("lichen unblock @anna",), exits=EXITS)
+@click.argument("who", metavar="ID")
+async def unblock_command(session: Session, who: str) -> None:
+    """End a block. A private one ends privately, and an earlier follow returns."""
+    async with session.client() as client:
+        answer = await api.Unblock(await resolve(client, who, FEED)).call(client)
+    _report_choice(session, answer)
+
+
+def _report_choice(session: Session, answer: api.Changed) -> None:
+    """Print whether a decision changed anything."""
+    same = _("Nothing to change; nothing was published.")
+    session.out.value(answer, _("Your choice is saved.") if answer.changed else same)
+
+
+async def _mute(session: Session, what: str | None, request: api.MuteRequest) -> None:
+    if (what is None) == (request.word is None):
+        raise usage_error(_("Give either an id or --word."))
+    async with session.client() as client:
+        request.id = None if what is None else await resolve(client, what, ANY)
+        answer = await request.call(client)
+    _report_choice(session, answer)
+
+
+@command(
+    "hidden",
+    examples=(
+        "lichen hidden",
+        "lichen hidden @anna",
+        "lichen hidden @anna --always-show",
+        "lichen hidden --no-threshold",
+    ),
+    exits=EXITS,
+)
+@click.argument("who", metavar="[ID]", required=False)
+@click.option(
+    "--always-show/--no-always-show",
+    default=None,
+    help=_("Show this person whoever else blocks them."),
+)
+@click.option(
+    "--threshold/--no-threshold",
+    default=None,
+    help=_("Hide whom enough of the people you follow block."),
+)
+async def hidden_command(
+    session: Session, who: str | None, always_show: bool | None, threshold: bool | None
+) -> None:
+    """List hidden people, muted words and threads, and subscribed block lists.
+
+    With an id, tell by whom and why that person is hidden.
+    """
+    if (always_show if who is None else threshold) is not None:
+        raise usage_error(_("Give an id with --always-show, and none with --threshold."))
+    async with session.client() as client:
+        feed = None if who is None else await resolve(client, who, FEED)
+        if feed and always_show is not None:
+            _report_choice(session, await api.SetShown(feed, always_show).call(client))
+        elif threshold is not None:
+            _report_choice(session, await api.SetThreshold(threshold).call(client))
+        else:
+            await _show_hidden(session, client, feed)
+
+
+@command(
+    "blocklist",
+    examples=("lichen blocklist @anna", "lichen blocklist @anna --subscribe"),
+    exits=EXITS,
+)
+@click.argument("who", metavar="ID")
+@click.option(
+    "--subscribe/--unsubscribe", default=None, help=_("Hide whom they block, now and later.")
+)
+async def blocklist_command(session: Session, who: str, subscribe: bool | None) -> None:
+    """Show whom somebody blocks in public, and whom a subscription would hide from you.
+
+    A subscription is private, and hides nobody you follow.
+    """
+    async with session.client() as client:
+        feed, names = await resolve_id(client, who, FEED), Names(client)
+        if subscribe is not None:
+            _report_choice(session, await api.SetList(feed, subscribe).call(client))
+            return
+        listed = [each async for each in api.PreviewList(feed).stream(client)]
+        await names.learn(each.feed for each in listed)
+    effects = {
+        "new": _("hidden by this list"),
+        "hidden": _("hidden already"),
+        "spared": _("stays visible"),
+    }
+    for each in listed:
+        session.out.value(each, _line(names.name(each.feed), effects[each.effect], each.reason))
+    session.out.flush()
+    if listed:
+        session.out.info(_("This is a preview. To apply it, add: --subscribe"))
+    else:
+        session.out.info(_("No public blocks by them are known here."))
+
+
+async def _show_hidden(session: Session, client: "Client", feed: str | None) -> None:
+    people, names = [each async for each in api.ListHidden(feed).stream(client)], Names(client)
+    await names.learn(who for each in people for who in (each.feed, *each.reasons))
+    lines = [line for each in people for line in _person_lines(each, names)]
+    lines = lines or [_("Their messages are shown.") if feed else _("Nobody is hidden.")]
+    value = {"people": people}
+    if not feed:
+        settings = await api.GetSettings().call(client)
+        await names.learn([*settings.lists, *settings.shown])
+        lines += _setting_lines(settings, names)
+        value |= msgspec.structs.asdict(settings)
+    session.out.value(msgspec.json.decode(msgspec.json.encode(value)), "\n".join(lines))
+
+
+def _person_lines(person: api.Person, names: Names) -> Iterator[str]:
+    named = ", ".join(map(names.name, [*person.reasons][:NAMED_MAX]))
+    cause = person.cause.sentence(WORDS).format(people=named)
+    if person.cause.kind == BLOCK and person.is_private:
+        cause = _("Blocked by you, privately.")
+    yield _line(names.name(person.feed), cause, _end(person.until_ms))
+    for who, reason in person.reasons.items():
+        if reason:
+            yield indented(f"{names.name(who)}: {clean_line(reason)}")
+
+
+def _setting_lines(settings: api.Settings, names: Names) -> Iterator[str]:
+    for word in settings.words:
+        yield _line(f"“{word.word}”", _("Muted by you."), _end(word.until), word.reason)
+    for each in settings.threads:
+        muted = _("You muted this thread.")
+        yield _line(short_id(each.thread), each.text, muted, _end(each.until), each.reason)
+    for feed in settings.lists:
+        yield _line(names.name(feed), _("You subscribe to their block list."))
+    for feed in settings.shown:
+        yield _line(names.name(feed), _("Blocks by others do not hide them."))
+    if needed := settings.threshold:
+        yield _("Somebody is hidden when {n} of the people you follow block them.").format(n=needed)
+    else:
+        yield _("Blocks by the people you follow are ignored.")
+
+
+def _line(*parts: str) -> str:
+    return "  ".join(map(clean_line, filter(None, parts)))
+
+
+def _end(until_ms: float | None) -> str:
+    return _("Until {time}.").format(time=local_time(until_ms)) if until_ms else ""

@@ -1,0 +1,197 @@
+"""Methods that look up and publish names and profiles."""
+
+import asyncio
+
+from msgspec import UNSET
+
+from lichen.apps.social.api import (
+    FeedsByName,
+    GetName,
+    GetNames,
+    Named,
+    NamesOf,
+    Published,
+    SetName,
+    SetPrivateName,
+    SetProfile,
+    SubjectNames,
+    ThingsByName,
+    UsedName,
+)
+from lichen.apps.social.publish import check_id, folded, message_json, publish
+from lichen.feed.canonical import JsonValue
+from lichen.feed.refs import is_blob_id, is_feed_id, is_link
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people import names as known_names
+from lichen.people.abouts import encode_name, encode_profile, link_of
+from lichen.people.circle import circle_of
+from lichen.people.faces import lookalikes
+from lichen.people.names import ranked_names
+from lichen.people.rules import NAME_CHARACTERS_MAX, Name
+from lichen.people.view import NamesView, PrivateNamesView
+from lichen.words import N_
+
+NAMES_ASKED_MAX = 1000
+NAMES_MAX = 30
+"""The most names listed for one subject, highest ranked first."""
+USERS_MAX = 12
+"""The most users listed for one name, nearest first."""
+IMAGE_MEMBERS = {"link": str, "type": str, "size": int, "width": int, "height": int}
+"""The allowed members of an image object, with their types."""
+
+
+async def all_names(peer: Peer, subject: str) -> list[Name]:
+    """Return the names of a subject, starting with the one that is shown."""
+    await peer.folded(NamesView.name)
+    circle = await asyncio.to_thread(circle_of, peer, peer.id)
+    found = await asyncio.to_thread(ranked_names, peer, circle, [subject], is_complete=True)
+    return found[subject][:NAMES_MAX]
+
+
+async def get_name(peer: Peer, request: GetName) -> str | None:
+    """Return the name of one subject."""
+    subject = parse_subject(request.id)
+    await folded(peer)
+    return known_names.names_of(peer, peer.id, [subject]).get(subject)
+
+
+async def get_names(peer: Peer, request: GetNames) -> dict[str, str]:
+    """Return the names of several subjects."""
+    if len(request.ids) > NAMES_ASKED_MAX:
+        message = N_(
+            "{method} takes a list of at most {most} ids.", method="names", most=NAMES_ASKED_MAX
+        )
+        raise ApiError("usage", message)
+    wanted = [ref for ref in request.ids if isinstance(ref, str) and is_link(ref)]
+    await folded(peer)
+    return dict(known_names.names_of(peer, peer.id, wanted))
+
+
+async def list_names(peer: Peer, request: NamesOf) -> SubjectNames:
+    """Return who uses which name for a subject."""
+    subject = parse_subject(request.id)
+    names = [
+        UsedName(name.text, name.source, len(name.by), [*name.by[:USERS_MAX]])
+        for name in await all_names(peer, subject)
+    ]
+    twins = (
+        await asyncio.to_thread(lookalikes, peer, peer.id, subject) if is_feed_id(subject) else []
+    )
+    return SubjectNames(subject, names, [twin.feed for twin in twins])
+
+
+async def feeds_by_name(peer: Peer, request: FeedsByName) -> list[Named]:
+    """Return the feeds known by a name."""
+    most = known_names.NAMESAKES_MAX
+    limit = most if request.limit is None else request.limit
+    if not 1 <= limit <= most:
+        raise ApiError("usage", N_("limit must be a whole number up to {most}.", most=most))
+    await folded(peer)
+    found = known_names.feeds_named(peer, peer.id, request.name, after=request.after, limit=limit)
+    return [Named(*each) for each in found.items()]
+
+
+async def things_by_name(peer: Peer, request: ThingsByName) -> list[Named]:
+    """Return the messages and blobs known by a name."""
+    await peer.folded(NamesView.name)
+    found = await asyncio.to_thread(known_names.things_named, peer, peer.id, request.name)
+    return [Named(*each) for each in found.items()]
+
+
+async def set_name(peer: Peer, request: SetName) -> Published:
+    """Publish a name for a subject. Raises ApiError."""
+    subject, name = parse_subject(request.id), _name(request.name)
+    await folded(peer)
+    is_already = known_names.own_name_for(peer, peer.id, subject) == name
+    return await publish(peer, encode_name(subject, name), request, is_already=is_already)
+
+
+async def set_profile(peer: Peer, request: SetProfile) -> Published:
+    """Publish the fields of a profile that have changed. Raises ApiError."""
+    subject = peer.id if request.id is UNSET else parse_subject(request.id)
+    wanted = _profile_fields(request)
+    await folded(peer)
+    current = known_names.own_fields_for(peer, peer.id, subject)
+    changed = {
+        key: value
+        for key, value in wanted.items()
+        if current.get(key) != (link_of(value) if key == "image" else value)
+    }
+    content = encode_profile(subject, changed or wanted)
+    return await publish(peer, content, request, is_already=not changed)
+
+
+async def set_private_name(peer: Peer, request: SetPrivateName) -> Published:
+    """Set or remove a private name. Raises ApiError."""
+    subject = parse_subject(request.id)
+    if subject == peer.id:
+        raise ApiError("usage", N_("Your own name is always public."))
+    name = None if request.name is None else _name(request.name)
+    content: dict[str, JsonValue] = {**encode_profile(subject, {"name": name}), "recps": [peer.id]}
+    await peer.private.folded(PrivateNamesView.name)
+    is_already = peer.private_names().get(subject) == name
+    if is_already or request.dry_run:
+        return Published(already=is_already, content=content)
+    stored = await peer.private.publish(content, ())
+    await peer.private.folded(PrivateNamesView.name)
+    return Published(message_json(peer, stored))
+
+
+def parse_subject(given: str | None) -> str:
+    """Return the id of a feed, message or blob. Raises ApiError."""
+    return check_id(given, is_link, N_("feed or message"))
+
+
+def _profile_fields(request: SetProfile) -> dict[str, JsonValue]:
+    """Return the fields that a request sets, None for those it removes. Raises ApiError.
+
+    This is stricter than parsing, so that every client can read what is published.
+    """
+    fields: dict[str, JsonValue] = {}
+    for key, check in (("name", _name), ("description", _description), ("image", _image)):
+        if (value := getattr(request, key)) is not UNSET:
+            fields[key] = None if value is None else check(value)
+    if not fields:
+        raise ApiError("usage", N_("Give a name, a description or an image."))
+    return fields
+
+
+def _name(given: str) -> str:
+    """Return a name with normalized white space. Raises ApiError."""
+    name = " ".join(given.split())
+    if not name.isprintable() or not 0 < len(name) <= NAME_CHARACTERS_MAX:
+        raise ApiError(
+            "usage",
+            N_(
+                "A name must have 1 to {most} characters, all of them visible.",
+                most=NAME_CHARACTERS_MAX,
+            ),
+        )
+    return name
+
+
+def _description(given: str) -> str:
+    if not given.strip():
+        raise ApiError("usage", N_("The description must be text."), N_("Use null to remove it."))
+    return given.strip()
+
+
+def _image(given: JsonValue) -> JsonValue:
+    """Check an image: a blob id, or an object that describes the blob."""
+    if not is_blob_id(link_of(given)):
+        raise ApiError(
+            "usage",
+            N_("{id} is not the id of a blob.", id=repr(given)),
+            N_("Expected format: &…=.sha256"),
+        )
+    if not isinstance(given, dict):
+        return given
+    for key, value in given.items():
+        kind = IMAGE_MEMBERS.get(key)
+        if kind is None or not isinstance(value, kind) or isinstance(value, bool):
+            raise ApiError(
+                "usage",
+                N_("Invalid value in the image: {key}: {value}.", key=key, value=repr(value)),
+            )
+    return given

@@ -1,0 +1,67 @@
+"""The page for choosing a reaction, and the reactions on a page of cards."""
+
+import asyncio
+import re
+
+from lichen.apps.social.api import Vote
+from lichen.apps.social.queries.cards import Timeline
+from lichen.apps.social.queries.reactions import Reaction, reactions
+from lichen.apps.social.service import vote
+from lichen.feed.message import MsgId
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, Shown, Visit
+from lichen.node.paths import segment_of
+from lichen.sdk.posts.asking import message_at
+
+OFFERED = ("❤️", "😂", "😊", "😮", "😢", "🤔", "🙏", "👏", "🎉", "🔥", "🌱", "👀")
+"""The emoji offered as buttons; any other can be typed."""
+LISTED_MAX = 20
+"""The number of most frequent reactions that are listed with their authors."""
+
+_is_own_path = re.compile(r"/(?!/)[\w/.~%+?&=-]{0,2000}", re.ASCII).fullmatch
+
+
+async def reactions_on(visit: Visit, page: Timeline) -> dict[MsgId, tuple[Reaction, ...]]:
+    """Return the reactions to the messages that a page of cards shows."""
+    keys = [each.key for card in page.cards for each in (card.root, *card.replies)]
+    return await asyncio.to_thread(reactions, visit.peer, visit.peer.id, keys)
+
+
+def back_of(visit: Visit, key: MsgId) -> str:
+    """Return the local page that a reaction came from; by default the thread."""
+    back = visit.form.get("back") or visit.query.get("back", "")
+    return back if _is_own_path(back) else f"/thread/{segment_of(key)}"
+
+
+async def show_reactions(visit: Visit, key: MsgId, error: ApiError | None = None) -> Shown:
+    """Show the reactions to a message, and the forms to add one."""
+    await visit.peer.folded()
+    found = await asyncio.to_thread(reactions, visit.peer, visit.peer.id, [key])
+    likes = found.get(key, ())
+    listed = likes[:LISTED_MAX]
+    return Shown(
+        "social/reactions.html",
+        {
+            "key": key,
+            "likes": likes,
+            "listed": listed,
+            "offered": OFFERED,
+            "back": back_of(visit, key),
+            "typed": visit.form.get("expression", ""),
+            "fault": error,
+            "faces": await visit.peer.faces({feed for like in listed for feed in like.feeds}),
+        },
+        400 if error else 200,
+    )
+
+
+async def react(visit: Visit) -> Answer:
+    """Like a message, with an expression if one is given, or withdraw the like."""
+    key, is_like = message_at(visit), visit.form.get("value") == "1"
+    request = Vote(key, int(is_like), visit.form.get("expression", "").strip() if is_like else "")
+    try:
+        async with visit.peer.lock(request.LOCK):
+            await vote(visit.peer, request)
+    except ApiError as error:
+        return await show_reactions(visit, key, error)
+    return Moved(f"{back_of(visit, key)}#m-{segment_of(key)}")

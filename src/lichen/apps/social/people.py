@@ -1,0 +1,73 @@
+"""The method ``social.people``."""
+
+import asyncio
+
+from lichen.apps.social.api import PEOPLE_KINDS, ListedPerson, ListPeople, PeopleKind, PeoplePage
+from lichen.apps.social.queries.people import (
+    KINDS_OF_OTHERS,
+    PEOPLE_PAGE_MAX,
+    Person,
+    people,
+)
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.view import NamesView
+from lichen.sdk.methods import method_table
+from lichen.store.views.queries import EVERYTHING
+from lichen.words import N_
+
+
+async def list_people(peer: Peer, request: ListPeople) -> PeoplePage:
+    """Return a page of a list of people."""
+    kind, limit, before = PEOPLE_KINDS.get(request.kind), request.limit, request.before
+    if kind is None:
+        raise ApiError("usage", N_("kind must be one of: {names}.", names=", ".join(PEOPLE_KINDS)))
+    if not 1 <= limit <= PEOPLE_PAGE_MAX:
+        raise ApiError(
+            "usage", N_("limit must be a whole number up to {most}.", most=PEOPLE_PAGE_MAX)
+        )
+    if before is not None and not 0 <= before < EVERYTHING:
+        raise ApiError(
+            "usage",
+            N_("This is not a valid position in a list."),
+            N_("Use “before” from the previous response, or omit it."),
+        )
+    of = _whose(kind, request.of)
+    await peer.folded("contacts", NamesView.name)
+    page = await asyncio.to_thread(
+        people, peer, peer.id, kind, of=of, name=request.name, before=before, limit=limit
+    )
+    return PeoplePage([*map(_listed, page.people)], page.older_before)
+
+
+def _whose(kind: PeopleKind, of: str | None) -> FeedId | None:
+    """Return whose list is requested; None for the owner's. Raises ApiError."""
+    if of is None:
+        if kind in {"mutual", "introducers"}:
+            raise ApiError("usage", N_("The list {kind} needs a person: use --of.", kind=kind))
+        return None
+    if not is_feed_id(of):
+        raise ApiError("usage", N_("{id} is not the id of a {kind}.", id=repr(of), kind=N_("feed")))
+    if kind not in KINDS_OF_OTHERS:
+        names = ", ".join(KINDS_OF_OTHERS)
+        raise ApiError("usage", N_("Other people have only these lists: {names}.", names=names))
+    return of
+
+
+def _listed(person: Person) -> ListedPerson:
+    return ListedPerson(
+        person.feed,
+        person.face.name,
+        person.relation.mine,
+        person.relation.theirs,
+        list(person.introduced_by),
+        person.face.looks_like,
+        person.is_blocked_privately,
+        person.storage.message_bytes if person.storage else None,
+        person.storage.file_bytes if person.storage else None,
+    )
+
+
+METHODS = method_table(list_people)

@@ -1,0 +1,85 @@
+"""The items of a thread: messages, gaps and runs of hidden messages."""
+
+from collections.abc import Collection, Iterable, Iterator
+from itertools import chain, groupby
+
+import msgspec
+
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id
+from lichen.people.abouts import link_of
+from lichen.people.circle import Circle
+from lichen.people.mutes import Cause
+from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.store.records import Records
+from lichen.store.views.queries import Page
+
+ABOUT_PAGES = (Page(limit=100), Page(limit=10, newest_first=False))
+"""Where to look for a title: the newest ``about`` messages, then the oldest.
+
+Each guest of a gathering adds one, so the newest alone may not include it.
+"""
+
+
+class Gap(msgspec.Struct, frozen=True):
+    """A message that others refer to but that is not in the log."""
+
+    key: MsgId
+
+
+class Hidden(msgspec.Struct, frozen=True):
+    """A run of consecutive hidden messages."""
+
+    count: int
+    feeds: tuple[FeedId, ...]
+
+
+Item = Entry | Gap | Hidden
+"""One item of a thread."""
+
+
+def causes_of(circle: Circle, items: Iterable[Item]) -> dict[MsgId, Cause]:
+    """Return the cause for each message that is hidden by its author or by a word."""
+    entries = (each for each in items if isinstance(each, Entry))
+    return {one.key: why for one in entries if (why := circle.cause_of(one.feed, one.content))}
+
+
+def fold_hidden(items: Iterable[Entry | Gap], hidden: Collection[MsgId]) -> Iterator[Item]:
+    """Yield the items, collapsing each run of hidden messages into one."""
+    for is_hidden, run in groupby(items, lambda item: item.key in hidden):
+        if is_hidden:
+            feeds = [each.feed for each in run if isinstance(each, Entry)]
+            yield Hidden(len(feeds), tuple(dict.fromkeys(feeds)))
+        else:
+            yield from run
+
+
+def named_by(causes: Iterable[Cause]) -> set[FeedId]:
+    """Return the people named in the sentences of some causes."""
+    return {feed for cause in causes for feed in cause.named}
+
+
+def person_in(entry: Entry) -> FeedId | None:
+    """Return whom a follow, block or name is about."""
+    if entry.type not in {"contact", "about"}:
+        return None
+    subject = link_of(entry.content.get(entry.type))
+    return subject if is_feed_id(subject) else None
+
+
+def later_title(store: Records, root: Entry) -> str:
+    """Return the title that the author gave a message in an ``about``, as for a gathering."""
+    if root.type in {"post", None} or root.change == "deleted":
+        return ""
+    abouts = (store.views.by_link(root.key, page, rel="about") for page in ABOUT_PAGES)
+    own = (read_entry(each) for each in chain.from_iterable(abouts) if each.feed == root.feed)
+    titles = (each.content.get("title") for each in own if each.type == "about")
+    return next((title for title in titles if isinstance(title, str) and title), "")
+
+
+def titled(store: Records, root: Entry) -> Entry:
+    """Return a root with its current title in its content."""
+    title = later_title(store, root)
+    return (
+        msgspec.structs.replace(root, content={**root.content, "title": title}) if title else root
+    )

@@ -1,0 +1,264 @@
+"""A person's profile as one viewer sees it.
+
+Follows and blocks come from the contacts folded so far. Distance is counted in follows from the
+viewer: 0 is the viewer, 1 a follow, 2 a follow's follow. Friends follow each other. Counts cover
+only the feeds that this peer replicates.
+"""
+
+from collections.abc import Collection, Sequence
+from typing import cast
+
+import msgspec
+
+from lichen.feed.message import BlobId, FeedId
+from lichen.people.circle import (
+    BLOCKS,
+    Circle,
+    Relation,
+    as_list,
+    as_numbers,
+    circle_of,
+    feeds_in,
+    feeds_marked,
+    relation_word,
+)
+from lichen.people.faces import Face, faces, nearest
+from lichen.people.names import claim_of
+from lichen.people.rules import choose_value
+from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.store.log import feed_mark
+from lichen.store.records import Records
+from lichen.store.views.queries import SqlValue
+
+PROFILE_CLAIMS_MAX = 5_000
+"""The most descriptions of one feed by other people that are read."""
+NAMERS_LOOKED_AT = 50
+"""The most names given by other people that are read, those by follows first."""
+OTHER_NAMES_MAX = 20
+"""The most names given by other people that a profile lists."""
+FEEDS_NAMED_MAX = 5
+"""The most feeds that a profile names beside a count."""
+REPLIES_MAX = 15
+"""The replies on one page of a profile."""
+DESCRIPTION_CHARACTERS_MAX = 8_000
+"""The maximum length of a description; no message can hold more."""
+
+
+class OtherName(msgspec.Struct, frozen=True):
+    """A name given by ``count`` other people; ``feeds`` are some of them, nearest first."""
+
+    name: str
+    feeds: tuple[FeedId, ...]
+    count: int
+
+
+class Some(msgspec.Struct, frozen=True):
+    """A number of feeds, and a sample of them, nearest first."""
+
+    count: int
+    feeds: tuple[FeedId, ...] = ()
+
+
+class Profile(msgspec.Struct, frozen=True):
+    """A feed as the viewer sees it. ``face`` has the displayed name and its source.
+
+    ``follows`` and ``followers`` count the known contacts. ``in_common`` are friends of both, and
+    ``blocked_by`` are blockers whom the viewer follows; both are empty for the viewer.
+    ``message_count`` is the number of stored messages.
+    """
+
+    feed: FeedId
+    face: Face
+    petname: str | None
+    own_name: str | None
+    other_names: tuple[OtherName, ...]
+    description: str | None
+    image: BlobId | None
+    relation: Relation
+    follows: int
+    followers: int
+    in_common: Some
+    followed_by: Some
+    """The feed's followers whom the viewer follows."""
+    blocked_by: Some
+    last_heard_ms: float | None
+    message_count: int
+    is_forked: bool
+
+
+def open_profile(
+    store: Records, viewer: FeedId, feed: FeedId, *, circle: Circle | None = None
+) -> Profile:
+    """Return the profile of a feed."""
+    circle = circle or circle_of(store, viewer)
+    face = faces(store, viewer, [feed], circle=circle)[feed]
+    fields = _own_fields(store, viewer, feed)
+    (row,) = store.views.read(
+        "SELECT (SELECT count(*) FROM contacts WHERE source = ?1 AND value = 1 AND target != ?2),"
+        " (SELECT count(*) FROM contacts WHERE target = ?2 AND value = 1 AND source != ?1),"
+        " (SELECT value FROM contacts WHERE source = ?1 AND target = ?3 AND target != ?2)",
+        (feed_mark(feed), feed, viewer),
+    )
+    follows, followers, theirs = cast("tuple[int, int, int | None]", row)
+    followed_by, in_common = followed_in_between(store, circle, feed)
+    blockers = circle.follows & _blockers(store, feed)
+    last = store.log.at(feed, store.log.received(feed))
+    description = fields.get(("description", viewer)) or fields.get(("description", feed))
+    if not description:
+        description = _description_by_others(store, feed)
+    return Profile(
+        feed=feed,
+        face=face,
+        petname=fields.get(("name", viewer)) if viewer != feed else None,
+        own_name=face.own_name,
+        other_names=_other_names(store, feed, circle),
+        description=description[:DESCRIPTION_CHARACTERS_MAX] if description else None,
+        image=face.image,
+        relation=Relation(circle.word_for(feed), relation_word(theirs)),
+        follows=follows,
+        followers=followers,
+        in_common=_some(in_common),
+        followed_by=_some(followed_by),
+        blocked_by=_some(blockers),
+        last_heard_ms=None if last is None else last.received_ms,
+        message_count=store.log.received(feed),
+        is_forked=store.log.is_forked(feed),
+    )
+
+
+class Replies(msgspec.Struct, frozen=True):
+    """A page of replies. ``older_before`` is the cursor of the next page, None after the last."""
+
+    entries: tuple[Entry, ...]
+    older_before: int | None
+
+
+def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Replies:
+    """Return a page of a feed's replies, newest first."""
+    rows = store.views.read(
+        "SELECT received_no FROM social_threads INDEXED BY social_threads_by_feed"
+        " WHERE feed = ? AND is_post = 1 AND role < 2 AND role > 0 AND received_no < ?"
+        " ORDER BY received_no DESC LIMIT ?",
+        (feed_mark(feed), store.log.last_no + 1 if before is None else before, REPLIES_MAX + 1),
+    )
+    numbers = [number for (number,) in rows if isinstance(number, int)]
+    found = sorted(store.log.at_numbers(numbers[:REPLIES_MAX]), key=lambda one: -one.received_no)
+    older = numbers[REPLIES_MAX - 1] if len(numbers) > REPLIES_MAX else None
+    return Replies(tuple(map(read_entry, found)), older)
+
+
+def is_blocked_privately(store: Records, circle: Circle, feed: FeedId) -> bool:
+    """Return whether the viewer blocks a feed, but not publicly."""
+    return feed in circle.blocks and circle.viewer not in _blockers(store, feed)
+
+
+def _own_fields(
+    store: Records, viewer: FeedId, feed: FeedId
+) -> dict[tuple[str, FeedId], str | None]:
+    """Return the names and descriptions that the viewer and the feed itself gave it."""
+    return {
+        (str(field), FeedId(str(author))): claim_of(author, value, is_line=field == "name").value
+        for field, author, value in store.views.read(
+            "SELECT field, author, value FROM abouts WHERE subject = ?1"
+            " AND field IN ('name', 'description') AND author IN (?1, ?2)",
+            (feed, viewer),
+        )
+    }
+
+
+def _description_by_others(store: Records, feed: FeedId) -> str | None:
+    """Return the description of a feed that most other people gave."""
+    rows = store.views.read(
+        "SELECT author, value FROM abouts WHERE subject = ? AND field = 'description' LIMIT ?",
+        (feed, PROFILE_CLAIMS_MAX),
+    )
+    claims = [claim_of(author, value, is_line=False) for author, value in rows]
+    return choose_value(claims, feed, feed)
+
+
+def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherName, ...]:
+    """Return the names that others gave, ordered by their nearest user, then by popularity."""
+    namers: dict[str, list[FeedId]] = {}
+    for author, value in store.views.read(
+        "SELECT author, value FROM abouts"
+        " WHERE subject = ?1 AND field = 'name' AND author NOT IN (?1, ?2)"
+        " AND author NOT IN (SELECT value FROM json_each(?3))"
+        # If there are too many, prefer those whom the viewer follows.
+        " ORDER BY author NOT IN (SELECT value FROM json_each(?4)) LIMIT ?5",
+        (feed, circle.viewer, as_list(circle.hidden), circle.follows_listed, NAMERS_LOOKED_AT),
+    ):
+        if name := claim_of(author, value, is_line=True).value:
+            namers.setdefault(name, []).append(FeedId(str(author)))
+    authors = {author for feeds in namers.values() for author in feeds}
+    near = _followed_by_followed(store, circle, authors - circle.follows)
+    in_order = {name: nearest(feeds, circle, near) for name, feeds in namers.items()}
+
+    def rank(name: str) -> tuple[int, bool, int, str]:
+        first = in_order[name][0]
+        return circle.steps(first), first not in near, -len(in_order[name]), name
+
+    return tuple(
+        OtherName(name, in_order[name][:FEEDS_NAMED_MAX], len(in_order[name]))
+        for name in sorted(in_order, key=rank)[:OTHER_NAMES_MAX]
+    )
+
+
+def followed_in_between(
+    store: Records, circle: Circle, feed: FeedId
+) -> tuple[frozenset[FeedId], frozenset[FeedId]]:
+    """Return a feed's followers whom the viewer follows, and the mutual friends among them."""
+    if feed == circle.viewer:
+        return frozenset(), frozenset()
+    mark = feed_mark(feed)
+    followed_by = _sources(
+        store,
+        "SELECT source FROM contacts INDEXED BY contacts_by_target WHERE target = ?1"
+        " AND value = 1 AND source != ?2 AND source IN (SELECT value FROM json_each(?3))",
+        (feed, mark, circle.follows_marked),
+    )
+    friends = feeds_in(
+        store.views.read(
+            "SELECT target FROM json_each(?) t CROSS JOIN contacts"
+            " ON source = ? AND target = t.value AND contacts.value = 1",
+            (as_list(followed_by), mark),
+        )
+    )
+    in_common = _sources(
+        store,
+        "SELECT source FROM json_each(?) s CROSS JOIN contacts"
+        " ON source = s.value AND target = ? AND contacts.value = 1",
+        (as_numbers(list(map(feed_mark, friends))), circle.viewer),
+    )
+    return followed_by, in_common
+
+
+def _followed_by_followed(
+    store: Records, circle: Circle, among: Collection[FeedId]
+) -> frozenset[FeedId]:
+    """Return the feeds in ``among`` that one of the viewer's follows follows."""
+    return feeds_in(
+        store.views.read(
+            "SELECT a.value FROM json_each(?) a WHERE EXISTS ("
+            " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = a.value"
+            " AND contacts.value = 1 AND source IN (SELECT value FROM json_each(?)))",
+            (as_list(among), circle.follows_marked),
+        )
+    )
+
+
+def _blockers(store: Records, feed: FeedId) -> frozenset[FeedId]:
+    """Return the feeds that publicly block a feed."""
+    return _sources(
+        store,
+        "SELECT source FROM contacts WHERE target = ? AND value = ? AND source != ?",
+        (feed, BLOCKS, feed_mark(feed)),
+    )
+
+
+def _sources(store: Records, sql: str, bindings: Sequence[SqlValue]) -> frozenset[FeedId]:
+    return frozenset(feeds_marked(store, (mark for (mark,) in store.views.read(sql, bindings))))
+
+
+def _some(feeds: Collection[FeedId]) -> Some:
+    """Return a count and a sample of followed feeds, which are all equally near."""
+    return Some(len(feeds), tuple(sorted(feeds)[:FEEDS_NAMED_MAX]))

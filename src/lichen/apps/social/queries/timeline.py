@@ -1,0 +1,156 @@
+"""Timelines: pages of thread cards for one viewer.
+
+Home has the threads in which the viewer, a follow or a friend of friends posted. A thread is
+ordered by its newest such post, so a stranger's reply does not bump it. It appears on one page
+only: a page skips threads that were bumped after its cursor. Side threads count as separate
+threads. A channel's timeline uses the posts in that channel instead, and a profile's has the
+threads that the person started.
+
+Posts in subscribed channels also bump a thread on Home. Messages whose type an app has declared
+with ``Kind.on_home`` start threads as posts do.
+"""
+
+from functools import partial
+from itertools import islice
+from weakref import WeakKeyDictionary
+
+from lichen.apps.social.api import ALL, CHANNELS, FOLLOWING, NEARBY, Reason
+from lichen.apps.social.queries.bumps import BumpSources, bumped_threads, started_threads
+from lichen.apps.social.queries.cards import Sketch, Timeline, make_page, muted_among
+from lichen.apps.social.queries.channels import subscriptions_of
+from lichen.feed.message import FeedId
+from lichen.feed.refs import normalize_channel
+from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in
+from lichen.people.suggestions import Suggestion, introducers_of, whom_to_follow
+from lichen.store.log import feed_mark
+from lichen.store.records import Records
+
+REPLIERS_NAMED = 3
+"""The most feeds named in the line above a card."""
+FRESH_MAX = 100
+"""Updated threads are counted up to this number, then a page shows "99+"."""
+SUGGESTED = 3
+"""The number of people whom Home suggests."""
+
+_suggested: WeakKeyDictionary[Records, tuple[object, list[Suggestion]]] = WeakKeyDictionary()
+"""A cache of Home's suggestions, with the inputs that they depend on."""
+_nearby: WeakKeyDictionary[Records, tuple[object, frozenset[int]]] = WeakKeyDictionary()
+"""A cache of the marks of friends of friends, with the inputs that they depend on."""
+
+
+def home_page(
+    store: Records,
+    viewer: FeedId,
+    *,
+    before: int | None = None,
+    limit: int = 12,
+    circle: Circle | None = None,
+    show: str = ALL,
+) -> Timeline:
+    """Return the threads of Home for one of ``FILTERS``, latest activity first."""
+    circle = circle or circle_of(store, viewer)
+    sources = _bump_sources(store, circle, show)
+    found = bumped_threads(store, sources, before)
+    return make_page(store, circle, found, limit, partial(_why_home, store, sources))
+
+
+def channel_page(
+    store: Records,
+    viewer: FeedId,
+    channel: str,
+    *,
+    before: int | None = None,
+    limit: int = 12,
+    circle: Circle | None = None,
+) -> Timeline:
+    """Return the threads with posts in a channel, by anybody not hidden, latest post first."""
+    circle = circle or circle_of(store, viewer)
+    name = normalize_channel(channel)
+    sources = BumpSources(frozenset(), (name,) if name else (), circle.hidden_marked)
+    found = bumped_threads(store, sources, before)
+    return make_page(store, circle, found, limit, lambda _circle, _sketch: Reason("channel", ()))
+
+
+def profile_page(
+    store: Records,
+    viewer: FeedId,
+    feed: FeedId,
+    *,
+    before: int | None = None,
+    limit: int = 12,
+    circle: Circle | None = None,
+) -> Timeline:
+    """Return the threads that a feed started, newest first, even if the feed is hidden."""
+    circle = circle or circle_of(store, viewer)
+    found = started_threads(store, feed, before)
+    return make_page(store, circle.showing(feed), found, limit, lambda *_: Reason("wrote", (feed,)))
+
+
+def count_fresh(
+    store: Records, viewer: FeedId, after: int, *, circle: Circle | None = None, show: str = ALL
+) -> int:
+    """Return how many threads on Home were bumped after ``after``.
+
+    The viewer's own posts do not count. Stops at ``FRESH_MAX``.
+    """
+    circle = circle or circle_of(store, viewer)
+    sources, besides = _bump_sources(store, circle, show), as_marks(circle.hidden | {viewer})
+    others = BumpSources(sources.feeds - {feed_mark(viewer)}, sources.channels, besides)
+    fresh = [thread for thread, _ in islice(bumped_threads(store, others, None, after), FRESH_MAX)]
+    roots = store.log.with_marks(fresh)
+    hidden = {mark for mark, root in roots.items() if root.feed in circle.hidden}
+    return len(fresh) - len(hidden | muted_among(store, circle, fresh))
+
+
+def suggested(store: Records, circle: Circle) -> list[Suggestion]:
+    """Return the people whom Home suggests following."""
+    basis = (circle, store.views.changes("contacts"))
+    cached = _suggested.get(store)
+    if cached is None or cached[0] != basis:
+        cached = _suggested[store] = (basis, whom_to_follow(store, circle, SUGGESTED))
+    return cached[1]
+
+
+def _bump_sources(store: Records, circle: Circle, show: str) -> BumpSources:
+    feeds: frozenset[int] = frozenset()
+    if show in {ALL, NEARBY}:
+        feeds = _nearby_marks(store, circle)
+    if show in {ALL, FOLLOWING}:
+        feeds |= circle.mine_marks.difference(map(feed_mark, circle.follows & circle.hidden))
+    channels = subscriptions_of(store, circle.viewer) if show in {ALL, CHANNELS} else ()
+    return BumpSources(feeds, channels, circle.hidden_marked)
+
+
+def _nearby_marks(store: Records, circle: Circle) -> frozenset[int]:
+    """Return the marks of the people followed by follows but not by the viewer."""
+    basis = (circle, store.views.changes("contacts"))
+    cached = _nearby.get(store)
+    if cached is None or cached[0] != basis:
+        rows = store.views.read(
+            "SELECT DISTINCT target FROM json_each(?) f"
+            " CROSS JOIN contacts ON source = f.value AND contacts.value = 1",
+            (circle.follows_marked,),
+        )
+        feeds = feeds_in(rows) - circle.mine - circle.hidden
+        cached = _nearby[store] = (basis, frozenset(map(feed_mark, feeds)))
+    return cached[1]
+
+
+def _why_home(store: Records, sources: BumpSources, circle: Circle, sketch: Sketch) -> Reason:
+    replied = dict.fromkeys(row.feed for row in sketch.rows if not row.is_root)
+    for kind, authors in (("replied", [*replied]), ("wrote", [sketch.root_feed])):
+        counting = (feed for feed in authors if feed and feed_mark(feed) in sources.feeds)
+        feeds = tuple(islice(counting, REPLIERS_NAMED))
+        if feeds and feeds[0] in circle.mine:
+            return Reason(kind, feeds)
+        if feeds:
+            by = introducers_of(store, circle, feeds[:1]).get(feeds[0], ())
+            return Reason(kind, feeds[:1], by=by[:REPLIERS_NAMED])
+    for (channel,) in store.views.read(
+        "SELECT channel FROM social_channels"
+        " WHERE channel IN (SELECT value FROM json_each(?)) AND received_no = ? LIMIT 1",
+        (as_list(sources.channels), sketch.newest_no),
+    ):
+        return Reason("channel", (), str(channel))
+    # The reply that bumped it is older than those that a card examines.
+    return Reason("replied", tuple(each.feed for each in store.log.at_numbers([sketch.newest_no])))

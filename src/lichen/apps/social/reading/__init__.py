@@ -1,1 +1,0 @@
-"""Questions to the views: what pages and methods show."""

@@ -1,0 +1,92 @@
+"""The methods ``social.edit``, ``social.delete`` and ``social.history``."""
+
+import asyncio
+from collections.abc import AsyncIterator
+
+from lichen.apps.social.api import Delete, Edit, History, Published, Version
+from lichen.apps.social.posts import with_names
+from lichen.apps.social.publish import publish
+from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.sdk.posts.asking import Options, find_entry
+from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.posts.linking import link_text
+from lichen.store.views.queries import EVERYTHING
+from lichen.words import N_
+
+PAGE_VERSIONS = 10
+"""The number of versions read at once; each may fill a screen."""
+
+
+def check_revisable(peer: Peer, entry: Entry, kind: str) -> None:
+    """Raise ApiError unless the owner may publish this ``kind`` of revision for a message."""
+    if entry.feed != peer.id:
+        raise ApiError("refused", N_("Only the author can edit or delete a message."))
+    if entry.type not in REVISES[kind]:
+        raise ApiError(
+            "usage",
+            N_("Only public posts can be edited.")
+            if kind == EDIT
+            else N_("Only public posts and articles can be deleted."),
+        )
+    if kind == EDIT and entry.change == "deleted":
+        raise ApiError("refused", N_("This post was deleted, so it cannot be edited."))
+
+
+async def edit(peer: Peer, request: Edit) -> Published:
+    """Replace the text of one of the owner's posts. Raises ApiError."""
+    if not request.text.strip():
+        raise ApiError("usage", N_("A post needs text."))
+    async with peer.lock("social.revision"):
+        entry = await find_entry(peer, request.id)
+        check_revisable(peer, entry, EDIT)
+        options: Options = {"people": {**request.people}, "dryRun": request.dry_run}
+        linked = await link_text(peer, request.text, options)
+        content: Content = {"type": EDIT, "original": entry.key, "text": linked.said.text}
+        if linked.mentions:
+            content["mentions"] = linked.mentions
+        result = await publish(peer, content, request, is_already=linked.said.text == entry.text)
+    if result.message:
+        linked.share(peer)
+    return result if result.message or result.already else with_names(result, linked.said)
+
+
+async def delete(peer: Peer, request: Delete) -> Published:
+    """Publish a request to delete one of the owner's posts or articles. Raises ApiError."""
+    async with peer.lock("social.revision"):
+        entry = await find_entry(peer, request.id)
+        check_revisable(peer, entry, DELETION)
+        content: Content = {"type": DELETION, "sequence": entry.sequence, "hash": entry.key}
+        return await publish(peer, content, request, is_already=entry.change == "deleted")
+
+
+def versions_of(peer: Peer, entry: Entry, before: int | None = None) -> list[Version]:
+    """Return a page of a post's versions, newest first; the last page ends with the original."""
+    if entry.type != "post" or entry.change == "deleted":
+        return []
+    rows = peer.views.read(
+        "SELECT received_no FROM revisions WHERE original = ? AND is_deletion = 0"
+        " AND received_no < ? ORDER BY received_no DESC LIMIT ?",
+        (entry.received_no, before or EVERYTHING, PAGE_VERSIONS),
+    )
+    found = peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])
+    if len(rows) < PAGE_VERSIONS:
+        found.append(entry.stored.signed)
+    return [
+        Version(each.key, each.received_no, each.shown_ms, text if isinstance(text, str) else "")
+        for each in map(read_entry, found)
+        for text in [each.content.get("text")]
+    ]
+
+
+async def history(peer: Peer, request: History) -> AsyncIterator[Version]:
+    """Stream the versions of a post, newest first."""
+    entry, before = await find_entry(peer, request.id), None
+    while before != entry.received_no:
+        versions = await asyncio.to_thread(versions_of, peer, entry, before)
+        if not versions:
+            return
+        for version in versions:
+            yield version
+        before = versions[-1].received_no
