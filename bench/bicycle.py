@@ -233,7 +233,7 @@ def overdraft(seed: int, *, is_common: bool) -> list[Figure]:
     ]
 
 
-def circle(seed: int, size: int) -> list[Figure]:
+def network(seed: int, size: int) -> list[Figure]:
     """A seller promises twice in a community whose peers choose their own connections."""
     world, people = gather(seed, size, list(combinations(range(size), 2)))
     for peer in world.peers:
@@ -267,7 +267,7 @@ def distance(seed: int, hops: int) -> list[Figure]:
 def measure(seed: int, size: int) -> list[Figure]:
     runs = [purchase(seed, hops) for hops in (1, 2, 3)]
     runs += [overdraft(seed, is_common=each) for each in (False, True)]
-    runs += [circle(seed, size), *(distance(seed, hops) for hops in range(1, 6))]
+    runs += [network(seed, size), *(distance(seed, hops) for hops in range(1, 6))]
     return [figure for run in runs for figure in run]
 
 
@@ -278,7 +278,7 @@ def main() -> int:
     options = parser.parse_args()
     worst: dict[str, Figure] = {}
     for seed in options.seeds:
-        for each in measure(seed, max(3, options.circle)):
+        for each in measure(seed, max(3, options.network)):
             worst[each.name] = max(each, worst.get(each.name, each), key=lambda one: one.ours)
     for each in worst.values():
         bound = "" if each.at_most is None else f"at most {each.at_most:g}"

@@ -52,7 +52,7 @@ from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus import generate_corpus
 from lichen.node.app import views_of
-from lichen.people.circle import circle_of, read_circle
+from lichen.people.network import network_of, read_network
 from lichen.sdk.posts.entries import read_entry
 from lichen.store.binding import read_binding
 from lichen.store.log import Stored
@@ -232,11 +232,11 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
     middle = store.log.last_no // 2
 
     def profile() -> object:
-        circle = circle_of(store, own)
+        network = network_of(store, own)
         return (
-            profiles.open_profile(store, own, about.author, circle=circle),
-            lookalikes(store, own, about.author, circle=circle),
-            timeline.profile_page(store, own, about.author, circle=circle),
+            profiles.open_profile(store, own, about.author, network=network),
+            lookalikes(store, own, about.author, network=network),
+            timeline.profile_page(store, own, about.author, network=network),
         )
 
     messages = {
@@ -255,8 +255,8 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
     }
     pages = {
         "a page of 12 threads": lambda: timeline.home_page(store, own),
-        "a page of 12 threads, with the circle read anew": lambda: timeline.home_page(
-            store, own, circle=read_circle(store, own)
+        "a page of 12 threads, with the network read anew": lambda: timeline.home_page(
+            store, own, network=read_network(store, own)
         ),
         "a page of threads of long ago": lambda: timeline.home_page(store, own, before=middle),
         "a page of a thread": lambda: threads.open_thread(store, own, about.root),

@@ -41,7 +41,7 @@ from lichen.apps.social.search.service import SearchResult, run_search
 from lichen.apps.social.search.view import SearchView
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import FeedId
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.people.view import NamesView
 from lichen.store.schema import delete_database
 from lichen.store.store import Store, read_binding
@@ -218,7 +218,7 @@ def find_once(store: Store, me: FeedId, text: str) -> Matched:
     query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (as a page)
     assert isinstance(query, Query), query
     people = {typed: people_meant(store, me, typed) for typed in query.people()}
-    return find(store, query, people, circle_of(store, me))
+    return find(store, query, people, network_of(store, me))
 
 
 KINDS: dict[str, Callable[[Store, FeedId, str], Answer | Matched]] = {

@@ -9,7 +9,7 @@ import pytest
 
 from lichen.api.methods import methods_of
 from lichen.apps import all_apps
-from lichen.node.app import App, Call, Item, Kind, Place, answer
+from lichen.node.app import App, Call, Item, Kind, NavItem, answer
 from lichen.node.apps import check_names
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Watch
@@ -55,7 +55,7 @@ async def show(visit: Asked) -> Answer:
         ({"views": (Table("abouts", "new"),)}, "lichen and new.* view: abouts"),
         ({"views": (Table("new", "social_votes"),)}, "social and new.* table: social_votes"),
         ({"watches": (Watch("web.state", show),)}, "web and new.* watch: web.state"),
-        ({"places": (Place("/", N_("Home"), "home"),)}, "social and new.* navigation: /"),
+        ({"places": (NavItem("/", N_("Home"), "home"),)}, "social and new.* navigation: /"),
         ({"kinds": (Kind("post", N_("Post"), str),)}, "social and new.* message: post"),
     ],
 )

@@ -193,7 +193,7 @@ def _noted(store: Store) -> int:
 
 
 def _drafted(store: Store) -> set[int]:
-    return {int(place.removeprefix("draft ")) for place in store.local.drafts()}
+    return {int(place.removeprefix("draft ")) for place in store.local.drafts.all()}
 
 
 def _check_blobs(store: Store, memory: Memory) -> None:

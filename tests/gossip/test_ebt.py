@@ -241,7 +241,7 @@ def test_a_run_that_ended_early_is_continued(make_probe: Any) -> None:
     probe.dispatch(events.MessagesSent(connection, 1, probe.ids[1], 1, 4, 0))
     assert probe.runs() == [(1, 5, 10)]
     probe.dispatch(events.MessagesSent(connection, 1, probe.ids[1], 5, 4, 0))
-    assert probe.runs() == [], "nothing was found: it is not tried in a circle"
+    assert probe.runs() == [], "nothing was found: it is not tried in a loop"
     probe.say(connection, {probe.ids[1]: 8})
     assert probe.runs() == [(1, 5, 10)]
 

@@ -317,7 +317,7 @@ def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -
 
     async def scene(house: Any) -> None:
         hidden.extend(await write_some(house.service))
-        house.service.store.local.save_draft("new", CANARY, 0)
+        house.service.store.local.drafts.save("new", CANARY, 0)
 
     visit(scene)
     file = tmp_path / "public.db"

@@ -27,7 +27,7 @@ from lichen.node.app import App
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings, set_identity_aside, write_secret
 from lichen.node.service import Service
-from lichen.people.circle import Circle, circle_of
+from lichen.people.network import SocialNetwork, network_of
 from lichen.store.errors import ForeignTable
 from lichen.store.schema import delete_database
 from lichen.store.views import FoldRow
@@ -361,7 +361,9 @@ async def test_a_secret_block_counts_here_and_is_told_to_nobody(
         await service.publish([{**block, "recps": [own]}, {**follow, "recps": [own]}])
         assert peer.relation(blocked) == -1
         assert peer.relation(followed) == 1
-        assert circle_of(peer, own) == Circle(own, frozenset({followed}), frozenset({blocked}))
+        assert network_of(peer, own) == SocialNetwork(
+            own, frozenset({followed}), frozenset({blocked})
+        )
         # What is said to others as well is no fact that one keeps for oneself.
         await service.publish([{**block, "contact": OTHERS[2], "recps": [own, OTHERS[3]]}])
         assert peer.relation(OTHERS[2]) is None

@@ -66,7 +66,7 @@ def test_what_a_stranger_gets_in_this_run_and_the_next(
                     "mirrored": anna.store.blobs.add(b"mirrored", 100),
                     "seen": anna.store.blobs.add(b"seen", 100),
                 }
-                anna.peer_for("test").further.hold_blobs({blobs["mirrored"]})
+                anna.peer_for("test").replication.hold_blobs({blobs["mirrored"]})
                 assert await given(stranger, anna, blobs) == public
                 await stranger.blobs.wait(blobs["public"])
             async with open_peer("anna") as anna:

@@ -91,17 +91,17 @@ def test_drafts_wait_in_order_for_disk_space(open_store: Callable[..., Store]) -
     troubles: list[object] = []
     store = open_store(on_trouble=troubles.append)
     local = store.local
-    local.save_draft("kept", "old", 1.0).result(10)
-    local.save_draft("given up", "old", 1.0).result(10)
+    local.drafts.save("kept", "old", 1.0).result(10)
+    local.drafts.save("given up", "old", 1.0).result(10)
     db = local._db
     limit = db.pragma("max_page_count")
     db.pragma("max_page_count", db.pragma("page_count"))
     for number in range(3):
         with pytest.raises(StoreWriteFailed, match="disk full"):
-            local.save_draft("kept", f"{number}" * 60_000, 2.0).result(10)
+            local.drafts.save("kept", f"{number}" * 60_000, 2.0).result(10)
     with pytest.raises(StoreWriteFailed):
-        local.drop_draft("given up").result(10)
-    assert local.draft("kept").text == "2" * 60_000
+        local.drafts.drop("given up").result(10)
+    assert local.drafts.get("kept").text == "2" * 60_000
     assert local.has_unsaved
     assert store.trouble.count == 4
     assert len(troubles) == 1
@@ -113,8 +113,8 @@ def test_drafts_wait_in_order_for_disk_space(open_store: Callable[..., Store]) -
     assert troubles[1:] == [None]
     store.close()
     local = open_store().local
-    assert local.draft("kept").text == "2" * 60_000
-    assert local.draft("given up") is None
+    assert local.drafts.get("kept").text == "2" * 60_000
+    assert local.drafts.get("given up") is None
     assert local.setting("hops") == 3
 
 

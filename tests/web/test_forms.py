@@ -174,9 +174,9 @@ def test_what_cannot_be_published_is_still_there(
         assert answer.status_code == 400
         assert ">\nhello</textarea>" in answer.text
         assert 'role="alert"' in answer.text
-        assert house.service.store.local.draft("new").text == "hello"
+        assert house.service.store.local.drafts.get("new").text == "hello"
         assert (await house.post("/write", FORM)).status_code == 303
-        assert house.service.store.local.draft("new") is None
+        assert house.service.store.local.drafts.get("new") is None
 
     visit(scene)
 

@@ -166,7 +166,7 @@ def test_nobody_without_a_session_reaches_a_page(
             assert (await house.get(path)).status_code == 401, "as if it were there, or not"
         assert reached == []
         assert len(house.own_messages()) == count
-        assert not house.service.store.local.drafts()
+        assert not house.service.store.local.drafts.all()
 
     visit(scene)
 

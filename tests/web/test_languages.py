@@ -98,7 +98,7 @@ async def furnish(house: Any, writer: Any) -> list[str]:
     await house.call("social.block", {"id": bert.id})
     await house.call("social.setName", {"id": carl.id, "name": "Ж2"})
     await house.call("social.post", {"text": "Ж1"})
-    house.service.store.local.save_draft("new", "Ж1 [Ж2](" + anna.id + ")", 1.7e12)
+    house.service.store.local.drafts.save("new", "Ж1 [Ж2](" + anna.id + ")", 1.7e12)
     own = (await house.call("social.post", {"text": "Ж4"}))["message"]["key"]
     await house.call("social.edit", {"id": own, "text": "Ж5"})
     await house.call("tags.set", {"id": own, "tag": "Ж6"})

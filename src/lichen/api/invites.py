@@ -16,7 +16,7 @@ from lichen.node.invites import rendezvous
 from lichen.node.invites.friend_links import GivenLink
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.values import finish, to_json
-from lichen.people.circle import BLOCKS, FOLLOWS
+from lichen.people.network import BLOCKS, FOLLOWS
 from lichen.words import N_
 
 if TYPE_CHECKING:

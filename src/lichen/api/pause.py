@@ -33,7 +33,7 @@ def method_for(typed: str, words: Words) -> str | None:
     """Return the method that a typed sentence calls for, in English or the user's language."""
     said = " ".join(typed.split()).strip("\"'“”„«».! ").casefold()
     for reason, sentence in SENTENCES.items():
-        if said in {sentence.casefold(), words.tell(sentence).casefold()}:
+        if said in {sentence.casefold(), words.translate(sentence).casefold()}:
             return _METHODS[reason]
     return None
 

@@ -1,4 +1,4 @@
-"""What people do with a peer: one folder for each app, alike inside."""
+"""The built-in apps, one folder each, and the loading of all apps."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -23,9 +23,9 @@ PACKAGES: Sequence[str] = (
 
 
 def app_packages() -> Sequence[str]:
-    """Return the package of every app: those that come with Lichen, then those installed.
+    """Return the package of every app: the built-in ones, then the installed ones.
 
-    Who needs only the former takes ``PACKAGES``: that looks at no files.
+    ``PACKAGES`` has only the former, and reads no files.
     """
     from lichen.apps.installed import installed_packages  # noqa: PLC0415 (not for --help)
 
@@ -37,7 +37,7 @@ def load_apps() -> "Apps":
 
     Raises ApiError when two apps use one name.
     """
-    # Imported when a peer is made: whoever only reads contents needs no peer.
+    # Not at the top: code that only parses message contents needs no peer.
     from lichen.apps.installed import load  # noqa: PLC0415
 
     return load(PACKAGES)

@@ -1,6 +1,6 @@
-"""Apps of other packages, which name themselves in the entry points ``lichen.apps``.
+"""Finds and loads the apps of other packages, by the entry point group ``lichen.apps``.
 
-The command line asks here, too. So what is slow to import is imported only where it is needed.
+The command line imports this module too, so slow imports are deferred.
 """
 
 import sys
@@ -20,7 +20,7 @@ GROUP = "lichen.apps"
 
 
 def installed_packages() -> dict[str, str]:
-    """Return the package of each installed app, and which distribution brought it."""
+    """Return the package of each installed app, with the name of its distribution."""
     if not any(map(_has_apps, dict.fromkeys(sys.path))):
         return {}
     # This takes longer to import than a whole command, and is seldom needed.
@@ -31,7 +31,7 @@ def installed_packages() -> dict[str, str]:
 
 
 def _has_apps(place: str) -> bool:
-    """Tell whether a place of ``sys.path`` has the description of a package with apps."""
+    """Return whether an entry of ``sys.path`` has a distribution that declares apps."""
     return any(
         f"[{GROUP}]".encode() in file.read_bytes()
         for file in Path(place or ".").glob("*.*-info/entry_points.txt")
@@ -39,7 +39,7 @@ def _has_apps(place: str) -> bool:
 
 
 def folder_of(package: str) -> Path:
-    """Return the folder that holds what a package brings beside its code."""
+    """Return a package's folder, which holds its templates, static files and translations."""
     return Path(next(iter(import_module(package).__path__)))
 
 
@@ -67,7 +67,7 @@ def load(packages: Sequence[str]) -> "Apps":
 
 
 def can_load(package: str) -> bool:
-    """Tell whether a peer runs the app of a package, whatever is wrong with its commands."""
+    """Return whether a peer can run a package's app, even if its commands are broken."""
     try:
         _import_app(package)
     except Exception:  # noqa: BLE001 (code of others can fail in any way)

@@ -177,7 +177,7 @@ def _unusable(place: Path | str, reason: str, hint: str = "", slug: str = "usage
 def _disk_error(path: Path, error: OSError) -> ApiError:
     reason = reason_of(error)
     slug = "limit" if reason == DISK_FULL else "refused"
-    return _unusable(path, WORDS.tell(phrase_of(reason)), slug=slug)
+    return _unusable(path, WORDS.translate(phrase_of(reason)), slug=slug)
 
 
 @contextmanager

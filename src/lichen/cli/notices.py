@@ -38,7 +38,7 @@ def pause_words(answer: JsonValue) -> list[str]:
     """Return the cause and the remedy if an answer says that publishing is paused."""
     pause = member(answer, "paused")
     return [
-        WORDS.tell(parse_phrase(member(pause, "phrases", name)) or text_member(pause, name))
+        WORDS.translate(parse_phrase(member(pause, "phrases", name)) or text_member(pause, name))
         for name in ("words", "remedy")
         if pause is not None
     ]

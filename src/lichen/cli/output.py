@@ -49,7 +49,7 @@ class OutputClosed(Exception):  # noqa: N818 (a closed pipe is not an error)
             words = _("Cannot write to standard output: {words}.")
             self.error = ApiError(
                 (Exit.LIMIT if reason == DISK_FULL else Exit.FAILED).slug,
-                words.format(words=WORDS.tell(phrase_of(reason))),
+                words.format(words=WORDS.translate(phrase_of(reason))),
                 _("Choose another place, or free up disk space."),
             )
 

@@ -36,7 +36,7 @@ def describe_failure(reason: str) -> str:
     """Translate the reason why a connection failed or ended. An unknown one is returned as is."""
     from lichen.node.net.failures import FAILURES  # noqa: PLC0415 (slow, and not for --help)
 
-    return WORDS.tell(FAILURES.get(reason, reason))
+    return WORDS.translate(FAILURES.get(reason, reason))
 
 
 class _FeedRecorder:

@@ -105,7 +105,7 @@ class Session:
 
         async with connect(self.home, self.settings) as client:
             if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
-                client.tell = lambda phrase: self.out.info(WORDS.tell(phrase))
+                client.tell = lambda phrase: self.out.info(WORDS.translate(phrase))
             yield client
 
     async def call(self, method: str, *args: JsonValue) -> JsonValue:

@@ -79,7 +79,7 @@ def parse_since(text: str, now_s: float) -> float:
         moment = times.parse_past(text, dt.datetime.fromtimestamp(now_s, times.local_zone().rules))
     except ApiError as error:
         words = _("Examples: {examples}").format(examples=examples)
-        raise click.BadParameter(f"{WORDS.tell(error.message)} {words}") from error
+        raise click.BadParameter(f"{WORDS.translate(error.message)} {words}") from error
     if moment is None:
         words = _("{value} is not a time. Examples: {examples}")
         raise click.BadParameter(words.format(value=text, examples=examples))

@@ -24,7 +24,7 @@ class Mention(msgspec.Struct, frozen=True):
     name: str = ""
 
 
-class Place(msgspec.Struct, frozen=True):
+class ThreadPosition(msgspec.Struct, frozen=True):
     """The thread position that a message of any type claims."""
 
     root: MsgId | None = None
@@ -32,15 +32,15 @@ class Place(msgspec.Struct, frozen=True):
     branch: tuple[MsgId, ...] = ()
 
 
-NOWHERE = Place()
+NOWHERE = ThreadPosition()
 """The position of a message that is not a reply."""
 
 
-def parse_place(content: Mapping[str, JsonValue]) -> Place:
+def parse_place(content: Mapping[str, JsonValue]) -> ThreadPosition:
     """Read root, fork and branch of a content of any type."""
     if not ("root" in content or "fork" in content or "branch" in content):
         return NOWHERE
-    return Place(
+    return ThreadPosition(
         root=_message_link(content.get("root")),
         fork=_message_link(content.get("fork")),
         branch=_message_links(content.get("branch")),

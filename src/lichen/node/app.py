@@ -1,4 +1,4 @@
-"""What an app brings to a peer: views folded from the log, methods for local programs, pages."""
+"""The declaration of an app: its views, API methods, pages and hooks."""
 
 from collections.abc import (
     AsyncGenerator,
@@ -30,19 +30,19 @@ from lichen.words import Phrase
 
 
 class Encoded(bytes):
-    """JSON text that is sent as it stands: a stored message keeps its bytes."""
+    """JSON text that is sent unchanged, so that a stored message keeps its bytes."""
 
     __slots__ = ()
 
 
 class Binary(bytes):
-    """Bytes that are sent as bytes, never empty: a piece of a blob."""
+    """A non-empty chunk that is sent as binary data, such as a piece of a blob."""
 
     __slots__ = ()
 
 
 Item = JsonValue | Encoded | Binary
-"""What a method gives to its caller, or gets from it."""
+"""A value that a method sends or receives."""
 
 
 async def _nothing() -> AsyncIterator[Item]:
@@ -52,10 +52,10 @@ async def _nothing() -> AsyncIterator[Item]:
 
 
 class Call:
-    """One call of a local program, as an app's method gets it.
+    """One call of an untyped method: ``peer``, the JSON ``args``, and ``items``.
 
-    ``items`` is what the program sends on a sink or duplex stream, up to its end. It is read from
-    only as fast as the method takes them.
+    ``items`` yields what the caller sends on a sink or duplex stream. The caller is read from only
+    as fast as the method takes them.
     """
 
     __slots__ = ("args", "items", "peer")
@@ -81,10 +81,10 @@ Reads = Literal["never", "always", "without arguments"]
 
 
 class Method(msgspec.Struct, frozen=True):
-    """A method of the local API, made by ``answer``, ``source``, ``sink`` or ``duplex``.
+    """A method of the local API; see ``method_table``, ``answer`` and ``source``.
 
-    ``run`` yields what the caller gets. Back-pressure: it goes on once that was taken. ``reads``:
-    when it changes nothing; it then also answers where somebody else holds the data directory.
+    ``run`` yields the items for the caller, and resumes when each was taken. ``reads`` says when
+    the method changes nothing; it then also answers while another process holds the data folder.
     """
 
     kind: str
@@ -94,7 +94,7 @@ class Method(msgspec.Struct, frozen=True):
     """The class of its request, if it is typed."""
 
     def only_reads(self, args: Sequence[JsonValue]) -> bool:
-        """Tell whether a call changes nothing."""
+        """Return whether a call with these arguments changes nothing."""
         return self.reads == "always" or (self.reads == "without arguments" and not args)
 
 
@@ -105,7 +105,7 @@ def answer(
     lock: str = "",
     alone: str = "",
 ) -> Method:
-    """Make a method of a function that returns its answer.
+    """Return an untyped method that answers with the handler's result.
 
     Methods with the same ``lock`` run one at a time; ``alone`` is its released name. The answer
     waits until changed notes and settings are saved. A read mark that cannot be saved fails only
@@ -130,7 +130,7 @@ def source(
     reads: Reads = "never",
     kind: str = "source",
 ) -> Method:
-    """Make a method of a function that yields items."""
+    """Return an untyped method that streams the items that the handler yields."""
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
         items = handler(call)
@@ -145,12 +145,12 @@ def source(
 
 
 def duplex(handler: Callable[[AnyCall], AsyncIterator[Item]]) -> Method:
-    """Make a method of a function that takes ``call.items`` and yields items."""
+    """Return a method whose handler reads ``call.items`` and yields items."""
     return source(handler, kind="duplex")
 
 
 def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
-    """Make a method of a function that takes ``call.items``; its end tells that all was taken."""
+    """Return a method whose handler reads ``call.items``. The call ends when it returns."""
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
         await handler(call)
@@ -161,86 +161,102 @@ def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
 
 
 def views_of(apps: "Sequence[App]") -> list[View]:
-    """Return every view of a peer: those that all apps build on, and those of each app."""
+    """Return all public views of a peer: the base views, then those of each app."""
     base = [*base_views(), NamesView(), RevisionsView()]
     return [*base, *(view for app in apps for view in app.views)]
 
 
 def private_views_of(apps: "Sequence[App]") -> list[View]:
-    """Return every view of decrypted messages: the one that all apps build on, and each app's."""
+    """Return all views of decrypted messages: the base views, then those of each app."""
     base = [*private_base_views(), PrivateFilesView(), PrivateNamesView()]
     return [*base, *(view for app in apps for view in app.private_views)]
 
 
-class Place(msgspec.Struct, frozen=True):
-    """A place in the navigation. ``icon`` is one of the app's or of the web app's own icons."""
+class NavItem(msgspec.Struct, frozen=True):
+    """An entry of the navigation. ``icon`` is ``APP:NAME``, or the name of a built-in icon."""
 
     path: str
     label: Phrase
     icon: str
     rank: int = 50
-    """Places stand in this order."""
+    """Entries are sorted by this."""
     watch: str = ""
-    """The name of a watch whose answer is the number beside the label; 0 shows none."""
+    """The name of a ``Watch`` whose answer is shown as a count beside the label, unless it is 0."""
 
 
 class Kind(msgspec.Struct, frozen=True):
-    """How a type of message is shown wherever messages are: in threads, search and on its own.
+    """How messages of one type are shown in threads, on cards and in search results.
 
-    A type that no app knows is shown as what was signed.
+    Messages of a type that no app declares are shown as raw JSON.
     """
 
     type: str
     label: Phrase
     """What such a message is called, for example “Repository”."""
     title: Callable[[Mapping[str, JsonValue]], str]
-    """Give the one line that stands for a content; strangers wrote it."""
+    """Returns a one-line title for a content, which a stranger may have written."""
     template: str = ""
-    """``APP/FILE.html``: shows ``entry`` within a thread; empty: the title alone."""
+    """``APP/FILE.html``, which renders ``entry`` in a thread. Empty: only the title is shown."""
     path: Callable[[MsgId], str] | None = None
-    """Give the path of the page about such a message; None: its thread."""
+    """Returns the path of the page for such a message. None: its thread is the page."""
     on_home: bool = False
-    """Such a message begins a card on Home and on profiles, unless it names a ``root``."""
+    """Such a message starts a card on Home and on profiles, unless it has a ``root``."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]
-"""What an app does in the background: entered once the peer serves, left before it closes."""
+"""An app's background work: entered once the peer is serving, and left before it closes."""
 
 
 class App(msgspec.Struct, frozen=True):
-    """All that one app brings. ``package`` holds its ``templates``, ``static`` and ``locale``."""
+    """The declaration of an app: the value ``APP`` in its module ``app``."""
 
     name: str
+    """The prefix of the app's templates, static files, icons and notes."""
     package: str
+    """The Python package with the folders ``templates``, ``static`` and ``locale``."""
     views: tuple[View, ...] = ()
+    """Tables that are built from the log."""
     methods: Mapping[str, Method] = {}
+    """The methods of the local API by name, usually from ``method_table``."""
     pages: tuple[Page, ...] = ()
     watches: tuple[Watch, ...] = ()
-    places: tuple[Place, ...] = ()
+    places: tuple[NavItem, ...] = ()
+    """Entries of the navigation."""
     kinds: tuple[Kind, ...] = ()
+    """How the app's types of messages are shown."""
     work: Work | None = None
+    """Returns an async context manager that is active while the peer is serving."""
     private_views: tuple[View, ...] = ()
-    """Views of decrypted messages, in private.db; ``FoldRow.content`` is the opened content.
+    """Views of decrypted messages, stored in ``private.db`` and read with ``peer.private.views``.
 
-    Their names and tables are no other view's. ``peer.private`` reads them.
+    Their folds get the decrypted content. Their names and tables must differ from all others.
     """
     private_path: Callable[[Peer, Opened], str | None] | None = None
-    """Give the path of the app's page that shows a private message; None if it has none."""
+    """Returns the path of the app's page for a private message, or None. Links lead there."""
     private_pages: tuple[str, ...] | None = None
-    """Paths of the pages that may show private text; None: all, if it has private views."""
+    """Paths of the pages that browsers must not cache. None: all, if the app has private views."""
     message_part: Callable[[Peer, Stored], Shown] | None = None
-    """Give a part of the page of a message; its template has ``entry`` and ``part``."""
+    """Returns a template for the page of every message, which gets ``entry`` and ``part.data``."""
     newest_posts: Callable[[Peer, str, int], Sequence[Stored]] | None = None
-    """Give at most so many public posts of a feed, a thread or a ``#channel``, for Atom."""
+    """Returns up to a number of public posts of a feed, thread or ``#channel``, for Atom."""
     on_sync: Callable[[Peer], Awaitable[object]] | None = None
-    """Ask for further data during ``lichen sync``, which goes on until the answer repeats."""
+    """Requests extra data during ``lichen sync``, which starts no ``work``.
+
+    It is called first, and again before the sync ends, until its result repeats.
+    """
     ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
-    """Give what the owner shares with somebody, also after a block. It is called in a thread."""
+    """Returns what would lack messages without a feed, even a blocked one. Called in a thread."""
     open_in_group: Callable[[Peer, str], Awaitable[Sequence[Phrase]]] | None = None
-    """Give a sentence for each thing that the owner has not settled in a group, before leaving."""
+    """Returns a sentence for each thing that the owner has not settled in a group, such as a debt.
+
+    They are shown before the owner leaves the group, which then needs a confirmation.
+    """
 
     def is_private(self, page: Page) -> bool:
-        """Tell whether a page may show private text, so that no browser may keep it."""
+        """Return whether a page may show private text, so that browsers must not cache it."""
         if self.private_pages is None:
             return bool(self.private_views)
         return page.path in self.private_pages
+
+
+Place = NavItem  # its released name

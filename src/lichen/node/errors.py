@@ -73,7 +73,7 @@ class ApiError(Exception):
 
     def told(self, words: Words) -> tuple[str, str]:
         """Return message and hint in the language of whoever reads them."""
-        return words.tell(self.message), words.tell(self.hint)
+        return words.translate(self.message), words.translate(self.hint)
 
     @property
     def details(self) -> bytes:

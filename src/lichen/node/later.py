@@ -34,5 +34,5 @@ class _Later:
 
 
 def later(source: str | Callable[[], object]) -> Any:
-    """Return a stand-in for ``"module:name"``, or for what a function returns."""
+    """Return a proxy that imports ``"module:name"``, or calls a function, on first use."""
     return _Later(partial(resolve_name, source) if isinstance(source, str) else source)

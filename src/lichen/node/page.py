@@ -1,8 +1,7 @@
-"""What an app shows in a browser: a page is a function from a visit to an answer.
+"""Pages of an app: each is a function from a ``Visit`` to an answer.
 
-An app knows no HTTP. The web room turns requests into visits and answers into responses; whoever a
-visit reaches has been let in by it: right host, right origin, a session of this peer's own person
-or a read-only token.
+Apps do not handle HTTP. The package ``web`` turns requests into visits and answers into responses.
+Before that it checks host, origin, and the owner's session or a read-only token.
 """
 
 import hashlib
@@ -21,40 +20,40 @@ if TYPE_CHECKING:
 
 
 OWN_PAGES = "web"
-"""The name of the app that Lichen's own pages are."""
+"""The app name of Lichen's own pages."""
 
 
 class Upload(msgspec.Struct, frozen=True):
-    """A file that a person sent with a form."""
+    """A file that was sent with a form."""
 
     name: str
     data: bytes
 
 
 class Visit(msgspec.Struct, frozen=True):
-    """One request. ``path`` holds what stands in the braces of a page's path."""
+    """One request for a page. ``path`` has the values of the braces in the page's path."""
 
     peer: "Peer"
     words: "Words"
     now: float
-    """Seconds of the wall clock."""
+    """The time of the request, in seconds since 1970."""
     path: Mapping[str, str] = {}
     query: Mapping[str, str] = {}
     form: Mapping[str, str] = {}
     uploads: Mapping[str, Upload] = {}
     origin: str = ""
-    """What makes a path an absolute address, e.g. ``http://127.0.0.1:8990``."""
+    """The start of this peer's URLs, such as ``http://127.0.0.1:8990``."""
     feed_url: Callable[[str], str] = str
-    """Give the absolute address of a page with ``is_feed``, with the token for that path alone."""
+    """Returns the URL of a page with ``is_feed``, with a token for that path but any query."""
 
 
 class OwnVisit(Visit, frozen=True, kw_only=True):
-    """A request as Lichen's own pages see it."""
+    """The visit that Lichen's own pages get."""
 
     service: "Service"
 
     def for_app(self, app: str) -> Visit:
-        """Return the request as the pages of an app see it; Lichen's own see all of it."""
+        """Return the visit as the pages of an app get it."""
         if app == OWN_PAGES:
             return self
         fields = {name: getattr(self, name) for name in Visit.__struct_fields__}
@@ -62,7 +61,7 @@ class OwnVisit(Visit, frozen=True, kw_only=True):
 
 
 class Shown(msgspec.Struct, frozen=True):
-    """A template with its data. ``template`` is ``APP/FILE``, e.g. ``social/thread.html``."""
+    """An answer that renders the template ``APP/FILE.html`` with data."""
 
     template: str
     data: Mapping[str, object] = {}
@@ -70,23 +69,23 @@ class Shown(msgspec.Struct, frozen=True):
 
 
 class Moved(msgspec.Struct, frozen=True):
-    """Go on at another path of this peer; what a form that was accepted answers."""
+    """An answer that redirects to another path, as an accepted form does."""
 
     to: str
 
 
 class Sent(msgspec.Struct, frozen=True):
-    """Bytes as they are."""
+    """An answer that sends bytes unchanged."""
 
     body: bytes
     media_type: str
     headers: Mapping[str, str] = {}
     is_immutable: bool = False
-    """The same path never gives other bytes."""
+    """The path never gives other bytes, so browsers may cache them."""
 
 
 class Download(msgspec.Struct, frozen=True):
-    """A file to save. Its pieces are made in threads, as fast as the browser takes them."""
+    """An answer that sends a file to save. ``pieces`` runs in threads, at the browser's pace."""
 
     pieces: Iterator[bytes]
     media_type: str
@@ -97,30 +96,30 @@ Answer = Shown | Moved | Sent | Download
 
 
 class Page(msgspec.Struct, frozen=True):
-    """A path and what answers it. ``GET`` changes nothing that others see; ``POST`` is a form."""
+    """A path and its function. ``GET`` must publish nothing; forms use ``POST``."""
 
     path: str
     function: Callable[[Any], Awaitable[Answer]]
-    """Takes a ``Visit``."""
+    """Takes a ``Visit`` and returns an ``Answer``."""
     method: str = "GET"
     is_feed: bool = False
-    """Also served without a session, at ``visit.feed_url``. It answers ``Sent``, all public."""
+    """Also served without a session, at ``visit.feed_url``. It must answer a public ``Sent``."""
     retry_invite: Callable[[Visit, str, ApiError], Awaitable[Answer]] | None = None
-    """Show the page again with an invite that was typed there and failed."""
+    """Renders the page again when an invite that was entered on it has failed."""
     is_fetch: bool = False
-    """For plain git, with a token and no session. The request is ``visit.uploads["body"]``."""
+    """For plain git: it takes a token, not a session. The body is ``visit.uploads["body"]``."""
 
 
 class Watch(msgspec.Struct, frozen=True):
-    """A question that an open page asks again whenever the log has grown, by name."""
+    """A named query that an open page runs again whenever the log has grown."""
 
     name: str
     function: Callable[[Any], Awaitable[JsonValue]]
-    """Takes a ``Visit``."""
+    """Takes a ``Visit`` and returns JSON."""
     is_polled: bool = False
-    """The answer changes without a message or a notice, so it is also asked every second."""
+    """The result can change without a message, so the query also runs every second."""
 
 
 def digest_of(shown: object) -> str:
-    """Return a short text that changes when what is shown does."""
+    """Return a short hash of a value, as the result of a ``Watch``."""
     return hashlib.sha256(msgspec.json.encode(shown)).hexdigest()[:16]

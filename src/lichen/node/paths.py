@@ -1,4 +1,4 @@
-"""The part of a web path that stands for an id: its 32 bytes in URL-safe base64, 43 characters.
+"""Ids in URL paths: the id's 32 bytes in URL-safe base64, 43 characters.
 
 The kind of id is said by the path around it (``/people/…``, ``/thread/…``, ``/blob/…``). As with
 the ids themselves, 32 bytes have exactly one spelling; any other segment is refused with
@@ -21,7 +21,7 @@ from lichen.feed.refs import (
 )
 
 SEGMENTS_KEPT_MAX = 256
-"""Ids whose segments are remembered: a page links each of its ids about eight times."""
+"""Ids whose segments are cached: a page links each of its ids about eight times."""
 
 _match_segment = re.compile(r"[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]").fullmatch
 
@@ -35,17 +35,17 @@ def segment_of(ref: str) -> str:
 
 
 def feed_of(segment: str) -> FeedId:
-    """Return the feed id that a path segment stands for."""
+    """Return the feed id of a path segment. Raises RefError."""
     return feed_id_from_bytes(_bytes_of(segment))
 
 
 def message_of(segment: str) -> MsgId:
-    """Return the message id that a path segment stands for."""
+    """Return the message id of a path segment. Raises RefError."""
     return msg_id_from_bytes(_bytes_of(segment))
 
 
 def blob_of(segment: str) -> BlobId:
-    """Return the blob id that a path segment stands for."""
+    """Return the blob id of a path segment. Raises RefError."""
     return blob_id_from_bytes(_bytes_of(segment))
 
 

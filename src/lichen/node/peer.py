@@ -1,11 +1,11 @@
-"""What an app gets of the peer that it runs in: reading, publishing, people, blobs, notes.
+"""An app's interface to its peer: reading, publishing, people, blobs and notes.
 
-No key, no socket, no file of the store. Whoever installs an app trusts its code all the same: what
-is here is an interface, not a prison.
+It exposes no key, socket or database file. It is not a sandbox: an installed app is trusted code.
 """
 
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
@@ -20,13 +20,14 @@ from lichen.node.key_guard import KeyGuard
 from lichen.node.private.facts import Facts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import PrivateMessages
-from lichen.node.replication import Further
+from lichen.node.released import Desk, Further
+from lichen.node.replication import Replication
 from lichen.node.storage import Storage
 from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
 from lichen.store.current_log import CurrentLog
-from lichen.store.desk import Desk
 from lichen.store.disk import make_folder
+from lichen.store.drafts import Drafts
 from lichen.store.log import Log, Stored
 from lichen.store.views import base_views
 from lichen.store.views.queries import LimitedViews, Views
@@ -40,22 +41,22 @@ Made = TypeVar("Made")
 
 APPS_FOLDER = "apps"
 BASE_VIEWS = frozenset(view.name for view in [*base_views(), NamesView(), RevisionsView()])
-"""What all apps build on: kinds and links of messages, who follows whom, names."""
+"""The views that every app may read: types and links of messages, contacts and names."""
 CANDIDATES_MAX = 20
-"""Ids that are given for one beginning."""
+"""Ids that are returned for one prefix."""
 _RELEASED_NOTES = {("social", "welcomed"): "welcomed"}
-"""Notes that version 0.1 kept under another name."""
+"""Notes that version 0.1 stored under another name."""
 
 
-class Standing(msgspec.Struct, frozen=True):
-    """How the peer is placed: what it can do just now, and who can reach it."""
+class Status(msgspec.Struct, frozen=True):
+    """The peer's addresses and neighbours, and whether it may publish."""
 
     is_guarded: bool
-    """Nothing can be published: the own feed is being looked for, or publishing is paused."""
+    """Publishing is blocked: the own feed is being fetched from peers, or publishing is paused."""
     addresses: tuple[str, ...]
     lan_mode: str
     nearby: tuple[tuple[FeedId, str], ...]
-    """Who was seen on the local network and is not connected, with the address."""
+    """Peers that were seen on the local network and are not connected, with their addresses."""
     has_proxy: bool = False
     has_met: bool = False
     """Clocks were exchanged with some peer, in this run or an earlier one."""
@@ -66,7 +67,7 @@ class Standing(msgspec.Struct, frozen=True):
 
 
 class Peer:
-    """One running peer, for one app. Reading may be done from any thread."""
+    """The running peer, as one app sees it. Reading is allowed from any thread."""
 
     __slots__ = ("__weakref__", "_app", "_log", "_private", "_service", "_shared", "_views")
 
@@ -77,7 +78,7 @@ class Peer:
         views: Collection[str] = (),
         private_views: Collection[str] = (),
     ) -> None:
-        """Make the peer of an app; the views are the names of its own."""
+        """Take the names of the app's own views."""
         self._service = service
         self._app = app
         self._shared: dict[object, object] = {}
@@ -87,60 +88,64 @@ class Peer:
 
     @property
     def id(self) -> FeedId:
-        """Return whose peer this is."""
+        """The id of the owner's feed."""
         return self._service.keyring.id
 
     # Reading
 
     @property
     def log(self) -> Log:
-        """Return the log: every message, with its author's edits and deletions applied."""
+        """All messages, with their authors' edits and deletions applied."""
         return self._log
 
     @property
     def views(self) -> Views:
-        """Return the views: the app's own tables, and those that all apps build on."""
+        """The app's own tables and the base views."""
         return self._views
 
     def own(self) -> FeedId:
-        """Return whose peer this is, as ``Records`` asks it."""
+        """Return ``id``; for the protocol ``Records``."""
         return self.id
 
     def relations(self) -> Mapping[FeedId, int]:
-        """Return what the owner last said of others, also in secret; see ``relation``."""
+        """Return the owner's ``relation`` to every feed that has one, private blocks included."""
         relations: Mapping[FeedId, int] = self._service.shell.core.graph.edges(self.id)
         return relations
 
     def known_facts(self) -> Facts:
-        """Return the facts of the person, as ``Records`` asks for them."""
+        """Return ``private.facts``; for the protocol ``Records``."""
         return self.private.facts
 
     def home_types(self) -> list[str]:
-        """Return the types of all apps that begin a card on Home and on profiles."""
+        """Return the message types of all apps that start a card on Home and on profiles."""
         return [kind.type for app in self._service.apps for kind in app.kinds if kind.on_home]
 
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
-        return self.desk.read_to(thread)
+        return self._service.store.local.read_marks.read_to(thread)
+
+    def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
+        """Record that a thread was read up to a message. A mark only moves forward."""
+        return self._service.store.local.read_marks.mark_read(thread, received_no)
 
     async def folded(self, *views: str) -> None:
-        """Wait until these views, or all public ones, hold what the log got last, but not for long.
+        """Wait briefly until these views, or all public ones, have the newest messages.
 
-        ``views.behind`` tells what is not in yet.
+        ``views.behind`` says what is still missing.
         """
         await self._service.context.folded(*views)
 
-    async def folded_all(self, patience_s: float) -> None:
-        """Wait until all public views hold the whole log, at most so long."""
+    async def folded_all(self, timeout_s: float = 0, *, patience_s: float = 0) -> None:
+        """Wait until all public views have the whole log, for at most ``timeout_s``."""
         everything = asyncio.wrap_future(self._service.store.wait_folded())
         with suppress(TimeoutError):
-            async with asyncio.timeout(patience_s):
+            async with asyncio.timeout(timeout_s or patience_s):  # its released name
                 await everything
 
     # Publishing
 
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
-        """Sign contents as the next own messages; return them once they are durable.
+        """Sign contents as the next own messages, and return them once they are durable.
 
         All of them are published, or none. A public content that needs the id of an earlier one is
         given as a function of the messages before it. Raises ApiError.
@@ -157,44 +162,45 @@ class Peer:
 
         return await has_copy(self._service.shell, feed, blobs, sequence)
 
-    def lock(self, kind: str) -> asyncio.Lock:
-        """Return the lock of a kind of step: what looks first and then publishes holds it."""
-        return self._service.lock(kind)
+    def lock(self, name: str) -> asyncio.Lock:
+        """Return the named lock, for steps that check a state and then publish."""
+        return self._service.lock(name)
 
     @property
     def private(self) -> PrivateMessages:
-        """Return the private messages that the owner can read, and the way to write some."""
+        """The private messages that the owner can read, and a way to write them."""
         return self._private
 
     @property
     def groups(self) -> Groups:
-        """Return the private groups that the owner is in, and what can be done with them."""
+        """The private groups that the owner is in."""
         return self._service.groups
 
     # People
 
     def relation(self, feed: FeedId) -> int | None:
-        """Return what the owner last said of a feed, also if that was just now.
+        """Return the owner's current relation to a feed.
 
-        1: follows, -1: blocks, -2: neither any more, None: nothing was ever said.
+        1: follows. -1: blocks. -2: no longer either. None: there never was one.
         """
         return self._service.context.relation(feed)
 
     def real_relation(self, feed: FeedId) -> int | None:
-        """Return the same with private blocks, also for a public token: to obey, not to show."""
+        """Return ``relation``, with private blocks even for a public token; never show it."""
         return Peer.relation(self, feed)
 
     def is_kept(self, feed: FeedId) -> bool:
-        """Tell whether this peer keeps a feed.
+        """Return whether this peer replicates a feed.
 
-        It keeps its own, those within the steps that are set, and members of the owner's groups.
+        It replicates its own, those within the set number of hops, and members of the owner's
+        groups.
         """
         core = self._service.shell.core
         is_near = 0 <= core.hops().get(feed, -1) <= self._service.hops_max
         return feed == self.id or is_near or core.is_member(feed)
 
     def neighbours(self) -> list[FeedId]:
-        """Return who is connected now, in the order in which they came; rooms are left out."""
+        """Return the connected peers in the order in which they connected, without rooms."""
         peers = self._service.shell.core.snapshot().peers
         return [peer.peer for peer in peers if peer.peer not in self._service.rooms.joined]
 
@@ -207,17 +213,17 @@ class Peer:
         return self._service.shell.core.introductions()
 
     def introductions_version(self) -> list[tuple[str, bool]]:
-        """Return what changes when the name or picture of such a stranger arrives."""
+        """Return a value that changes when the name or picture of such a stranger arrives."""
         return [
             (said.get("name", ""), self.blobs.size(BlobId(said.get("image", ""))) is None)
             for said in self.introductions().values()
         ]
 
     async def faces(self, feeds: Iterable[FeedId]) -> dict[FeedId, Face]:
-        """Return names and pictures, the owner's too; a picture that is not here is left out.
+        """Return the name and picture of these feeds and of the owner.
 
-        It is asked for if its feed is kept: whoever is only named here, or blocked, makes this peer
-        ask nobody for anything.
+        A picture that is not stored here is left out. It is requested if its feed is replicated, so
+        a stranger or a blocked person cannot make this peer fetch anything.
         """
         found = await asyncio.to_thread(faces, self, self.id, {self.id, *feeds})
         for feed, face in found.items():
@@ -231,28 +237,28 @@ class Peer:
 
     @property
     def blobs(self) -> "PeerBlobs":
-        """Return the blobs: add, want, read."""
+        """The peer's blobs: add, request and read them."""
         return self._service.blobs
 
     @property
-    def further(self) -> Further:
-        """Return the app's way to keep feeds and blobs beyond the follow graph."""
-        return Further(self._service.context, self._app)
+    def replication(self) -> Replication:
+        """The app's requests for feeds and blobs beyond the follow graph."""
+        return Replication(self._service.context, self._app)
 
     @property
     def key_guard(self) -> KeyGuard:
-        """Return what refuses to publish the key of a private file; ``publish`` uses it."""
+        """The check that refuses to publish the key of a private file; ``publish`` uses it."""
         return self._service.key_guard
 
     @property
     def storage(self) -> Storage:
-        """Return what feeds take on disk, their limit, and the way to remove one."""
+        """The sizes of feeds, the limit per feed, and the removal of a feed."""
         return Storage(self._service.context, self._service.feed_limit)
 
     def shared(self, make: "Callable[[Peer], Made]") -> Made:
-        """Return an object that the app's work, methods and pages share; made once in a run.
+        """Return ``make(peer)``, called once in a run, for the app's work, methods and pages.
 
-        It gets the owner's peer, also if a JSON twin asks first.
+        ``make`` gets the owner's peer, even if a JSON twin asks first.
         """
         peer = self._service.peer_for(self._app)
         if peer is not self:
@@ -262,34 +268,34 @@ class Peer:
         return cast("Made", self._shared[make])
 
     @property
-    def desk(self) -> Desk:
-        """Return drafts, and how far threads were read."""
-        return self._service.store.local.desk
+    def drafts(self) -> Drafts:
+        """The owner's public drafts on this machine."""
+        return self._service.store.local.drafts
 
     def note(self, name: str) -> JsonValue:
-        """Return a small fact that the app keeps on this machine; None for nothing."""
+        """Return a small value that the app has stored on this machine, or None."""
         return self._service.store.local.setting(self._note_name(name))
 
     def set_note(self, name: str, value: JsonValue) -> None:
-        """Keep a small fact on this machine; None forgets it. It is in no backup of others."""
+        """Store a small value on this machine, where no peer gets it. None deletes it."""
         self._service.store.local.set_setting(self._note_name(name), value)
 
     def _note_name(self, name: str) -> str:
         return _RELEASED_NOTES.get((self._app, name), f"{self._app}.{name}")
 
     def folder(self) -> Path:
-        """Return a folder of the app's own in the data directory; made if it is not there."""
+        """Return the app's own folder in the data folder, and create it if needed."""
         path = self._service.home.directory / APPS_FOLDER / self._app
         make_folder(path)
         return path
 
     # The peer itself
 
-    def standing(self) -> Standing:
-        """Return how the peer is placed."""
+    def status(self) -> Status:
+        """Return the peer's addresses and whether publishing is allowed."""
         service = self._service
         core, is_paused = service.shell.core.snapshot(), service.store.pause is not None
-        return Standing(
+        return Status(
             is_guarded=service.shell.is_guarded or is_paused,
             is_paused=is_paused,
             addresses=tuple(service.listeners.addresses()) if service.listeners else (),
@@ -301,7 +307,7 @@ class Peer:
         )
 
     async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:
-        """Return ids that begin so, at most some: ``feed``, ``msg`` or ``any``."""
+        """Return up to 20 ids with a prefix. ``kind`` is ``feed``, ``msg`` or ``any``."""
         if is_feed_id(beginning) or is_msg_id(beginning):
             return [beginning]
         found: list[str] = []
@@ -312,7 +318,7 @@ class Peer:
         return found
 
     async def _feeds_beginning(self, beginning: str) -> list[FeedId]:
-        """Return whose ids begin so, of those in the log, in the follow graph, and connected."""
+        """Return the feeds with a prefix that are in the log, in the follow graph or connected."""
         await asyncio.wrap_future(self._service.store.wait_folded("contacts"))
         found = set(self.log.feeds_with_prefix(beginning, CANDIDATES_MAX))
         ask = self.views.contacts_with_prefix
@@ -323,3 +329,24 @@ class Peer:
             if peer.startswith(beginning)
         }
         return sorted(found)[:CANDIDATES_MAX]
+
+    # Released names
+
+    standing = status
+
+    def alone(self, kind: str) -> asyncio.Lock:
+        """Return ``lock(kind)``."""
+        return self.lock(kind)
+
+    @property
+    def desk(self) -> Desk:
+        """The released form of ``drafts``, ``read_to`` and ``mark_read``."""
+        return Desk(self.drafts, self.read_to, self.mark_read)
+
+    @property
+    def further(self) -> Further:
+        """The released form of ``replication``."""
+        return Further(self._service.context, self._app)
+
+
+Standing = Status

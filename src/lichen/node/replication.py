@@ -1,4 +1,4 @@
-"""Feeds and blobs that a holder, such as an app, keeps beyond the follow graph."""
+"""Replication of feeds and blobs beyond the follow graph, on request of an app."""
 
 from collections.abc import Mapping
 from math import inf
@@ -10,11 +10,11 @@ from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.context import Context
 
 HELD = "held "
-"""How the settings begin that protect a blob from eviction; holder and id follow."""
+"""The prefix of the settings that protect a blob from eviction; holder and id follow."""
 
 
-class Further:
-    """The requests of one holder. Each call replaces the holder's last call of that method."""
+class Replication:
+    """One app's requests. Each call replaces the app's last call of that method."""
 
     __slots__ = ("_context", "_holder")
 
@@ -22,24 +22,28 @@ class Further:
         self._context = context
         self._holder = holder
 
-    def keep_feeds(
-        self, rooms: Mapping[FeedId, float], room_bytes: float = inf, *, is_private: bool = False
+    def fetch_feeds(
+        self, quotas: Mapping[FeedId, float], total_bytes: float = inf, *, is_private: bool = False
     ) -> None:
         """Fetch and serve feeds in this run, unless the owner blocks them.
 
-        The numbers say by how many bytes each and all may still grow. They do not limit a feed
-        that is replicated anyway. ``is_private``: strangers do not learn of these feeds.
+        ``quotas`` and ``total_bytes`` say by how many bytes each feed and all of them may still
+        grow. They do not limit a feed that is replicated anyway. With ``is_private``, strangers do
+        not learn of these feeds.
         """
-        self._context.shell.deliver(FeedsKept(self._holder, rooms, room_bytes, (), is_private))
+        self._context.shell.deliver(FeedsKept(self._holder, quotas, total_bytes, (), is_private))
 
-    def seek_blobs(
-        self, blobs: Mapping[BlobId, FeedId], rooms: Mapping[FeedId, float], room_bytes: float = inf
+    def fetch_blobs(
+        self,
+        blobs: Mapping[BlobId, FeedId],
+        quotas: Mapping[FeedId, float],
+        total_bytes: float = inf,
     ) -> None:
-        """Ask peers for blobs in this run. Each is fetched if its feed and all have room for it."""
-        self._context.shell.deliver(BlobsSought(self._holder, blobs, rooms, room_bytes))
+        """Request blobs in this run. Each is fetched if it fits its feed's quota and the total."""
+        self._context.shell.deliver(BlobsSought(self._holder, blobs, quotas, total_bytes))
 
     def hold_blobs(self, blobs: set[BlobId]) -> None:
-        """Keep these blobs when others make room, and give them to anybody; also in later runs."""
+        """Protect blobs from eviction and serve them to anybody, in later runs too."""
         local, first = self._context.store.local, f"{HELD}{self._holder} "
         before = {name.removeprefix(first) for name in local.settings() if name.startswith(first)}
         for blob in before ^ blobs:
@@ -50,15 +54,15 @@ class Further:
             self._context.shell.deliver(BlobsOffered(self._holder, added, withdrawn))
 
     def blob_bytes(self) -> int:
-        """Return the size of all blobs of the peer. It changes when one comes or goes."""
+        """Return the total size of the peer's blobs."""
         return self._context.store.blobs.total_bytes
 
     def is_blocked_by(self, feed: FeedId) -> bool:
-        """Tell whether somebody is known to block the owner."""
+        """Return whether somebody is known to block the owner."""
         return self._context.shell.core.graph.value(feed, self._context.keyring.id) == BLOCK
 
 
 def held_blobs(context: Context) -> set[str]:
-    """Return the blobs of all holders."""
+    """Return the blobs that any holder protects from eviction."""
     names = context.store.local.settings()
     return {name.rpartition(" ")[2] for name in names if name.startswith(HELD)}

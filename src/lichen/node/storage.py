@@ -15,7 +15,7 @@ from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.feed_limit import FeedLimit
 from lichen.node.replication import held_blobs
 from lichen.node.ties import Tie
-from lichen.people.circle import BLOCKS
+from lichen.people.network import BLOCKS
 from lichen.store.compaction import disk_bytes
 from lichen.store.errors import StoreWriteFailed
 from lichen.store.log import link_mark

@@ -1,4 +1,4 @@
-"""What the owner shares with the author of a feed, as the apps know it."""
+"""What connects the owner with a feed, according to the apps."""
 
 from collections.abc import Awaitable, Callable
 
@@ -12,13 +12,13 @@ class Tie(msgspec.Struct, frozen=True, rename="camel"):
     """Something that would lack messages without a feed: an account, a group, a repository."""
 
     kind: str
-    """For programs, for example ``account``."""
+    """A word for programs, such as ``account``."""
     label: Phrase
-    """The same for people."""
+    """The same for people, translated."""
     name: str
     """One line; if it is empty, ``people`` are named."""
     path: str
-    """Its page."""
+    """The path of its page."""
     people: tuple[FeedId, ...] = ()
     is_exempt: bool = False
     """The limit per feed does not apply. Only for what the owner has agreed to: anybody can write

@@ -12,9 +12,9 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.people.circle import Circle, as_list, circle_of
 from lichen.people.faces import Face, faces
 from lichen.people.names import answers_to, private_names, ranked_names
+from lichen.people.network import SocialNetwork, as_list, network_of
 from lichen.people.rules import Name, name_skeleton
 from lichen.people.suggestions import introducers_of
 from lichen.store.records import Records
@@ -53,21 +53,21 @@ def acquaintances(
 
     Names without a match are omitted. ``writers`` are the people in the thread or conversation.
     """
-    circle = circle_of(store, viewer)
+    network = network_of(store, viewer)
     skeletons = {name: name_skeleton(name) for name in names}
-    found = _known(store, circle, {*skeletons.values()} - {""}, writers)
+    found = _known(store, network, {*skeletons.values()} - {""}, writers)
     called: dict[str, dict[FeedId, list[Name]]] = {}
-    for subject, its in ranked_names(store, circle, found).items():
+    for subject, its in ranked_names(store, network, found).items():
         for each in its:
             called.setdefault(name_skeleton(each.text), {})[FeedId(subject)] = its
     meant = {name: _meant(name, called.get(key, {}), viewer) for name, key in skeletons.items()}
     everybody = {feed for feeds in meant.values() for feed in feeds}
-    seen = faces(store, viewer, everybody, circle=circle)
-    introducers = introducers_of(store, circle, everybody)
+    seen = faces(store, viewer, everybody, network=network)
+    introducers = introducers_of(store, network, everybody)
     return {
         name: tuple(
             sorted(
-                (_acquaintance(feed, seen[feed], circle, writers, introducers) for feed in feeds),
+                (_acquaintance(feed, seen[feed], network, writers, introducers) for feed in feeds),
                 key=lambda each: (_WAYS.index(each.way), each.feed),
             )
         )
@@ -85,13 +85,13 @@ def _meant(typed: str, names: Mapping[FeedId, list[Name]], viewer: FeedId) -> li
 def _acquaintance(
     feed: FeedId,
     face: Face,
-    circle: Circle,
+    network: SocialNetwork,
     writers: Collection[FeedId],
     introducers: Mapping[FeedId, tuple[FeedId, ...]],
 ) -> Acquaintance:
     if face.is_petname:
         return Acquaintance(feed, face, NAMED)
-    if feed in circle.follows:
+    if feed in network.follows:
         return Acquaintance(feed, face, FOLLOWED)
     if feed in writers:
         return Acquaintance(feed, face, IN_THREAD)
@@ -100,12 +100,12 @@ def _acquaintance(
 
 
 def _known(
-    store: Records, circle: Circle, skeletons: Collection[str], writers: Collection[FeedId]
+    store: Records, network: SocialNetwork, skeletons: Collection[str], writers: Collection[FeedId]
 ) -> list[FeedId]:
     """Return known people whom anybody gave a name with one of these skeletons."""
     if not skeletons:
         return []
-    private = private_names(store, circle.viewer)
+    private = private_names(store, network.viewer)
     rows = store.views.read(
         "SELECT DISTINCT subject FROM json_each(?1) s"
         " CROSS JOIN abouts INDEXED BY abouts_by_skeleton"
@@ -115,12 +115,12 @@ def _known(
         "  AND contacts.value = 1 AND source IN (SELECT value FROM json_each(?4))) LIMIT ?5",
         (
             as_list(skeletons),
-            circle.viewer,
-            as_list({*circle.follows, *writers, *private}),
-            circle.follows_marked,
+            network.viewer,
+            as_list({*network.follows, *writers, *private}),
+            network.follows_marked,
             NAMESAKES_MAX,
         ),
     )
     alike = {subject for subject, name in private.items() if name_skeleton(name) in skeletons}
     others = {subject for subject in alike.union(*rows) if is_feed_id(subject)}
-    return sorted(others - circle.blocks - {circle.viewer})
+    return sorted(others - network.blocks - {network.viewer})

@@ -11,9 +11,9 @@ import msgspec
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import is_blob_id, is_feed_id
-from lichen.people.circle import Circle, as_list, circle_of
 from lichen.people.confusables import shapes_of
 from lichen.people.names import CLAIMS_MAX, claim_of, introduced, private_names, ranked_names
+from lichen.people.network import SocialNetwork, as_list, network_of
 from lichen.people.rules import (
     AGREEING_MIN,
     Claim,
@@ -70,14 +70,14 @@ def faces(
     viewer: FeedId,
     feeds: Collection[FeedId],
     *,
-    circle: Circle | None = None,
+    network: SocialNetwork | None = None,
     is_public: bool = False,
 ) -> dict[FeedId, Face]:
     """Return the face of each feed. ``is_public`` omits private names, for others to see."""
-    circle = circle or circle_of(store, viewer)
-    names = ranked_names(store, circle, feeds, is_public=is_public)
+    network = network or network_of(store, viewer)
+    names = ranked_names(store, network, feeds, is_public=is_public)
     images = _images(store, viewer, feeds)
-    twins = {} if is_public else _known_twins(store, circle, names)
+    twins = {} if is_public else _known_twins(store, network, names)
     return {feed: _face(feed, names[feed], images[feed], viewer, twins.get(feed)) for feed in feeds}
 
 
@@ -104,10 +104,12 @@ def _images(store: Records, viewer: FeedId, feeds: Collection[FeedId]) -> dict[s
     }
 
 
-def face_of(feed: FeedId, names: Sequence[Claim], images: Sequence[Claim], circle: Circle) -> Face:
+def face_of(
+    feed: FeedId, names: Sequence[Claim], images: Sequence[Claim], network: SocialNetwork
+) -> Face:
     """Choose a face from all public claims."""
-    ranked = rank_names(names, circle.viewer, circle.follows, feed)
-    return _face(feed, ranked, images, circle.viewer, None)
+    ranked = rank_names(names, network.viewer, network.follows, feed)
+    return _face(feed, ranked, images, network.viewer, None)
 
 
 def _face(
@@ -140,13 +142,13 @@ def _face(
 
 
 def _known_twins(
-    store: Records, circle: Circle, names: Mapping[str, Sequence[Name]]
+    store: Records, network: SocialNetwork, names: Mapping[str, Sequence[Name]]
 ) -> dict[str, FeedId]:
     """Return who can be mistaken for the viewer, or for somebody the viewer follows or has named.
 
     People whom the viewer has named are already distinct. Followed people may share a name.
     """
-    viewer = circle.viewer
+    viewer = network.viewer
     shown = {
         feed: its[0].text
         for feed, its in names.items()
@@ -164,13 +166,13 @@ def _known_twins(
         " WHERE subject IN (SELECT value FROM json_each(?2)) OR EXISTS (SELECT 1 FROM abouts"
         "  WHERE subject = s.subject AND field = 'name' AND author = ?3 AND value IS NOT NULL)"
         " GROUP BY subject, key HAVING max(author IN (subject, ?3)) OR count(*) >= ?4",
-        (as_list(shapes), as_list([*circle.mine, *private]), viewer, AGREEING_MIN),
+        (as_list(shapes), as_list([*network.mine, *private]), viewer, AGREEING_MIN),
     )
     alike = {subject for subject, text in private.items() if shapes & shapes_of(text)}
-    known = {each for each in alike.union(*rows) if is_feed_id(each)} - circle.blocks
-    names = {**names, **ranked_names(store, circle, known - names.keys())}
+    known = {each for each in alike.union(*rows) if is_feed_id(each)} - network.blocks
+    names = {**names, **ranked_names(store, network, known - names.keys())}
     bearers: dict[str, list[tuple[FeedId, str]]] = {}
-    for other in nearest(known, circle):
+    for other in nearest(known, network):
         for name in names[other]:
             if name.source != "others":
                 for shape in shapes_of(name.text):
@@ -180,32 +182,32 @@ def _known_twins(
         for other, spelled in (
             each for s in sorted(shapes_of(text)) for each in bearers.get(s, ())
         ):
-            if other != feed and (feed not in circle.follows or spelled != plain_name(text)):
+            if other != feed and (feed not in network.follows or spelled != plain_name(text)):
                 found[feed] = other
                 break
     return found
 
 
 def nearest(
-    feeds: Collection[FeedId], circle: Circle, near: Collection[FeedId] = ()
+    feeds: Collection[FeedId], network: SocialNetwork, near: Collection[FeedId] = ()
 ) -> tuple[FeedId, ...]:
     """Return feeds ordered by distance: the viewer, the followed, those in ``near``, the others."""
     return tuple(
-        sorted(feeds, key=lambda feed: (circle.steps(feed), feed not in near, feed)),
+        sorted(feeds, key=lambda feed: (network.steps(feed), feed not in near, feed)),
     )
 
 
 def lookalikes(
-    store: Records, viewer: FeedId, feed: FeedId, *, circle: Circle | None = None
+    store: Records, viewer: FeedId, feed: FeedId, *, network: SocialNetwork | None = None
 ) -> list[Lookalike]:
     """Return other known feeds whose name, as the viewer sees it, can be mistaken for this one's.
 
     Case, accents and confusable characters are ignored. If there are many, names given by their
     owner or the viewer are considered first.
     """
-    circle = circle or circle_of(store, viewer)
-    own = ranked_names(store, circle, [feed])
-    twin = _known_twins(store, circle, own).get(feed)
+    network = network or network_of(store, viewer)
+    own = ranked_names(store, network, [feed])
+    twin = _known_twins(store, network, own).get(feed)
     shapes = shapes_of(own[feed][0].text if own[feed] else None)
     rows = store.views.read(
         "SELECT subject FROM (SELECT subject, author FROM abouts INDEXED BY abouts_by_skeleton"
@@ -217,10 +219,10 @@ def lookalikes(
         (as_list(shapes), feed, viewer, LOOKALIKES_MAX),
     )
     others = {each for (each,) in [*rows, (twin,)] if is_feed_id(each)}
-    names = ranked_names(store, circle, others)
+    names = ranked_names(store, network, others)
     return [
         Lookalike(other, name.text)
-        for other in nearest(others, circle)
+        for other in nearest(others, network)
         for name in names[other][:1]
         if other == twin or shapes & shapes_of(name.text)
     ]

@@ -19,7 +19,7 @@ from lichen.store.records import Records
 from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
 from lichen.text.markdown import links_in
-from lichen.text.names import Place, link_names, places_in, unlink_names
+from lichen.text.names import NameSpan, link_names, places_in, unlink_names
 
 CANDIDATES_MAX = 20
 """Candidates listed for one name, the closest first."""
@@ -166,7 +166,7 @@ def linked_in(text: str) -> list[JsonValue]:
 
 
 def _name_at(
-    text: str, place: Place, chosen: Choices, known: Mapping[str, tuple[Acquaintance, ...]]
+    text: str, place: NameSpan, chosen: Choices, known: Mapping[str, tuple[Acquaintance, ...]]
 ) -> tuple[int, Named] | None:
     """Return the end of the longest name that has a match, and who is meant."""
     for end in place.ends:

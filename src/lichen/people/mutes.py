@@ -32,7 +32,7 @@ REASON_CHARACTERS_MAX = 300
 UNTIL_MS_MAX = 33e12
 """A later end (after the year 3000) counts as none: no page could format its date."""
 
-BLOCK, MUTE, LIST, CIRCLE, WORD, THREAD = "block", "mute", "list", "circle", "word", "thread"
+BLOCK, MUTE, LIST, NETWORK, WORD, THREAD = "block", "mute", "list", "circle", "word", "thread"
 THRESHOLDS = ((50, 8), (15, 4), (0, 3))
 """Pairs of a minimum number of follows and the blocks among them that hide somebody."""
 NAMED_MAX = 3
@@ -128,7 +128,7 @@ class Cause(msgspec.Struct, frozen=True):
             BLOCK: words.gettext("Blocked by you."),
             MUTE: words.gettext("Muted by you."),
             LIST: words.gettext("On the block list of {people}."),
-            CIRCLE: words.gettext("Blocked by people you follow, among them {people}."),
+            NETWORK: words.gettext("Blocked by people you follow, among them {people}."),
             WORD: words.gettext("Has a word that you muted."),
             THREAD: words.gettext("You muted this thread."),
         }[self.kind]
@@ -153,7 +153,7 @@ def hidden_people(
         if listing := choices.lists.intersection(others):
             causes[feed] = Cause(LIST, feed, tuple(sorted(listing)))
         elif choices.uses_threshold and len(near := follows.intersection(others)) >= needed:
-            causes[feed] = Cause(CIRCLE, feed, tuple(sorted(near)))
+            causes[feed] = Cause(NETWORK, feed, tuple(sorted(near)))
     causes |= {feed: Cause(MUTE, feed) for feed in choices.people}
     causes.pop(viewer, None)
     return causes

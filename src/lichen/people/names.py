@@ -11,7 +11,7 @@ from typing import Any, Protocol, TypeGuard
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.people.circle import Circle, as_list, circle_of
+from lichen.people.network import SocialNetwork, as_list, network_of
 from lichen.people.rules import (
     AGREEING_MIN,
     NAME_CHARACTERS_MAX,
@@ -70,7 +70,7 @@ def claim_of(author: object, value: object, *, is_line: bool) -> Claim:
 
 def ranked_names(
     store: Records,
-    circle: Circle,
+    network: SocialNetwork,
     subjects: Collection[str],
     *,
     is_public: bool = False,
@@ -91,13 +91,13 @@ def ranked_names(
         "SELECT subject, author, abouts.value FROM json_each(?) s"
         " CROSS JOIN abouts ON subject = s.value AND field = 'name'"
         " WHERE +author IN (?, s.value) OR +author IN (SELECT value FROM json_each(?))",
-        (as_list(claims), circle.viewer, circle.follows_listed),
+        (as_list(claims), network.viewer, network.follows_listed),
     ):
         claims[str(about)][author] = value
-    private = {} if is_public else private_names(store, circle.viewer)
+    private = {} if is_public else private_names(store, network.viewer)
 
     def rank(subject: str, *, is_whole: bool) -> list[Name]:
-        owner, viewer, hidden = _owner(store, subject), circle.viewer, circle.hidden
+        owner, viewer, hidden = _owner(store, subject), network.viewer, network.hidden
         users: dict[str, list[FeedId]] = {}
         for author, value in claims[subject].items():
             counts = value and (author == owner or author not in hidden)
@@ -109,7 +109,7 @@ def ranked_names(
                 for text, by in users.items()
                 if len(by) >= AGREEING_MIN or owner in by or viewer in by
             }
-        return rank_users(users, viewer, circle.follows, owner, private.get(subject))
+        return rank_users(users, viewer, network.follows, owner, private.get(subject))
 
     found = {subject: rank(subject, is_whole=False) for subject in claims}
     unsettled = [
@@ -135,7 +135,7 @@ def names_of(
     Subjects without a name are omitted. Each name is a single printable line. It may be the
     viewer's private name, so pass ``is_public=True`` for anything that others will read.
     """
-    found = ranked_names(store, circle_of(store, viewer), subjects, is_public=is_public)
+    found = ranked_names(store, network_of(store, viewer), subjects, is_public=is_public)
     return {subject: names[0].text for subject, names in found.items() if names}
 
 
@@ -162,7 +162,7 @@ def feeds_named(
     Case is ignored. So are names that only others use, if the feed has a better one. Returns up to
     ``limit`` feeds in the order of their ids, after the id ``after``.
     """
-    found = _called(store, circle_of(store, viewer), name, "@", after)
+    found = _called(store, network_of(store, viewer), name, "@", after)
     return {FeedId(feed): text for feed, text in islice(found, limit)}
 
 
@@ -171,11 +171,11 @@ def things_named(store: Records, viewer: FeedId, name: str) -> dict[str, str]:
 
     Case is ignored. If the viewer gave the name to any, only those are returned.
     """
-    return dict(islice(_called(store, circle_of(store, viewer), name, "%&", ""), NAMESAKES_MAX))
+    return dict(islice(_called(store, network_of(store, viewer), name, "%&", ""), NAMESAKES_MAX))
 
 
 def _called(
-    store: Records, circle: Circle, name: str, sigils: str, after: str
+    store: Records, network: SocialNetwork, name: str, sigils: str, after: str
 ) -> Iterator[tuple[str, str]]:
     """Yield the subjects that a name means, of those whose id begins with one of the sigils."""
     skeleton = name_skeleton(clean_line(name, NAME_CHARACTERS_MAX))
@@ -187,11 +187,11 @@ def _called(
         both = groupby(merge(alike, _with_skeleton(store, skeleton, author, start)))
         subjects = (subject for subject, _ in both if subject[0] in sigils)
         while some := list(islice(subjects, SUBJECTS_AT_ONCE)):
-            for subject, names in ranked_names(store, circle, some).items():
+            for subject, names in ranked_names(store, network, some).items():
                 if (meant := answers_to(names, name)) is not None:
                     yield subject, meant.text
 
-    if mine := list(find(private_names(store, circle.viewer), circle.viewer, "")):
+    if mine := list(find(private_names(store, network.viewer), network.viewer, "")):
         return (each for each in mine if each[0] > after)
     return find(introduced(store, "name"), None, after)
 

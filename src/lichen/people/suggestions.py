@@ -11,8 +11,15 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import feed_in
 from lichen.feed.refs import is_feed_id
-from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in, feeds_marked
 from lichen.people.names import feeds_named, names_of
+from lichen.people.network import (
+    SocialNetwork,
+    as_list,
+    as_marks,
+    feeds_in,
+    feeds_marked,
+    network_of,
+)
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
@@ -36,16 +43,16 @@ class Suggestion(msgspec.Struct, frozen=True):
     by: tuple[FeedId, ...]
 
 
-def whom_to_follow(store: Records, circle: Circle, limit: int) -> list[Suggestion]:
+def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[Suggestion]:
     """Return people to follow; nobody whom the viewer follows, hides or has unfollowed."""
-    own = feed_mark(circle.viewer)
+    own = feed_mark(network.viewer)
     rows = store.views.read(
         "SELECT target FROM contacts INDEXED BY contacts_by_source"
         " WHERE source = ? AND value = 1 ORDER BY received_no DESC LIMIT ?",
         (own, INTRODUCERS_MAX),
     )
-    is_few = len(circle.follows) <= INTRODUCERS_MAX
-    asked = (circle.follows if is_few else circle.follows & feeds_in(rows)) - circle.hidden
+    is_few = len(network.follows) <= INTRODUCERS_MAX
+    asked = (network.follows if is_few else network.follows & feeds_in(rows)) - network.hidden
     if not asked:
         return []
     rows = store.views.read(
@@ -60,19 +67,19 @@ def whom_to_follow(store: Records, circle: Circle, limit: int) -> list[Suggestio
         (
             as_marks(asked),
             FOLLOWS_MAX // len(asked) - 1,
-            as_list(circle.mine | circle.hidden),
+            as_list(network.mine | network.hidden),
             own,
             limit,
         ),
     )
     feeds = [FeedId(str(feed)) for (feed,) in rows]
-    by = introducers_of(store, circle, feeds)
+    by = introducers_of(store, network, feeds)
     found = [Suggestion(feed, by[feed]) for feed in feeds if by.get(feed)]
     return sorted(found, key=lambda each: -len(each.by))
 
 
 def introducers_of(
-    store: Records, circle: Circle, feeds: Collection[FeedId]
+    store: Records, network: SocialNetwork, feeds: Collection[FeedId]
 ) -> dict[FeedId, tuple[FeedId, ...]]:
     """Return which of the viewer's follows follow each of these feeds, latest first."""
     found: dict[FeedId, list[FeedId]] = {}
@@ -81,7 +88,7 @@ def introducers_of(
         " CROSS JOIN contacts INDEXED BY contacts_by_target ON target = t.value"
         " AND contacts.value = 1 WHERE source IN (SELECT value FROM json_each(?))"
         " ORDER BY received_no DESC",
-        (as_list(feeds), circle.follows_marked),
+        (as_list(feeds), network.follows_marked),
     ):
         found.setdefault(FeedId(str(target)), []).extend(feeds_marked(store, [source]))
     return {feed: tuple(by) for feed, by in found.items()}
@@ -100,8 +107,8 @@ def people_called(
     Known people are ``first`` and the viewer's follows, sorted by name; an empty text matches them
     all. The viewer, blocked people and ``besides`` are omitted.
     """
-    circle = circle_of(store, viewer)
-    known = list(dict.fromkeys([*first, *sorted(circle.follows)]))[:KNOWN_MAX]
+    network = network_of(store, viewer)
+    known = list(dict.fromkeys([*first, *sorted(network.follows)]))[:KNOWN_MAX]
     names = {feed: name.casefold() for feed, name in names_of(store, viewer, known).items()}
     ranks = {feed: rank for rank, feed in enumerate(first)}
     wanted = clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@").casefold()
@@ -110,7 +117,7 @@ def people_called(
     found.sort(
         key=lambda feed: (ranks.get(feed, len(ranks)), feed not in names, names.get(feed, ""))
     )
-    nobody = {*circle.blocks, *besides, viewer}
+    nobody = {*network.blocks, *besides, viewer}
     everybody = dict.fromkeys([*(_meant(store, viewer, text) if wanted else []), *found])
     return [feed for feed in everybody if feed not in nobody][:OFFERED_MAX]
 

@@ -35,7 +35,7 @@ from lichen.node.app import App
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.node.work import at_work
-from lichen.people.circle import BLOCKS
+from lichen.people.network import BLOCKS
 from lichen.sdk.requests import Request, StreamRequest
 from lichen.store.log import Stored
 from lichen.web.server import WebServer, open_web

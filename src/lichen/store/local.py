@@ -14,8 +14,8 @@ import apsw
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.store.desk import Desk, Draft, Submit
+from lichen.feed.message import BlobId, FeedId
+from lichen.store.drafts import Drafts, ReadMarks, Submit
 from lichen.store.errors import NotSaved, StoreWriteFailed, writing
 from lichen.store.pending_writes import note_write
 from lichen.store.schema import Readers, Schema, durable, immediate, only_row
@@ -144,7 +144,8 @@ class Local:
         self._clocks: dict[FeedId, Mapping[FeedId, int]] = {}
         self._unsaved: dict[tuple[str, str | float], tuple[str | float, ...]] = {}
         """Statements that could not be written yet, in order, keyed by their subject."""
-        self.desk = Desk(db, partial(self._write, is_fact=False), submit)
+        write = partial(self._write, is_fact=False)
+        self.drafts, self.read_marks = Drafts(db, write), ReadMarks(db, write, submit)
         self.on_setting: Callable[[str, JsonValue], None] = lambda _name, _value: None
         """Called when a setting gets another value."""
 
@@ -168,32 +169,6 @@ class Local:
             self.on_setting(name, value)
         self._settings[name] = value
         return self._write("REPLACE INTO settings VALUES(?,?)", name, text, is_durable=is_durable)
-
-    # Read marks and drafts
-
-    def read_to(self, thread: MsgId) -> int:
-        """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
-        return self.desk.read_to(thread)
-
-    def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
-        """Note that a thread was read up to a message. A mark only ever moves forward."""
-        return self.desk.mark_read(thread, received_no)
-
-    def draft(self, place: str) -> Draft | None:
-        """Return the draft for a place, such as a thread, or None."""
-        return self.desk.draft(place)
-
-    def drafts(self) -> dict[str, Draft]:
-        """Return all drafts by place, the one saved last first."""
-        return self.desk.drafts()
-
-    def save_draft(self, place: str, text: str, now_ms: float) -> Future[None]:
-        """Save the draft for a place; an empty text drops it. Raises ``DraftRefused``."""
-        return self.desk.save_draft(place, text, now_ms)
-
-    def drop_draft(self, place: str) -> Future[None]:
-        """Delete the draft for a place."""
-        return self.desk.drop_draft(place)
 
     # Peers
 
@@ -356,7 +331,7 @@ class Local:
         self._write_run(is_dirty=not self._is_clean)
         self._write_log_end(None)
         # Read marks refer to ``received_no`` of the old log.
-        self.desk.forget_all_marks()
+        self.read_marks.clear()
         self._guard = Guard(is_guarded=True)
         self._write_guard(self._guard)
 

@@ -252,7 +252,7 @@ class Store:
 
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
-        return self.local.read_to(thread)
+        return self.local.read_marks.read_to(thread)
 
     def own(self) -> FeedId | None:
         """Return the feed that this directory is bound to, None before ``bind_own``."""

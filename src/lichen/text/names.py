@@ -34,7 +34,7 @@ _GLUE = ".-_/@"
 """Characters that join their neighbours into one word."""
 
 
-class Place(msgspec.Struct, frozen=True):
+class NameSpan(msgspec.Struct, frozen=True):
     """A possible mention, from the ``@`` at ``start`` to one of ``ends``.
 
     The longest name comes first.
@@ -44,12 +44,12 @@ class Place(msgspec.Struct, frozen=True):
     ends: tuple[int, ...]
 
 
-def places_in(text: str) -> list[Place]:
+def places_in(text: str) -> list[NameSpan]:
     """Return the possible mentions in a text, in order."""
     if "@" not in text or len(text) > TEXT_CHARACTERS_MAX:
         return []
     found = (
-        Place(at, ends)
+        NameSpan(at, ends)
         for at in _candidates(text)
         if (ends := tuple(islice(_ends(text, at + 1), NAMES_AT_PLACE_MAX))[::-1])
     )

@@ -1,6 +1,6 @@
 """The web app's own pages, watches and places, declared like those of any app."""
 
-from lichen.node.app import App, Place
+from lichen.node.app import App, NavItem
 from lichen.node.apps import METHOD, PAGE
 from lichen.node.page import OWN_PAGES
 from lichen.web.frame import FRAME_WATCHES
@@ -14,9 +14,9 @@ WEB_APP = App(
     private_pages=("/settings/data",),
     watches=(*FRAME_WATCHES, *WATCHES),
     places=(
-        Place("/network", N_("Network"), "network", 70),
-        Place("/settings", N_("Settings"), "sliders", 80),
-        Place("/status", N_("Status"), "info", 90),
+        NavItem("/network", N_("Network"), "network", 70),
+        NavItem("/settings", N_("Settings"), "sliders", 80),
+        NavItem("/status", N_("Status"), "info", 90),
     ),
 )
 TAKEN = (

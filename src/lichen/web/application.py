@@ -225,7 +225,7 @@ class Application:
             api_error = ApiError("not-found", N_("This page does not exist."))
         except (ApiError, StoreError) as error:
             api_error = _as_api_error(error, visit)
-        text = visit.words.tell(api_error.message)
+        text = visit.words.translate(api_error.message)
         return PlainTextResponse(f"{text}\n", STATUSES.get(api_error.slug, 500))
 
     def _twin(self, page: Page, app: App) -> Handler:

@@ -85,8 +85,8 @@ class FrameBuilder:
         pause = self._service.store.pause if path else None
         notices = {
             "is_demo": is_demo,
-            "fork_warning": warning and visit.words.tell(warning),
-            "pause": visit.words.tell(pause.message) if pause else None,
+            "fork_warning": warning and visit.words.translate(warning),
+            "pause": visit.words.translate(pause.message) if pause else None,
         }
         return Frame(
             words=visit.words,
@@ -139,7 +139,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
     """
     trouble = service.store.trouble
     if trouble is not None:
-        reason = words.tell(phrase_of(trouble.reason))
+        reason = words.translate(phrase_of(trouble.reason))
         text = words.gettext("Cannot write to disk: {reason}").format(reason=reason)
         return {"text": text, "mood": "off", "place": "/status"}
     if service.store.faults.damage:

@@ -7,7 +7,7 @@ from string import ascii_lowercase
 
 import msgspec
 
-from lichen.node.app import App, Place
+from lichen.node.app import App, NavItem
 from lichen.node.page import OwnVisit
 from lichen.web import limits
 from lichen.web.live import Live, ask
@@ -42,7 +42,7 @@ class Places:
         return [
             Tab(
                 place.path,
-                visit.words.tell(place.label),
+                visit.words.translate(place.label),
                 place.icon,
                 place.watch,
                 numbers.get(place.watch, 0),
@@ -51,7 +51,7 @@ class Places:
             for place in self._places
         ]
 
-    async def _number(self, place: Place, visit: OwnVisit) -> int:
+    async def _number(self, place: NavItem, visit: OwnVisit) -> int:
         """Return a place's counter, or 0 if it takes too long."""
         for watch, asking in self._live.questions([place.watch], visit).values():
             with suppress(TimeoutError):

@@ -41,7 +41,7 @@ def test_a_long_article_from_draft_to_deletion(visit: Any, writer: Any) -> None:
         assert page.count("<strong>Clay</strong>") == page.count("<code>one\n\ntwo\n</code>") == 20
         assert page.count("<h3>A</h3>\n<h4>B</h4>") == 20
         assert 'href="https://example.org/"' in page
-        drafts = house.service.store.local.desk.drafts().values()
+        drafts = house.service.store.local.drafts.all().values()
         assert [each.text for each in drafts] == ["other window"]
         assert "Oven" in (await house.get("/articles")).text
         await house.post(path.replace("articles", "message") + "/delete", {})

@@ -93,7 +93,7 @@ def test_pages_from_issue_to_merge(visit: Any, project: Any, recps: Any) -> None
         made = await project(house, {"a": LINES}, recps=recps)
         root, work, is_public = repo_path(made.repo), made.work, recps is None
         await house.post(f"{root}/issues/new", {"text": "gutter", "act": "preview"})
-        assert bool(made.peer.desk.drafts()) == is_public
+        assert bool(made.peer.drafts.all()) == is_public
         issue = await send(house, f"{root}/issues/new", title="Leak", text="gutter")
         await send(house, f"{issue}/edit", title="Hole", text="**drain**")
         await send(house, f"{issue}/react", emoji="🌧")

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from lichen.node.paths import segment_of
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.web.data.readonly import PublicScriptPeer
 
 
@@ -69,9 +69,9 @@ def test_a_mute_hides_until_it_ends(
         assert "My secret" in await text(house, "/moderation")
         for each in (f"{thread}?hidden", f"/people/{segment_of(anna.id)}"):
             assert "Zebra" in await text(house, each)
-        public = circle_of(PublicScriptPeer(house.service, house.service.apps[0]), house.own)
+        public = network_of(PublicScriptPeer(house.service, house.service.apps[0]), house.own)
         assert public == public.showing_all()
-        monkeypatch.setattr("lichen.people.circle.time", SimpleNamespace(time=lambda: 4.2e9))
+        monkeypatch.setattr("lichen.people.network.time", SimpleNamespace(time=lambda: 4.2e9))
         assert [each for each in places if "Zebra" not in await text(house, each)] == []
 
     visit(scene)

@@ -98,7 +98,7 @@ def test_neither_the_text_nor_the_people_can_be_read_on_the_disk(
         long = await house.post(f"{path_to(anna)}/draft", {"draft": "b", "text": "a" * 60_000})
         assert long.status_code >= 400
         assert "too long for a draft" in long.text
-        assert not [place for place in house.service.store.local.drafts() if anna.id in place]
+        assert not [place for place in house.service.store.local.drafts.all() if anna.id in place]
 
     visit(scene)
     for file in tmp_path.rglob("*"):
@@ -112,11 +112,11 @@ def test_drafts_of_another_identity_are_unreadable(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         private = house.service.peer_for("private").private
         private.drafts.save("private a", {"text": HALF}, 1.0)
-        ((place, kept),) = house.service.store.local.drafts().items()
-        house.service.store.local.save_draft(place, "A" + kept.text[1:], 2.0)
+        ((place, kept),) = house.service.store.local.drafts.all().items()
+        house.service.store.local.drafts.save(place, "A" + kept.text[1:], 2.0)
         assert private.drafts.all() == []
         assert private.drafts.get("private a") is None
-        house.service.store.local.save_draft(place, "no base64", 2.0)
+        house.service.store.local.drafts.save(place, "no base64", 2.0)
         assert private.drafts.all() == []
 
     visit(scene)

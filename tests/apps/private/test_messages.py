@@ -50,7 +50,7 @@ def test_all_that_was_on_the_page_is_marked_as_read_at_once(
         await house.post("/private/read", {"newest": newest[1]})
         assert await unread(house) == {people[2].id: 1}
         await house.call("private.markRead", {"people": [people[2].id]})
-        marks = house.service.store.local.desk._read_marks
+        marks = house.service.store.local.read_marks._read_marks
         hashes = {conversation_id([house.own, each.id]) for each in people}
         assert not {msg_key_bytes(mark) for mark in marks} & hashes, "who it was cannot be tried"
         assert await unread(house) == {}

@@ -166,7 +166,7 @@ def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
         for path in (f"{kept}/edit", f"{gone}/delete") * 2:
             assert (await house.post(path, form)).status_code == 303
         assert [each["type"] for each in house.own_messages()[3:]] == ["edit", DROP]
-        assert house.service.store.local.desk.drafts() == {}
+        assert house.service.store.local.drafts.all() == {}
         late = await house.post(f"{gone}/edit", form)
         assert (late.status_code, "newword</textarea>" in late.text) == (400, True)
 

@@ -18,7 +18,7 @@ from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId, RawMessage
 from lichen.lab.corpus import generate_corpus
 from lichen.node.app import views_of
-from lichen.people.circle import Circle
+from lichen.people.network import SocialNetwork
 from lichen.store.schema import Readers
 from lichen.store.store import Binding, Store
 from lichen.store.views import queries as views_of_all
@@ -57,9 +57,9 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
             own = parse_secret_file((folder / "corpus" / "secret").read_text()).id
             found = {}
             others = sorted(feed for feed in store.log.clock() if feed != own)
-            circle = Circle(own, frozenset(others[:20]), frozenset(others[20:23]))
-            patch.setattr(service, "circle_of", lambda _store, _viewer: circle)
-            for name, question in questions(store, own, circle).items():
+            network = SocialNetwork(own, frozenset(others[:20]), frozenset(others[20:23]))
+            patch.setattr(service, "circle_of", lambda _store, _viewer: network)
+            for name, question in questions(store, own, network).items():
                 counted.clear()
                 question()
                 found[name] = sum(counted)
@@ -104,18 +104,18 @@ def raw_of(value: Any) -> RawMessage:
     return RawMessage(value["author"], value["sequence"], text.encode("utf-8", "surrogatepass"))
 
 
-def questions(store: Store, own: FeedId, circle: Circle) -> dict[str, Callable[[], object]]:
+def questions(store: Store, own: FeedId, network: SocialNetwork) -> dict[str, Callable[[], object]]:
     """Return the queries, on subjects that have the same size in both logs."""
     views, last = store.views, store.log.last_no
     root = next(root.key for root in threads.newest_roots(store) if replies(store, root.key) == 3)
     author = max((last, feed) for feed, last in store.log.clock().items() if feed != own)[1]
-    told: dict[str, Any] = {"circle": circle, "limit": LIMIT}
+    told: dict[str, Any] = {"circle": network, "limit": LIMIT}
     few = Page(limit=LIMIT)
     return {
         "home": lambda: timeline.home_page(store, own, **told),
         "home, long ago": lambda: timeline.home_page(store, own, before=last // 2, **told),
         "channel": lambda: timeline.channel_page(store, own, "gardening", **told),
-        "thread": lambda: threads.open_thread(store, own, root, circle=circle),
+        "thread": lambda: threads.open_thread(store, own, root, network=network),
         "gaps": lambda: store.log.missing([root]),
         "threads of a profile": lambda: timeline.profile_page(store, own, author, **told),
         "author": lambda: views.by_author(author, few),

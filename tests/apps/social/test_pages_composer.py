@@ -11,7 +11,7 @@ Visit = Callable[[Any], None]
 
 
 def draft_of(house: Any, place: str = "new") -> str | None:
-    draft = house.service.store.local.draft(place)
+    draft = house.service.store.local.drafts.get(place)
     return None if draft is None else str(draft.text)
 
 

@@ -78,7 +78,7 @@ def test_a_stale_form_does_not_overwrite_the_draft(visit: Visit) -> None:
         assert here["draft"] == there["draft"]
         await house.post("/write", {**here, "text": "one, here", "act": "preview"})
         await house.post("/write", {**there, "text": "one, there", "act": "preview"})
-        kept = {draft.text for draft in house.service.store.local.drafts().values()}
+        kept = {draft.text for draft in house.service.store.local.drafts.all().values()}
         assert kept == {"one, here", "one, there"}
 
     visit(scene)
@@ -104,7 +104,7 @@ def test_a_profile_is_kept_until_it_is_saved_or_given_up(visit: Visit, writer: A
             await house.post("/draft", {**fields, **typed})
             assert (await house.post(path, {**fields, **typed})).status_code == 303
             assert "it is not saved yet" not in (await house.get(path)).text
-        assert house.service.store.local.drafts() == {}
+        assert house.service.store.local.drafts.all() == {}
 
     visit(scene)
 
@@ -139,7 +139,7 @@ def test_a_resubmitted_form_publishes_once(has_restarted: bool, visit: Visit) ->
         assert len(house.own_messages()) == 1
         # A draft sent by a page that is being closed is not saved either.
         assert (await house.post("/draft", fields)).status_code == 200
-        assert house.service.store.local.drafts() == {}
+        assert house.service.store.local.drafts.all() == {}
         # A new form can publish the same text again.
         await house.post("/write", {**fields, **form_of((await house.get("/write")).text)})
         assert [post["text"] for post in house.own_messages()] == ["once", "once"]
@@ -156,7 +156,7 @@ def test_drafts_of_an_earlier_version_are_resumed(visit: Visit, writer: Any) -> 
         await house.receive(anna)
         local = house.service.store.local
         for place, text in (("new", "an old post"), (root, "an old reply")):
-            await asyncio.wrap_future(local.save_draft(place, text, 1.0))
+            await asyncio.wrap_future(local.drafts.save(place, text, 1.0))
         for path, text in (
             ("/write", "an old post"),
             (f"/thread/{segment_of(root)}", "an old reply"),
@@ -164,6 +164,6 @@ def test_drafts_of_an_earlier_version_are_resumed(visit: Visit, writer: Any) -> 
             page = (await house.get(path)).text
             assert f">\n{text}</textarea>" in page
             assert (await house.post("/write", {**form_of(page), "text": text})).status_code == 303
-        assert local.drafts() == {}
+        assert local.drafts.all() == {}
 
     visit(scene)

@@ -27,7 +27,7 @@ def test_a_thread_opens_at_what_is_unread(visit: Visit, writer: Any) -> None:
             return numbers_in((await house.get(path + query)).text)[0]
 
         assert [await first(), await first()] == [0, 0]
-        store.local.mark_read(root, store.log.get(keys[49]).received_no)
+        store.local.read_marks.mark_read(root, store.log.get(keys[49]).received_no)
         assert await first() == 48
         assert await first(f"?since={store.log.get(keys[275]).received_no}") == 177
         assert await first() == 177, "all is read"

@@ -182,7 +182,7 @@ def test_three_thousand_replies_are_shown_in_windows(visit: Visit, writer: Any) 
         assert earlier is not None
         before = (await house.get(earlier[1])).text
         assert texts_of(before) == ["root", *(str(number) for number in range(2800, 2900))]
-        assert house.service.store.local.read_to(root) == house.service.store.log.last_no
+        assert house.service.store.local.read_marks.read_to(root) == house.service.store.log.last_no
 
     visit(scene)
 
@@ -195,13 +195,13 @@ def test_a_read_mark_only_moves_forward(visit: Visit, writer: Any) -> None:
         await house.receive(anna)
         path, local = f"/thread/{segment_of(root)}", house.service.store.local
         await house.get(f"{path}?after=0")
-        assert local.read_to(root) == 0, "the end was not shown"
+        assert local.read_marks.read_to(root) == 0, "the end was not shown"
         await house.get(f"{path}?after=200")
-        read_to = local.read_to(root)
+        read_to = local.read_marks.read_to(root)
         assert read_to == house.service.store.log.last_no
         for other in (f"{path}?after=0", f"/thread/{segment_of(replies[3])}"):
             await house.get(other)
-            assert local.read_to(root) == read_to
+            assert local.read_marks.read_to(root) == read_to
         anna.write(type="post", text="newest", root=root, branch=root)
         await house.receive(anna)
         page = (await house.get(path)).text

@@ -11,8 +11,8 @@ from lichen.apps.social.queries.profiles import OtherName, Some, open_profile
 from lichen.apps.social.queries.reactions import Reaction, own_vote, reactions
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.people.abouts import encode_block, encode_follow, encode_unfollow
-from lichen.people.circle import Circle, Relation, circle_of
 from lichen.people.faces import Face, Lookalike, faces, lookalikes
+from lichen.people.network import Relation, SocialNetwork, network_of
 
 BLOB, OTHER_BLOB = blob_id_from_bytes(b"\4" * 32), blob_id_from_bytes(b"\5" * 32)
 
@@ -37,10 +37,10 @@ def test_face_prefers_my_name_then_theirs_then_others(
     about(carl, anna, name="annie")
     viewer.receive(bert, carl)
     viewer.relate("follow", carl)
-    circle = circle_of(viewer.store, viewer.id)
+    network = network_of(viewer.store, viewer.id)
 
     def face() -> Face:
-        return faces(viewer.store, viewer.id, [anna.id], circle=circle)[anna.id]
+        return faces(viewer.store, viewer.id, [anna.id], network=network)[anna.id]
 
     assert face() == Face(
         "annie",
@@ -372,6 +372,6 @@ def test_the_network_is_read_from_the_contacts(
     viewer.relate("follow", anna, carl)
     viewer.relate("block", bert)
     viewer.relate("unfollow", carl)
-    assert circle_of(viewer.store, viewer.id) == Circle(
+    assert network_of(viewer.store, viewer.id) == SocialNetwork(
         viewer.id, frozenset({anna.id}), frozenset({bert.id})
     )

@@ -80,8 +80,8 @@ def test_time_of_receipt_then_claimed_time_then_key_descending() -> None:
 
 
 def test_a_cycle_loses_no_message() -> None:
-    circle = [message(1, 2), message(2, 1), message(3)]
-    assert sorted(item.key for item in sort_thread(circle)) == [key(1), key(2), key(3)]
+    network = [message(1, 2), message(2, 1), message(3)]
+    assert sorted(item.key for item in sort_thread(network)) == [key(1), key(2), key(3)]
 
 
 def test_links_are_found_anywhere_in_a_value() -> None:

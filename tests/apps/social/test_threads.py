@@ -262,7 +262,7 @@ def test_fresh_replies_are_those_of_others_that_are_shown(
 def test_read_mark_of_a_thread_is_returned(viewer: Any, anna: Any) -> None:
     root = post(anna, "root")
     viewer.receive(anna)
-    viewer.store.local.mark_read(root, 1)
+    viewer.store.local.read_marks.mark_read(root, 1)
     assert open_thread(viewer.store, viewer.id, root).read_to_no == 1
 
 

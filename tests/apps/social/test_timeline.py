@@ -10,7 +10,7 @@ from lichen.apps.social.queries import cards, timeline
 from lichen.apps.social.queries.entries import Gap
 from lichen.apps.social.queries.timeline import channel_page, count_fresh, home_page, profile_page
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.people.circle import Circle
+from lichen.people.network import SocialNetwork
 from lichen.sdk.posts.entries import Entry, read_entry
 
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
@@ -149,7 +149,7 @@ def test_unread_counts_others_posts_after_the_mark(viewer: Any, anna: Any, bert:
     viewer.receive(anna, bert)
     (card,) = home_page(viewer.store, viewer.id).cards
     assert (card.unread_count, card.read_to_no) == (2, 0)
-    viewer.store.local.mark_read(root, viewer.number(one))
+    viewer.store.local.read_marks.mark_read(root, viewer.number(one))
     reply(bert, root)
     reply(viewer.me, root)
     viewer.receive(bert, viewer.me)
@@ -346,8 +346,8 @@ def test_people_of_a_page_are_authors_repliers_and_mentioned(
 def test_a_network_can_be_passed_in(viewer: Any, anna: Any) -> None:
     root = post(anna)
     viewer.receive(anna)
-    circle = Circle(viewer.id, frozenset({anna.id}))
-    assert threads_on(home_page(viewer.store, viewer.id, circle=circle)) == [root]
+    network = SocialNetwork(viewer.id, frozenset({anna.id}))
+    assert threads_on(home_page(viewer.store, viewer.id, network=network)) == [root]
 
 
 def test_flooded_thread_has_a_card_with_all_replies_counted(

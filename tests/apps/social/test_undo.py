@@ -40,7 +40,7 @@ def typed_in(page: str) -> list[str]:
 
 
 def texts_kept(house: Any) -> list[str]:
-    kept = house.service.store.local.desk.drafts().values()
+    kept = house.service.store.local.drafts.all().values()
     return [draft.text for draft in kept if "Clay" in draft.text]
 
 

@@ -191,7 +191,7 @@ class Run(Recorder):
         local = self.store.local
         self.promise(Noted(self.noted))
         local.set_setting(SETTING, self.noted)
-        local.save_draft(f"draft {self.noted}", "x" * self.rng.randrange(1, 3000), 1.0)
+        local.drafts.save(f"draft {self.noted}", "x" * self.rng.randrange(1, 3000), 1.0)
         local.save_address(SavedAddress("net:127.0.0.1:1~shs:x", PEERS[0], failures=self.noted))
 
     def meet(self) -> None:

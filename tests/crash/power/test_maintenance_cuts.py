@@ -55,7 +55,7 @@ class Scene(msgspec.Struct):
             for _ in range(5):
                 data = rng.randbytes(700)
                 self.blobs[store.blobs.add(data, 1000)] = data
-            store.local.save_draft("new", "begun", 1.0).result()
+            store.local.drafts.save("new", "begun", 1.0).result()
             left = Image.read(self.home)
             store.close()
         left.write(self.home)
@@ -141,7 +141,7 @@ def look_at_peer(scene: Scene, home: Path, *, is_whole: bool, may_publish: bool)
                 assert is_guarded or (may_publish and store.log.received(ME.id) == OWN)
             if is_whole:
                 assert store.log.received(ME.id) == OWN
-                assert "new" in store.local.drafts()
+                assert "new" in store.local.drafts.all()
                 assert {blob: store.blobs.read(blob) for blob in scene.blobs} == scene.blobs
         finally:
             store.close()

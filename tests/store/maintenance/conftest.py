@@ -40,7 +40,7 @@ class Peer:
         store.ingest(other.write({"type": "post", "text": "one"})).result(10)
         store.ingest(author(4).again_from(0).write({"type": "post", "text": "two"})).result(10)
         self.blob = store.blobs.add(b"picture" * 1000, 1 << 20)
-        store.local.save_draft("new", "begun", 1.0).result(10)
+        store.local.drafts.save("new", "begun", 1.0).result(10)
         store.wait_folded("contacts", "index", "private").result(30)
         store.local.begin_run()
         store.local.end_run().result(10)

@@ -73,7 +73,7 @@ def test_restored_it_waits_for_peers(peer: Peer, backup: Path, tmp_path: Path) -
     store = peer.open()
     assert store.local.guard().is_guarded
     assert store.log.last_no == 181
-    assert store.local.draft("new").text == "begun"
+    assert store.local.drafts.get("new").text == "begun"
     assert store.local.begin_run() is False
     assert store.blobs.read(peer.blob) == b"picture" * 1000
     with pytest.raises(PublishGuarded):

@@ -199,7 +199,7 @@ def test_what_a_peer_does_not_open_is_found_and_repaired(peer: Peer, name: str, 
     store = peer.open()
     assert store.log.last_no == 181
     assert store.local.guard().is_guarded or "feed_no = 65" in sql, "columns alone lose nothing"
-    assert name == "log.db" or store.local.draft("new") is not None or "drafts" in sql
+    assert name == "log.db" or store.local.drafts.get("new") is not None or "drafts" in sql
 
 
 @pytest.mark.parametrize(

@@ -47,7 +47,7 @@ def test_damaged_feed_is_cut_and_given_again(peer: Peer) -> None:
     assert dict(store.log.clock())[peer.ada.id] == 40
     assert store.log.last_no == 161
     assert not store.local.guard().is_guarded
-    assert store.local.draft("new").text == "begun"
+    assert store.local.drafts.get("new").text == "begun"
     # Peers have the rest and send it again.
     assert store.ingest(peer.ada.sent).result(10).progress[0].last == 60
     store.wait_folded().result(30)
@@ -159,7 +159,7 @@ def test_damaged_local_db(peer: Peer) -> None:
     assert not repaired.is_log_new
     store = peer.open()
     assert store.local.guard().is_guarded
-    assert store.local.draft("new").text == "begun"
+    assert store.local.drafts.get("new").text == "begun"
     assert store.local.distrusted() == (peer.bob.id,)
     assert store.log.last_no == 181
 

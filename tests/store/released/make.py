@@ -129,7 +129,7 @@ def picture() -> bytes:
 def remember(home: Path, people: list[Any]) -> dict[str, Any]:
     """Add what only meetings with peers bring; return all that is there in the end."""
     from lichen.feed.message import RawMessage  # noqa: PLC0415 (of the released version)
-    from lichen.store.auditor import Auditor  # noqa: PLC0415
+    from lichen.store.audit.auditor import Auditor  # noqa: PLC0415
     from lichen.store.local import SavedAddress  # noqa: PLC0415
 
     _, bob, _, late, twin, other = people
@@ -173,7 +173,7 @@ def open_store(home: Path) -> Any:
 def main(name: str) -> None:
     """Write the folder and pack it."""
     from conftest import Writer  # noqa: PLC0415 (of the released version)
-    from lichen.store.maintenance.backup import Backup  # noqa: PLC0415
+    from lichen.store.keeping.backup import Backup  # noqa: PLC0415
 
     people = [Writer(number) for number in (1, 2, 3, 4, 5, 5)]
     with tempfile.TemporaryDirectory() as folder:

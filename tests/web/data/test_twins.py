@@ -27,14 +27,14 @@ def bearing(token: str) -> dict[str, str]:
 
 def test_a_twin_has_the_data_and_marks_nothing_as_read(visit: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
-        author, desk = writer(1), house.service.store.local.desk
+        author, marks = writer(1), house.service.store.local.read_marks
         key = author.write(type="post", text="moss \ud800")
         await house.receive(author)
         path, headers = f"/thread/{segment_of(key)}", bearing(await make_token(house))
         for asking in (headers, None):
             root = (await house.get(f"{path}.json", asking)).json()["page"]["root"]
             assert (root["text"], root["stored"]["value"]["author"]) == ("moss \ufffd", author.id)
-        assert desk.read_to(key) == 0
+        assert marks.read_to(key) == 0
         await house.get(path)
         assert (await house.get(f"{path}.json", headers)).json()["page"]["read_to_no"] == 1
         assert key in (await house.get("/search.json?q=moss", headers)).text

@@ -20,7 +20,7 @@ from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.relays import RelayedCall
 from lichen.node.net.runs import encode_for_program
-from lichen.people.circle import BLOCKS
+from lichen.people.network import BLOCKS
 from lichen.wire.events import BodyType, CallKind, ItemsReceived, MuxrpcEvent, SendItems
 from lichen.words import N_
 

@@ -40,7 +40,7 @@ class _Requests:
     def _tell(self) -> None:
         if not self._is_told:
             self._is_told = True
-            self._peer.further.keep_feeds(dict.fromkeys(self._feeds, inf))
+            self._peer.replication.fetch_feeds(dict.fromkeys(self._feeds, inf))
 
 
 async def request(call: OwnCall) -> JsonValue:

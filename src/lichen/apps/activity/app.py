@@ -1,7 +1,7 @@
 """The definition of the activity app."""
 
 from lichen.apps.activity.hook import running_hook
-from lichen.node.app import App, Place
+from lichen.node.app import App, NavItem
 from lichen.node.later import later
 from lichen.words import N_
 
@@ -13,5 +13,5 @@ APP = App(
     private_pages=later("lichen.apps.activity.pages:PRIVATE_PAGES"),
     watches=later("lichen.apps.activity.pages:WATCHES"),
     work=running_hook,
-    places=(Place("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
+    places=(NavItem("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
 )

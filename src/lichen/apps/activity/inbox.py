@@ -20,7 +20,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
 from lichen.node.values import finish
-from lichen.people.circle import Circle, as_numbers, circle_of
+from lichen.people.network import SocialNetwork, as_numbers, network_of
 from lichen.people.rules import believable_ms
 from lichen.store.log import Stored, link_mark
 from lichen.store.views.base import IndexView
@@ -65,13 +65,13 @@ class _Basis(msgspec.Struct, frozen=True):
     """The inputs of an inbox; it is updated when they change."""
 
     folded: tuple[Interval, ...]
-    circle: Circle
+    network: SocialNetwork
     facts_changes: int
     cuts: int
 
     def filters(self) -> object:
         """Return the inputs that decide which messages are hidden; follows are not among them."""
-        return self.circle.hidden, self.circle.choices, self.cuts
+        return self.network.hidden, self.network.choices, self.cuts
 
 
 class _OwnFeed:
@@ -117,7 +117,7 @@ class _Collector:
     """Maintains the inbox of one peer. Not thread-safe."""
 
     def __init__(self, owner: FeedId) -> None:
-        self.basis = _Basis((), Circle(owner), -1, -1)
+        self.basis = _Basis((), SocialNetwork(owner), -1, -1)
         self._own = _OwnFeed()
         self._owner = owner
         self._reset({})
@@ -191,13 +191,13 @@ class _Collector:
             ]
 
     def _event_of(self, stored: Stored) -> Event | None:
-        if stored.feed == self._owner or stored.feed in self.basis.circle.hidden:
+        if stored.feed == self._owner or stored.feed in self.basis.network.hidden:
             return None
         row = decode_row(stored)
         if isinstance(row.content, str):
             return None
         concern = rules.concern_of(row.key, row.content, row.received_ms, self._interests)
-        if concern is None or self.basis.circle.cause_of(row.feed, row.content, concern.thread):
+        if concern is None or self.basis.network.cause_of(row.feed, row.content, concern.thread):
             return None
         shown_ms = believable_ms(row.timestamp, row.received_ms)
         return Event(row.received_no, row.feed, shown_ms, concern)
@@ -238,7 +238,7 @@ async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
     async with lock:
         basis = _Basis(
             peer.views.folded(IndexView.name),
-            Circle(peer.id) if shows_hidden else circle_of(peer, peer.id),
+            SocialNetwork(peer.id) if shows_hidden else network_of(peer, peer.id),
             peer.private.views.changes(FactsView.name),
             peer.log.cuts,
         )

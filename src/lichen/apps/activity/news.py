@@ -10,8 +10,8 @@ from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
-from lichen.people.circle import circle_of
 from lichen.people.names import names_of
+from lichen.people.network import network_of
 from lichen.store.views.intervals import first_gap
 from lichen.store.views.private import PrivateView
 from lichen.store.views.queries import Page
@@ -87,7 +87,7 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
 
 def _private_posts(peer: Peer, part: Page, oldest_ms: float) -> list[Opened]:
     """Return others' recent private posts in a part of the log, except hidden people's."""
-    left_out = circle_of(peer, peer.id).hidden | {peer.id}
+    left_out = network_of(peer, peer.id).hidden | {peer.id}
     opened = (
         peer.private.get(stored.key)
         for stored in peer.log.at_numbers(peer.private.numbers(part))

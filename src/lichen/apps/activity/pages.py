@@ -17,7 +17,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch
 from lichen.node.paths import segment_of
 from lichen.node.private.facts import FactsView
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.sdk.moderation.mutes import terms_of
 from lichen.sdk.posts.asking import message_at, number_in
 
@@ -39,7 +39,7 @@ async def show_activity(visit: Visit) -> Answer:
     )
     causes = await asyncio.to_thread(queries.causes_of, peer, items) if shows_hidden else {}
     named = {feed for why in causes.values() for feed in why.named}
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     counts = {each: len(fresh[each]) for each in KINDS}
     unread = sum(counts[each] for each in kinds)
     if inbox.is_whole and unread == sum(each.is_unread for each in items):
@@ -62,7 +62,7 @@ async def show_activity(visit: Visit) -> Answer:
             "older": events[PAGE_ITEMS - 1].received_no if len(events) > PAGE_ITEMS else None,
             "causes": causes,
             "shows_hidden": shows_hidden,
-            "may_hide": bool(circle.hidden or circle.choices.words or circle.choices.threads),
+            "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
             "faces": await peer.faces(named.union(each.author for each in items)),
         },
     )
@@ -102,7 +102,7 @@ async def show_choice(visit: Visit, error: ApiError | None = None) -> Answer:
     thread = message_at(visit)
     state = await threads.state_of(visit.peer, thread)
     texts = await asyncio.to_thread(queries.excerpts, visit.peer, [thread])
-    mute = circle_of(visit.peer, visit.peer.id).choices.threads.get(thread)
+    mute = network_of(visit.peer, visit.peer.id).choices.threads.get(thread)
     return Shown(
         "activity/choice.html",
         {

@@ -15,8 +15,8 @@ from lichen.apps.activity.rules import GATHERING, KINDS, MENTION, REPLY, excerpt
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import Circle, circle_of
 from lichen.people.mutes import Cause
+from lichen.people.network import SocialNetwork, network_of
 from lichen.store.views.rows import decode_row
 from lichen.words import N_
 
@@ -32,7 +32,7 @@ def parse_kinds(kind: str | None) -> Sequence[str]:
 
 def unread(peer: Peer, inbox: Inbox, kind: str, after: int = 0) -> Iterator[Event]:
     """Yield the unread events of a kind that came after a ``received_no``, newest first."""
-    read_to, is_post = peer.desk.read_to, kind in {MENTION, REPLY}
+    read_to, is_post = peer.read_to, kind in {MENTION, REPLY}
     read_no = max(after, read_to(_mark_of(peer, kind)))
     for event in inbox.events[kind]:
         if event.received_no <= read_no:
@@ -51,7 +51,7 @@ def unread_by_kind(peer: Peer, inbox: Inbox) -> dict[str, list[Event]]:
 def mark_read(peer: Peer, kinds: Iterable[str], received_no: int) -> None:
     """Mark the events of these kinds as read, up to a ``received_no``."""
     for kind in kinds:
-        peer.desk.mark_read(_mark_of(peer, kind), min(received_no, peer.log.last_no))
+        peer.mark_read(_mark_of(peer, kind), min(received_no, peer.log.last_no))
 
 
 def newest(
@@ -101,12 +101,12 @@ def items_of(
 
 def causes_of(peer: Peer, items: Sequence[Item]) -> dict[MsgId, Cause]:
     """Return which items are normally hidden, and why."""
-    circle, threads = circle_of(peer, peer.id), {each.key: each.thread for each in items}
+    network, threads = network_of(peer, peer.id), {each.key: each.thread for each in items}
     return {
         row.key: why
         for row in map(decode_row, peer.log.with_keys(threads).values())
         if isinstance(row.content, dict)
-        and (why := circle.cause_of(row.feed, row.content, threads[row.key]))
+        and (why := network.cause_of(row.feed, row.content, threads[row.key]))
     }
 
 
@@ -114,12 +114,12 @@ def excerpts(
     peer: Peer, keys: Collection[MsgId], *, shows_hidden: bool = False
 ) -> dict[MsgId, str]:
     """Return the first words of each message that is stored and not hidden."""
-    circle = Circle(peer.id) if shows_hidden else circle_of(peer, peer.id)
+    network = SocialNetwork(peer.id) if shows_hidden else network_of(peer, peer.id)
     return {
         row.key: excerpt_of(row.content)
         or (_title_of(peer, row.key) if row.type == GATHERING else "")
         for row in map(decode_row, peer.log.with_keys(keys).values())
-        if not circle.cause_of(row.feed, row.content if isinstance(row.content, dict) else None)
+        if not network.cause_of(row.feed, row.content if isinstance(row.content, dict) else None)
     }
 
 

@@ -14,7 +14,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
 from lichen.node.paths import segment_of
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.sdk.posts.asking import Options, message_at, number_in
 from lichen.sdk.posts.forms import TextForm, Typed
 
@@ -31,15 +31,15 @@ async def show_articles(visit: Visit) -> Answer:
     peer, before, shows_hidden = visit.peer, number_in(visit, "before"), "hidden" in visit.query
     await peer.folded()
     found, older = await asyncio.to_thread(list_articles, peer, before, shows_hidden=shows_hidden)
-    circle = circle_of(peer, peer.id)
-    causes = {each.id: why for each in found if (why := cause_of(circle, each))}
+    network = network_of(peer, peer.id)
+    causes = {each.id: why for each in found if (why := cause_of(network, each))}
     named = {feed for why in causes.values() for feed in why.named}
     data = {
         "articles": found,
         "older": older,
         "causes": causes,
         "shows_hidden": shows_hidden,
-        "may_hide": bool(circle.hidden or circle.choices.words),
+        "may_hide": bool(network.hidden or network.choices.words),
         "faces": await peer.faces(named.union(each.author for each in found)),
     }
     return Shown("articles/all.html", data)
@@ -49,7 +49,7 @@ async def show_article(visit: Visit) -> Answer:
     """Show an article. ``?anyway`` also fetches a stranger's text and shows a hidden one."""
     peer, asks = visit.peer, "anyway" in visit.query
     article = await find_article(peer, message_at(visit))
-    cause = cause_of(circle_of(peer, peer.id), article)
+    cause = cause_of(network_of(peer, peer.id), article)
     faces = await peer.faces([article.author, *(cause.named if cause else ())])
     if cause and cause.feed and not asks:
         return Shown("articles/hidden.html", {"cause": cause, "faces": faces})

@@ -24,8 +24,8 @@ from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import ADDED, SENT
 from lichen.node.peer import Peer
-from lichen.people.circle import Circle, circle_of
 from lichen.people.mutes import Cause
+from lichen.people.network import SocialNetwork, network_of
 from lichen.sdk.methods import method_table
 from lichen.sdk.posts.answers import published
 from lichen.sdk.posts.asking import Options, find_entry
@@ -55,11 +55,11 @@ def list_articles(
     peer: Peer, before: int | None, *, shows_hidden: bool = False
 ) -> tuple[list[Article], int | None]:
     """Return a page of articles, last received first, and the cursor of the next page."""
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     messages = peer.views.by_type(TYPE, Page(LOOKED_AT_MAX, before=before or EVERYTHING))
     found: list[Article] = []
     for entry in map(read_entry, messages):
-        is_shown = shows_hidden or not circle.cause_of(entry.feed, entry.content)
+        is_shown = shows_hidden or not network.cause_of(entry.feed, entry.content)
         if is_shown and entry.change != "deleted":
             if len(found) == PAGE_ARTICLES:
                 return found, entry.received_no + 1
@@ -67,10 +67,10 @@ def list_articles(
     return found, messages[-1].received_no if len(messages) == LOOKED_AT_MAX else None
 
 
-def cause_of(circle: Circle, article: Article) -> Cause | None:
+def cause_of(network: SocialNetwork, article: Article) -> Cause | None:
     """Return why an article is hidden; None if it is not."""
     text = f"{article.title}\n{article.summary}\n{article.content_warning}"
-    return circle.cause_of(article.author, {"text": text})
+    return network.cause_of(article.author, {"text": text})
 
 
 async def read_text(peer: Peer, article: Article, *, asks: bool = False) -> tuple[State, str]:

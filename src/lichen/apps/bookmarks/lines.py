@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from lichen.apps.bookmarks.api import Line
 from lichen.feed.message import MsgId
 from lichen.node.peer import Peer
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.sdk.posts.entries import read_entry, title_of
 
 PAGE_LINES = 50
@@ -13,7 +13,7 @@ PAGE_LINES = 50
 
 def lines_of(peer: Peer, keys: Sequence[MsgId]) -> list[Line]:
     """Return a line for each message."""
-    hidden = circle_of(peer, peer.id).hidden
+    hidden = network_of(peer, peer.id).hidden
     lines = {key: Line(key, "missing") for key in keys}
     for key, stored in peer.log.with_keys(lines).items():
         entry = read_entry(stored)

@@ -13,8 +13,8 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.abouts import encode_name
-from lichen.people.circle import circle_of
 from lichen.people.names import names_of
+from lichen.people.network import network_of
 from lichen.sdk.posts.asking import find_entry
 from lichen.store.log import Stored, feed_mark
 from lichen.store.views.queries import EVERYTHING, SqlValue
@@ -39,7 +39,7 @@ def recent_tags(peer: Peer) -> list[Tag]:
         "SELECT tag, count(*), 0 FROM (SELECT tag FROM bookmarks_tags WHERE is_tagged = 1"
         " AND feed != ? AND feed NOT IN (SELECT value FROM json_each(?))"
         " ORDER BY received_no DESC LIMIT ?) GROUP BY tag",
-        (feed_mark(peer.id), circle_of(peer, peer.id).hidden_marked, USES_MAX),
+        (feed_mark(peer.id), network_of(peer, peer.id).hidden_marked, USES_MAX),
     )
     return _named(peer, rows)
 
@@ -50,7 +50,7 @@ def tags_on(peer: Peer, key: MsgId) -> list[Tag]:
         "SELECT tag, count(*), max(feed = ?) FROM bookmarks_tags WHERE message = ? AND is_tagged"
         " AND feed NOT IN (SELECT value FROM json_each(?)) GROUP BY +tag"
         " ORDER BY 3 DESC, 2 DESC LIMIT ?",
-        (feed_mark(peer.id), key, circle_of(peer, peer.id).hidden_marked, USES_MAX),
+        (feed_mark(peer.id), key, network_of(peer, peer.id).hidden_marked, USES_MAX),
     )
     return _named(peer, rows)
 
@@ -68,7 +68,7 @@ def tagged_with(peer: Peer, tag: MsgId, before: int | None) -> tuple[list[Line],
         "  WHERE message = t.message AND +tag = ?1 AND is_tagged"
         "  AND feed NOT IN (SELECT value FROM json_each(?3)))"
         " ORDER BY received_no DESC LIMIT ?4",
-        (tag, before or EVERYTHING, circle_of(peer, peer.id).hidden_marked, PAGE_LINES + 1),
+        (tag, before or EVERYTHING, network_of(peer, peer.id).hidden_marked, PAGE_LINES + 1),
     )
     rows = cast("list[tuple[MsgId, int]]", found[:PAGE_LINES])
     older = rows[-1][1] if len(found) > PAGE_LINES else None

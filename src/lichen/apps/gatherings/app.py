@@ -3,7 +3,7 @@
 from lichen.apps.gatherings.content import title_of
 from lichen.apps.gatherings.view import GatheringsView
 from lichen.feed.message import MsgId
-from lichen.node.app import App, Kind, Place
+from lichen.node.app import App, Kind, NavItem
 from lichen.node.later import later
 from lichen.node.paths import segment_of
 from lichen.words import N_
@@ -21,7 +21,7 @@ APP = App(
     methods=later("lichen.apps.gatherings.service:METHODS"),
     pages=later("lichen.apps.gatherings.pages:PAGES"),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
-    places=(Place("/gatherings", N_("Gatherings"), "calendar", 35, watch="gatherings.due"),),
+    places=(NavItem("/gatherings", N_("Gatherings"), "calendar", 35, watch="gatherings.due"),),
     kinds=(
         Kind("gathering", N_("Gathering"), title_of, "gatherings/kind.html", path_of, on_home=True),
     ),

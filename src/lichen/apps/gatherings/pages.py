@@ -32,7 +32,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch, digest_of
 from lichen.node.paths import message_of, segment_of
 from lichen.node.times.zones import zone_names
-from lichen.people.circle import BLOCKS, circle_of
+from lichen.people.network import BLOCKS, network_of
 from lichen.words import Words
 
 PAGE_ROWS = 30
@@ -86,7 +86,7 @@ async def show_one(visit: Visit) -> Answer:
     one = await gathering_at(visit)
     attendees = (await asyncio.to_thread(attendees_of, peer, one.id))[:ATTENDEES_SHOWN_MAX]
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
-    cause = cause_of(circle_of(peer, peer.id), one)
+    cause = cause_of(network_of(peer, peer.id), one)
     named = cause.named if cause else ()
     hosts = await asyncio.to_thread(host_version, peer, one)
     return Shown(

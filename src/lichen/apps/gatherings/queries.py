@@ -19,8 +19,8 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import Circle, as_list, circle_of
 from lichen.people.mutes import Cause
+from lichen.people.network import SocialNetwork, as_list, network_of
 from lichen.words import N_
 
 LISTS = ("upcoming", "attending", "past", "newest")
@@ -111,9 +111,9 @@ async def open_gathering(peer: Peer, key: object) -> Gathering:
 
 def read_gatherings(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Gathering]:
     """Return the gatherings with these ids. Other ids are skipped."""
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     bindings = {"keys": as_list(keys), "own": peer.id}
-    bindings |= {"blocked": circle.blocks_listed, "hidden": circle.hidden_listed}
+    bindings |= {"blocked": network.blocks_listed, "hidden": network.hidden_listed}
     fields: dict[str, dict[str, _Field]] = {key: {} for key in keys}
     for key, name, *row in peer.views.read(_FIELDS, bindings):
         fields[str(key)][str(name)] = msgspec.convert(row, _Field)
@@ -130,16 +130,16 @@ def host_version(peer: Peer, one: Gathering) -> Gathering:
 
 def attendees_of(peer: Peer, key: MsgId) -> list[FeedId]:
     """Return the attendees: the owner first, then the people whom the owner follows."""
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     feeds = (FeedId(str(feed)) for (feed,) in peer.views.read(_ATTENDEES, (key,)))
-    return sorted((feed for feed in feeds if feed not in circle.hidden), key=circle.steps)
+    return sorted((feed for feed in feeds if feed not in network.hidden), key=network.steps)
 
 
 def list_gatherings(
     peer: Peer, which: str, now_ms: float, limit: int, after: Gathering | None = None
 ) -> list[Gathering]:
     """Return a page of one of ``LISTS``. Only ``newest`` includes gatherings without a date."""
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     candidates = _candidates(peer, which, now_ms, after)
     listed: list[Gathering] = []
     known: dict[MsgId, Gathering] = {}
@@ -147,18 +147,18 @@ def list_gatherings(
         known |= read_gatherings(peer, {key for _, key in chunk if key not in known})
         for place, key in chunk:
             each = known.get(key)
-            if each is None or _sort_key(each, which) != place or cause_of(circle, each):
+            if each is None or _sort_key(each, which) != place or cause_of(network, each):
                 continue
             if which == "newest" or each.is_over(now_ms) == (which == "past"):
                 listed.append(each)
     return listed[:limit]
 
 
-def cause_of(circle: Circle, one: Gathering) -> Cause | None:
+def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
     """Return why a gathering is not listed. Only a block hides one that the owner attends."""
-    if one.is_attending and one.host not in circle.blocks:
+    if one.is_attending and one.host not in network.blocks:
         return None
-    return circle.cause_of(one.host, {"title": one.title, "text": one.description})
+    return network.cause_of(one.host, {"title": one.title, "text": one.description})
 
 
 def _sort_key(gathering: Gathering, which: str) -> int:

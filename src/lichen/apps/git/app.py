@@ -14,7 +14,7 @@ from lichen.apps.git.repos.view import (
 )
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.app import App, Kind, Place
+from lichen.node.app import App, Kind, NavItem
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.paths import segment_of
@@ -100,7 +100,7 @@ APP = App(
     private_pages=later(lambda: tuple(page.path for page in _PAGES)),
     private_path=_private_path,
     watches=later("lichen.apps.git.pages.routes:WATCHES"),
-    places=(Place("/git", N_("Repositories"), "repo", 40),),
+    places=(NavItem("/git", N_("Repositories"), "repo", 40),),
     kinds=(
         *(
             Kind(name, label, _issue_title, "git/issues/kind.html", issue_path, on_home=True)

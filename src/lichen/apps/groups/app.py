@@ -1,7 +1,7 @@
 """The groups app: its view, methods and pages."""
 
 from lichen.apps.groups.view import GroupsView
-from lichen.node.app import App, Place
+from lichen.node.app import App, NavItem
 from lichen.node.later import later
 from lichen.words import N_
 
@@ -14,5 +14,5 @@ APP = App(
     pages=later("lichen.apps.groups.pages:PAGES"),
     watches=later("lichen.apps.groups.pages:WATCHES"),
     ties=later("lichen.apps.groups.ties:ties_with"),
-    places=(Place("/groups", N_("Groups"), "groups:groups", 16, watch="groups.unread"),),
+    places=(NavItem("/groups", N_("Groups"), "groups:groups", 16, watch="groups.unread"),),
 )

@@ -17,7 +17,7 @@ from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.node.peer import Peer
 from lichen.node.private.groups import GroupInfo
-from lichen.people.circle import as_marks, circle_of
+from lichen.people.network import as_marks, network_of
 from lichen.sdk.posts.private import PrivatePost
 from lichen.store.log import Stored, feed_mark
 
@@ -108,7 +108,7 @@ class Threads(msgspec.Struct, frozen=True):
 def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
     """Return groups with their names."""
     known = {group_mark(info.id): info for info in infos}
-    blocks = frozenset(map(feed_mark, circle_of(peer, peer.id).blocks))
+    blocks = frozenset(map(feed_mark, network_of(peer, peer.id).blocks))
     claims: dict[bytes, list[Claim]] = {mark: [] for mark in known}
     for mark, feed, said_ms, name in peer.private.views.read(
         "SELECT group_id, feed, said_ms, name FROM json_each(?) g"
@@ -159,7 +159,7 @@ def summaries(peer: Peer) -> list[Summary]:
             (_listed(group.mark for group in groups),),
         )
     }
-    blocks = circle_of(peer, peer.id).blocks
+    blocks = network_of(peer, peer.id).blocks
     last = {
         stored.received_no: stored
         for stored in peer.log.at_numbers([number for _ms, number in places.values()])
@@ -254,7 +254,7 @@ def read_thread(
         )
     ]
     shown = numbers[:limit]
-    blocks = circle_of(peer, peer.id).blocks
+    blocks = network_of(peer, peer.id).blocks
     opened = [open_message(peer, stored) for stored in peer.log.at_numbers(shown)]
     found = {each.key: each for each in opened if each is not None}
     seen = {key: each for key, each in found.items() if each.feed not in blocks}
@@ -297,18 +297,18 @@ def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = Non
 def mark_thread_read(peer: Peer, group: Group, found: Thread) -> None:
     """Mark a thread as read up to its newest visible message. Raises StoreError."""
     if found.newest_no > found.read_to_no:
-        peer.desk.mark_read(_read_mark(group, found.key), found.newest_no)
+        peer.mark_read(_read_mark(group, found.key), found.newest_no)
 
 
 def mark_group_read(peer: Peer, group: Group, newest_no: int) -> None:
     """Mark all threads of a group as read up to a ``received_no``. Raises StoreError."""
-    peer.desk.mark_read(_read_mark(group), newest_no)
+    peer.mark_read(_read_mark(group), newest_no)
 
 
 def _read_to(peer: Peer, group: Group, thread: MsgId) -> int:
     """Return the later of the read marks of a thread and of its group."""
     marks = (_read_mark(group, thread), _read_mark(group))
-    return max(map(peer.desk.read_to, marks))
+    return max(map(peer.read_to, marks))
 
 
 def _read_mark(group: Group, thread: MsgId | None = None) -> MsgId:
@@ -322,7 +322,7 @@ def _read_mark(group: Group, thread: MsgId | None = None) -> MsgId:
 
 def _never_unread(peer: Peer) -> str:
     """Return the feeds whose messages never count as unread, as a list for SQL."""
-    return as_marks({peer.id, *circle_of(peer, peer.id).blocks})
+    return as_marks({peer.id, *network_of(peer, peer.id).blocks})
 
 
 def _listed(marks: Iterable[bytes]) -> str:

@@ -9,7 +9,7 @@ from lichen.apps.market.deals.view import DealsView
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import OffersView
 from lichen.apps.market.paths import deal_path, offer_path
-from lichen.node.app import App, Kind, Place
+from lichen.node.app import App, Kind, NavItem
 from lichen.node.later import later
 from lichen.node.page import Visit, Watch
 from lichen.node.peer import Peer
@@ -53,7 +53,7 @@ APP = App(
     private_path=_private_path,
     ties=later("lichen.apps.market.ties:ties_with"),
     watches=later(lambda: (_WAITING, *_WATCHES)),
-    places=(Place("/market", N_("Market"), "basket", 36, watch=_WAITING.name),),
+    places=(NavItem("/market", N_("Market"), "basket", 36, watch=_WAITING.name),),
     work=later("lichen.apps.market.accounts.replication:replicate_while_running"),
     on_sync=later("lichen.apps.market.accounts.replication:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),

@@ -13,7 +13,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
-from lichen.people.circle import BLOCKS
+from lichen.people.network import BLOCKS
 
 DAY_MS = 86_400_000
 CLAIM_MS_MAX = 90 * DAY_MS
@@ -52,7 +52,7 @@ def choose(peer: Peer, **changes: object) -> bool:
 
 def is_blocked(peer: Peer, feed: FeedId) -> bool:
     """Return whether the owner blocks a feed or is blocked by it."""
-    return peer.real_relation(feed) == BLOCKS or peer.further.is_blocked_by(feed)
+    return peer.real_relation(feed) == BLOCKS or peer.replication.is_blocked_by(feed)
 
 
 def claims_by(peer: Peer, owner: FeedId) -> list[Claim]:

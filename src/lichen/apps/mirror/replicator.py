@@ -55,10 +55,10 @@ class BlobFetcher:
     async def refresh(self, budget: BlobBudget, turn: int) -> None:
         """Count the blobs that have arrived, and request more. Each turn requests other blobs."""
         await asyncio.to_thread(self._plan, budget, turn)
-        self.usages, further = budget.usages, self._peer.further
+        self.usages, replication = budget.usages, self._peer.replication
         spaces = {feed: usage.space for feed, usage in self.usages.items()}
-        further.hold_blobs(budget.held)
-        further.seek_blobs(self.requests, spaces, budget.space)
+        replication.hold_blobs(budget.held)
+        replication.fetch_blobs(self.requests, spaces, budget.space)
 
     def _plan(self, budget: BlobBudget, turn: int) -> None:
         budget.hold(self._peer.blobs.size)
@@ -102,7 +102,7 @@ class Replicator:
         self._reported: object = None
         self._lock = asyncio.Lock()
         # Peers that connect before counting ends must already see these feeds as replicated.
-        peer.further.keep_feeds(dict.fromkeys(self.kept, 0))
+        peer.replication.fetch_feeds(dict.fromkeys(self.kept, 0))
 
     async def run(self, pause_s: float) -> None:
         """Refresh repeatedly until cancelled."""
@@ -183,7 +183,7 @@ class Replicator:
             blocked = [feed for feed in self.listed if lists.is_blocked(peer, feed)]
             messages = peer.log.last_no, peer.log.unaudited_count(), blocked
             views = is_folded, peer.views.changes(ListsView.name)
-            seen = choices, turn, messages, views, peer.further.blob_bytes()
+            seen = choices, turn, messages, views, peer.replication.blob_bytes()
             if seen != self._seen:
                 self._keep(*await asyncio.to_thread(self._choose, choices, is_folded=is_folded))
                 await self._counts.count(self.kept)
@@ -205,7 +205,7 @@ class Replicator:
         else:
             spaces |= dict.fromkeys(spaces.keys() - choices.lists, 0)
         self._paused = {feed for feed, space in spaces.items() if min(space, left) <= 0}
-        self._peer.further.keep_feeds(spaces, left)
+        self._peer.replication.fetch_feeds(spaces, left)
 
     def _is_folded(self, last_no: int) -> bool:
         views, name = self._peer.views, ListsView.name
@@ -244,5 +244,5 @@ class Replicator:
         peer, last_ms = self._peer, self._peer.note("published")
         if isinstance(last_ms, int | float) and abs(time.time() * 1000 - last_ms) < lists.DAY_MS:
             return
-        if lists.choices_of(peer).is_daily and not peer.standing().is_guarded:
+        if lists.choices_of(peer).is_daily and not peer.status().is_guarded:
             await self.publish()

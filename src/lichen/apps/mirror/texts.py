@@ -33,7 +33,7 @@ def entry_lines(words: Words, entry: Entry) -> list[str]:
     if entry.size:
         parts.append(words.size(entry.size))
     state = STATES.get(entry.state or "")
-    return [" · ".join(parts), *([words.tell(state)] if state else [])]
+    return [" · ".join(parts), *([words.translate(state)] if state else [])]
 
 
 def status_lines(words: Words, status: Status) -> list[str]:

@@ -26,16 +26,16 @@ Show = Callable[[Visit, ApiError | None], Awaitable[Answer]]
 async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show who and what is hidden, and whose blocks apply."""
     peer, part = visit.peer, _part(visit)
-    circle = await queries.own_circle(peer)
-    chosen, causes = circle.choices, await asyncio.to_thread(queries.causes_in, circle)
-    people = await asyncio.to_thread(queries.explain, peer, circle, causes[part])
+    network = await queries.own_network(peer)
+    chosen, causes = network.choices, await asyncio.to_thread(queries.causes_in, network)
+    people = await asyncio.to_thread(queries.explain, peer, network, causes[part])
     named = {feed for each in people for feed in (each.feed, *each.cause.named)}
     data = {
         "people": people,
         "next_first": part.stop if part.stop < len(causes) else None,
         "choices": chosen,
-        "threads": await asyncio.to_thread(queries.muted_threads, peer, circle),
-        "threshold": threshold(len(circle.follows)),
+        "threads": await asyncio.to_thread(queries.muted_threads, peer, network),
+        "threshold": threshold(len(network.follows)),
         "faces": await peer.faces(named | chosen.lists | chosen.shown),
     }
     return _shown(visit, "moderation/all.html", data, error)
@@ -44,16 +44,16 @@ async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:
 async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show by whom and why somebody is hidden, and the forms to mute or block them."""
     peer, feed = visit.peer, feed_at(visit)
-    circle = await queries.own_circle(peer)
+    network = await queries.own_network(peer)
     if feed == peer.id:
         return Moved("/moderation")
-    cause = circle.cause_of(feed)
-    people = await asyncio.to_thread(queries.explain, peer, circle, [cause] if cause else [])
+    cause = network.cause_of(feed)
+    people = await asyncio.to_thread(queries.explain, peer, network, [cause] if cause else [])
     data = {
         "feed": feed,
         "hidden": people[0] if people else None,
-        "terms": terms_of(circle.choices.people.get(feed)),
-        "is_shown": feed in circle.choices.shown,
+        "terms": terms_of(network.choices.people.get(feed)),
+        "is_shown": feed in network.choices.shown,
         "faces": await peer.faces([feed, *(cause.by if cause else ())]),
     }
     return _shown(visit, "moderation/person.html", data, error)
@@ -62,18 +62,18 @@ async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
 async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show whom somebody's block list would hide, and the form to subscribe to it."""
     peer, feed, part = visit.peer, feed_at(visit), _part(visit)
-    circle = await queries.own_circle(peer)
+    network = await queries.own_network(peer)
     if feed == peer.id:
         return Moved("/moderation")
-    effects = await asyncio.to_thread(queries.effects_of, peer, circle, feed)
+    effects = await asyncio.to_thread(queries.effects_of, peer, network, feed)
     listed = await asyncio.to_thread(queries.with_reasons, peer, feed, [*effects.items()][part])
     data = {
         "feed": feed,
         "listed": listed,
         "count": [*effects.values()].count(queries.NEW),
         "next_first": part.stop if part.stop < len(effects) else None,
-        "is_subscribed": feed in circle.choices.lists,
-        "is_blocked": feed in circle.blocks,
+        "is_subscribed": feed in network.choices.lists,
+        "is_blocked": feed in network.blocks,
         "is_kept": peer.is_kept(feed),
         "faces": await peer.faces([feed, *(each.feed for each in listed)]),
     }
@@ -83,7 +83,7 @@ async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
 async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show what removing a feed would delete, and the forms to block and remove it."""
     peer, feed = visit.peer, feed_at(visit)
-    await queries.own_circle(peer)  # refuses a public token
+    await queries.own_network(peer)  # refuses a public token
     if feed == peer.id:
         return Moved("/moderation")
     removal = await peer.storage.preview(feed)
@@ -100,7 +100,7 @@ async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
 async def show_storage(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the largest feeds, the limit per feed, and the disk space that can be reclaimed."""
     peer, part = visit.peer, _part(visit)
-    await queries.own_circle(peer)  # refuses a public token
+    await queries.own_network(peer)  # refuses a public token
     feeds = await peer.storage.largest(part.stop + 1)
     data = {
         "feeds": feeds[part],

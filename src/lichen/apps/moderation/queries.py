@@ -9,8 +9,8 @@ from lichen.apps.moderation.api import Listed, Person
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
-from lichen.people.circle import BLOCKS, Circle, circle_of, public_blockers
-from lichen.people.mutes import BLOCK, CIRCLE, LIST, MUTE, Cause, Mute, hidden_people
+from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Cause, Mute, hidden_people
+from lichen.people.network import BLOCKS, SocialNetwork, network_of, public_blockers
 from lichen.sdk.moderation.blocks import said_by_owner, said_publicly
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row
@@ -18,26 +18,26 @@ from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 100
 """The length of the title shown for a muted thread."""
-ORDER = (MUTE, BLOCK, CIRCLE, LIST)
+ORDER = (MUTE, BLOCK, NETWORK, LIST)
 """The owner's decisions are listed first, because a block list may hide thousands."""
 NEW, HIDDEN, SPARED = "new", "hidden", "spared"
 """The effects of a block list on a person; see ``Listed.effect``."""
 
 
-async def own_circle(peer: Peer) -> Circle:
+async def own_network(peer: Peer) -> SocialNetwork:
     """Return the owner's network with the latest choices. Raises ApiError without private data."""
     await peer.private.folded(FactsView.name, PrivateView.name)
     await peer.folded("contacts")
-    return await asyncio.to_thread(circle_of, peer, peer.id)
+    return await asyncio.to_thread(network_of, peer, peer.id)
 
 
-def causes_in(circle: Circle) -> list[Cause]:
+def causes_in(network: SocialNetwork) -> list[Cause]:
     """Return the cause for each hidden person, in display order."""
-    causes = filter(None, map(circle.cause_of, sorted(circle.hidden)))
+    causes = filter(None, map(network.cause_of, sorted(network.hidden)))
     return sorted(causes, key=lambda each: ORDER.index(each.kind))
 
 
-def explain(peer: Peer, circle: Circle, causes: Sequence[Cause]) -> list[Person]:
+def explain(peer: Peer, network: SocialNetwork, causes: Sequence[Cause]) -> list[Person]:
     """Read the reasons for which people are hidden."""
     blocked = {each.feed for each in causes if each.feed and each.kind == BLOCK}
     own = {each.target: each for each in said_by_owner(peer, blocked)} if blocked else {}
@@ -46,7 +46,7 @@ def explain(peer: Peer, circle: Circle, causes: Sequence[Cause]) -> list[Person]
         feed = cause.feed
         assert feed is not None, "these are causes of people"
         if cause.kind == MUTE:
-            mute = circle.choices.people[feed]
+            mute = network.choices.people[feed]
             people.append(Person(feed, cause, {peer.id: mute.reason}, True, mute.until_ms))
         elif feed in own:
             people.append(Person(feed, cause, {peer.id: own[feed].reason}, own[feed].is_private))
@@ -56,14 +56,14 @@ def explain(peer: Peer, circle: Circle, causes: Sequence[Cause]) -> list[Person]
     return people
 
 
-def effects_of(peer: Peer, circle: Circle, owner: FeedId) -> dict[FeedId, str]:
+def effects_of(peer: Peer, network: SocialNetwork, owner: FeedId) -> dict[FeedId, str]:
     """Return the effect of somebody's block list on each person in it, newly hidden first."""
     blockers = public_blockers(peer, [owner])
-    only_this = msgspec.structs.replace(circle.choices, lists=frozenset({owner}))
-    hidden = hidden_people(circle.viewer, circle.follows, only_this, blockers)
+    only_this = msgspec.structs.replace(network.choices, lists=frozenset({owner}))
+    hidden = hidden_people(network.viewer, network.follows, only_this, blockers)
 
     def effect(feed: FeedId) -> str:
-        if circle.cause_of(feed) not in {None, Cause(LIST, feed, (owner,))}:
+        if network.cause_of(feed) not in {None, Cause(LIST, feed, (owner,))}:
             return HIDDEN
         return NEW if feed in hidden else SPARED
 
@@ -78,13 +78,13 @@ def with_reasons(peer: Peer, owner: FeedId, effects: Sequence[tuple[FeedId, str]
     return [Listed(feed, effect, reasons.get(feed, "")) for feed, effect in effects]
 
 
-def muted_threads(peer: Peer, circle: Circle) -> list[tuple[MsgId, str, Mute]]:
+def muted_threads(peer: Peer, network: SocialNetwork) -> list[tuple[MsgId, str, Mute]]:
     """Return the muted threads, each with its first words unless these are hidden, too."""
     titles = {}
-    for key, stored in peer.log.with_keys(circle.choices.threads).items():
+    for key, stored in peer.log.with_keys(network.choices.threads).items():
         content = decode_row(stored).content
-        if isinstance(content, dict) and not circle.cause_of(stored.feed, content):
+        if isinstance(content, dict) and not network.cause_of(stored.feed, content):
             texts = map(content.get, ("contentWarning", "title", "text"))
             title = next((each for each in texts if isinstance(each, str) and each), "")
             titles[key] = clean_line(title, TITLE_CHARACTERS_MAX)
-    return [(key, titles.get(key, ""), mute) for key, mute in circle.choices.threads.items()]
+    return [(key, titles.get(key, ""), mute) for key, mute in network.choices.threads.items()]

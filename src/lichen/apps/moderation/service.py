@@ -14,8 +14,8 @@ from lichen.node.peer import Peer
 from lichen.node.storage import Removal, Space
 from lichen.node.values import finish
 from lichen.people import mutes
-from lichen.people.circle import BLOCKS
 from lichen.people.mutes import plain_words, threshold
+from lichen.people.network import BLOCKS
 from lichen.sdk.methods import method_table
 from lichen.sdk.moderation import blocks
 from lichen.sdk.moderation.mutes import parse_reason, parse_terms, set_mute
@@ -48,31 +48,31 @@ class Remove(Request[Space]):
 
 async def settings(peer: Peer, _request: api.GetSettings) -> api.Settings:
     """Return the owner's choices, apart from blocked and muted people."""
-    circle = await queries.own_circle(peer)
-    chosen = circle.choices
-    threads = await asyncio.to_thread(queries.muted_threads, peer, circle)
+    network = await queries.own_network(peer)
+    chosen = network.choices
+    threads = await asyncio.to_thread(queries.muted_threads, peer, network)
     return api.Settings(
         [api.MutedWord(word, each.reason, each.until_ms) for word, each in chosen.words.items()],
         [api.MutedThread(key, text, each.reason, each.until_ms) for key, text, each in threads],
         sorted(chosen.lists),
         sorted(chosen.shown),
-        threshold(len(circle.follows)) if chosen.uses_threshold else None,
+        threshold(len(network.follows)) if chosen.uses_threshold else None,
     )
 
 
 async def hidden(peer: Peer, request: api.ListHidden) -> AsyncIterator[api.Person]:
     """Stream the hidden people."""
-    circle = await queries.own_circle(peer)
-    causes = [each for each in queries.causes_in(circle) if request.id in {None, each.feed}]
-    for person in await asyncio.to_thread(queries.explain, peer, circle, causes):
+    network = await queries.own_network(peer)
+    causes = [each for each in queries.causes_in(network) if request.id in {None, each.feed}]
+    for person in await asyncio.to_thread(queries.explain, peer, network, causes):
         yield person
 
 
 async def preview(peer: Peer, request: api.PreviewList) -> AsyncIterator[api.Listed]:
     """Stream somebody's block list."""
     owner = _other_feed(peer, request.id)
-    circle = await queries.own_circle(peer)
-    effects = await asyncio.to_thread(queries.effects_of, peer, circle, owner)
+    network = await queries.own_network(peer)
+    effects = await asyncio.to_thread(queries.effects_of, peer, network, owner)
     for each in await asyncio.to_thread(queries.with_reasons, peer, owner, [*effects.items()]):
         yield each
 
@@ -164,7 +164,7 @@ async def _subject(peer: Peer, request: api.MuteRequest) -> tuple[str, str]:
     if not is_msg_id(key):
         return mutes.PERSON_FACT, _other_feed(peer, key)
     stored = peer.log.get(key)
-    if stored is None or key in (await queries.own_circle(peer)).choices.threads:
+    if stored is None or key in (await queries.own_network(peer)).choices.threads:
         return mutes.THREAD_FACT, key
     content = content_of(stored)
     if not isinstance(content, dict):

@@ -2,7 +2,7 @@
 
 from lichen.apps.private.cutoff import record_first_use
 from lichen.apps.private.view import ConversationsView
-from lichen.node.app import App, Place
+from lichen.node.app import App, NavItem
 from lichen.node.later import later
 from lichen.node.private.facts import FactsView
 from lichen.words import N_
@@ -17,5 +17,5 @@ APP = App(
     watches=later("lichen.apps.private.pages:WATCHES"),
     work=record_first_use,
     ties=later("lichen.apps.private.ties:ties_with"),
-    places=(Place("/private", N_("Private"), "private", 15, watch="private.unread"),),
+    places=(NavItem("/private", N_("Private"), "private", 15, watch="private.unread"),),
 )

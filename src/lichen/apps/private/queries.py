@@ -24,7 +24,7 @@ from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
 from lichen.node.peer import Peer
-from lichen.people.circle import Circle, as_marks, circle_of
+from lichen.people.network import SocialNetwork, as_marks, network_of
 from lichen.sdk.posts.private import PrivatePost
 
 CONVERSATIONS_MAX = 2_000
@@ -96,7 +96,7 @@ def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None
 
 def summaries(peer: Peer) -> list[Summary]:
     """Return the newest conversations, the unread ones first, without their last messages."""
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     last: dict[tuple[FeedId, ...], int] = {}
     for people, last_no in peer.private.views.read(
         "SELECT people, last_no FROM private_conversations"
@@ -104,9 +104,9 @@ def summaries(peer: Peer) -> list[Summary]:
         (CONVERSATIONS_MAX,),
     ):
         others = others_of(orjson.loads(str(people)), peer.id)
-        if not circle.blocks.issuperset(others):
+        if not network.blocks.issuperset(others):
             last.setdefault(others, int(str(last_no)))
-    unread = _unread(peer, circle, last)
+    unread = _unread(peer, network, last)
     found = [Summary(others, last_no, unread[others]) for others, last_no in last.items()]
     return sorted(found, key=lambda each: not each.unread)
 
@@ -118,7 +118,7 @@ _counted: WeakKeyDictionary[Peer, tuple[object, dict[MsgId, int]]] = WeakKeyDict
 def count_unread(peer: Peer) -> int:
     """Return the number of unread conversations. Every page needs it, so it is cached."""
     changes = peer.private.views.changes(ConversationsView.name)
-    basis = (changes, circle_of(peer, peer.id).blocks, old_until(peer)[0])
+    basis = (changes, network_of(peer, peer.id).blocks, old_until(peer)[0])
     kept_basis, marks = _counted.get(peer, (None, {}))
     if kept_basis != basis or any(peer.read_to(mark) != no for mark, no in marks.items()):
         marks = {}
@@ -137,19 +137,17 @@ def mark_all_read(peer: Peer, newest_no: int) -> None:
     for each in summaries(peer):
         if each.unread:
             conversation, *_ = conversation_ids(each.others, peer.id)
-            peer.desk.mark_read(peer.private.mark_of(conversation), min(each.last_no, newest_no))
+            peer.mark_read(peer.private.mark_of(conversation), min(each.last_no, newest_no))
 
 
 def _unread(
-    peer: Peer, circle: Circle, conversations: Iterable[tuple[FeedId, ...]]
+    peer: Peer, network: SocialNetwork, conversations: Iterable[tuple[FeedId, ...]]
 ) -> Counter[tuple[FeedId, ...]]:
     """Count the unread messages of others in each conversation."""
     marks: dict[str, tuple[tuple[FeedId, ...], int]] = {}
     for others in conversations:
         ids = conversation_ids(others, peer.id)
-        marks |= {
-            each.hex(): (others, peer.desk.read_to(peer.private.mark_of(ids[0]))) for each in ids
-        }
+        marks |= {each.hex(): (others, peer.read_to(peer.private.mark_of(ids[0]))) for each in ids}
     old_ms, old_no = old_until(peer)
     rows = peer.private.views.read(
         "SELECT s.value ->> 0, count(*) FROM json_each(?) s CROSS JOIN private_said"
@@ -158,7 +156,7 @@ def _unread(
         " AND (claimed_ms >= ? OR claimed_ms < ? OR received_no > ?) GROUP BY 1",
         (
             orjson.dumps([(id_, read_to) for id_, (_others, read_to) in marks.items()]).decode(),
-            as_marks({peer.id, *circle.blocks}),
+            as_marks({peer.id, *network.blocks}),
             *(old_ms, NETWORK_BEGAN_MS, old_no),
         ),
     )
@@ -171,7 +169,7 @@ def _unread(
 def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:
     """Return conversations with their last messages."""
     stored = peer.log.at_numbers([each.last_no for each in found])
-    blocks = circle_of(peer, peer.id).blocks
+    blocks = network_of(peer, peer.id).blocks
     last = {
         each.received_no: read_message(peer, each.key) for each in stored if each.feed not in blocks
     }
@@ -194,7 +192,7 @@ def read_conversation(
     ]
     shown = sorted(numbers[:limit])
     opened = [read_message(peer, stored.key) for stored in peer.log.at_numbers(shown)]
-    blocks = circle_of(peer, peer.id).blocks
+    blocks = network_of(peer, peer.id).blocks
     found = {each.key: each for each in opened if each is not None}
     seen = {key: each for key, each in found.items() if each.feed not in blocks}
     order = in_order([each.placed for each in seen.values()])
@@ -202,7 +200,7 @@ def read_conversation(
         others_of(people, peer.id),
         tuple(seen[key] for key in order),
         _roots(peer, people, seen),
-        peer.desk.read_to(peer.private.mark_of(ids[0])),
+        peer.read_to(peer.private.mark_of(ids[0])),
         shown[-1] if shown else 0,
         len(found) - len(seen),
         shown[0] if len(numbers) > limit else None,
@@ -236,7 +234,7 @@ def place_in(
 
 def count_after(peer: Peer, others: Collection[FeedId], after: int) -> int:
     """Count the messages of others in a conversation after a ``received_no``."""
-    ids, blocks = conversation_ids(others, peer.id), circle_of(peer, peer.id).blocks
+    ids, blocks = conversation_ids(others, peer.id), network_of(peer, peer.id).blocks
     ((count,),) = peer.private.views.read(
         "SELECT count(*) FROM private_said WHERE conversation IN (?, ?) AND received_no > ?"
         " AND feed NOT IN (SELECT value FROM json_each(?))",
@@ -249,4 +247,4 @@ def mark_read(peer: Peer, found: Conversation) -> None:
     """Mark a conversation as read up to its newest visible message. Raises StoreError."""
     if found.newest_no > found.read_to_no:
         conversation, *_ = conversation_ids(found.others, peer.id)
-        peer.desk.mark_read(peer.private.mark_of(conversation), found.newest_no)
+        peer.mark_read(peer.private.mark_of(conversation), found.newest_no)

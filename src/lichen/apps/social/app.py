@@ -7,7 +7,7 @@ from lichen.apps.social.holds import hold_posts
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import App, Kind, Place
+from lichen.node.app import App, Kind, NavItem
 from lichen.node.later import later
 from lichen.text.excerpts import first_line
 from lichen.words import N_
@@ -36,9 +36,9 @@ APP = App(
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),
     places=(
-        Place("/", N_("Home"), "home", 10),
-        Place("/people", N_("People"), "people", 20),
-        Place("/write", N_("Write"), "write", 30),
+        NavItem("/", N_("Home"), "home", 10),
+        NavItem("/people", N_("People"), "people", 20),
+        NavItem("/write", N_("Write"), "write", 30),
     ),
     kinds=(
         Kind("post", N_("Post"), _title),

@@ -21,7 +21,6 @@ from lichen.feed.refs import (
 )
 from lichen.feed.threads import NOWHERE as NOWHERE  # noqa: PLC0414 (released here)
 from lichen.feed.threads import Mention as Mention  # noqa: PLC0414 (released here)
-from lichen.feed.threads import Place as Place  # noqa: PLC0414 (released here)
 from lichen.feed.threads import parse_mentions as parse_mentions  # noqa: PLC0414 (released here)
 from lichen.feed.threads import parse_place as parse_place  # noqa: PLC0414 (released here)
 from lichen.people.abouts import (  # noqa: F401 (most were released in this module)

@@ -22,7 +22,7 @@ from lichen.apps.social.queries import cards, channels, timeline
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.sdk.methods import method_table
 from lichen.sdk.posts.entries import Entry
 from lichen.text.references import channel_meant
@@ -37,7 +37,7 @@ async def home(peer: Peer, request: Home) -> HomePage:
     if show not in FILTERS:
         raise ApiError("usage", N_("The kind is one of: {kinds}.", kinds=", ".join(FILTERS)))
     await folded(peer, "contacts")
-    circle = await asyncio.to_thread(circle_of, peer, peer.id)
+    network = await asyncio.to_thread(network_of, peer, peer.id)
     before, limit = (
         _checked("before", request.before),
         _checked("limit", request.limit) or LIMIT_DEFAULT,
@@ -46,14 +46,14 @@ async def home(peer: Peer, request: Home) -> HomePage:
         timeline.home_page,
         peer,
         peer.id,
-        circle=circle.showing_all() if request.hidden else circle,
+        network=network.showing_all() if request.hidden else network,
         show=show,
     )
     if request.since is not None:
         page = await _page_since(peer, read, request.since, before, limit)
     else:
         page = await asyncio.to_thread(read, before=before, limit=limit)
-    causes = cards.causes_on(circle, page)
+    causes = cards.causes_on(network, page)
     threads = [
         HomeThread(
             card.thread,
@@ -89,8 +89,8 @@ async def list_channels(peer: Peer, request: ListChannels) -> Channels:
     """Return a page of channels."""
     before = _checked("before", request.before)
     await folded(peer)
-    circle = await asyncio.to_thread(circle_of, peer, peer.id)
-    return await asyncio.to_thread(channels.list_channels, peer, circle, before)
+    network = await asyncio.to_thread(network_of, peer, peer.id)
+    return await asyncio.to_thread(channels.list_channels, peer, network, before)
 
 
 async def subscribe(peer: Peer, request: Subscribe) -> Published:

@@ -25,9 +25,9 @@ from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people import names as known_names
 from lichen.people.abouts import encode_name, encode_profile, link_of
-from lichen.people.circle import circle_of
 from lichen.people.faces import lookalikes
 from lichen.people.names import ranked_names
+from lichen.people.network import network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX, Name
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.words import N_
@@ -44,8 +44,8 @@ IMAGE_MEMBERS = {"link": str, "type": str, "size": int, "width": int, "height": 
 async def all_names(peer: Peer, subject: str) -> list[Name]:
     """Return the names of a subject, starting with the one that is shown."""
     await peer.folded(NamesView.name)
-    circle = await asyncio.to_thread(circle_of, peer, peer.id)
-    found = await asyncio.to_thread(ranked_names, peer, circle, [subject], is_complete=True)
+    network = await asyncio.to_thread(network_of, peer, peer.id)
+    found = await asyncio.to_thread(ranked_names, peer, network, [subject], is_complete=True)
     return found[subject][:NAMES_MAX]
 
 

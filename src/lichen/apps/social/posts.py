@@ -15,8 +15,8 @@ from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
 from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import as_hex, feeds_marked
 from lichen.people.mentions import Choices, Resolved, resolve
+from lichen.people.network import as_hex, feeds_marked
 from lichen.sdk.mentions import SeveralFit, check_choices, parse_choices
 from lichen.sdk.size_limits import parse_warning
 from lichen.store.log import message_mark
@@ -64,7 +64,7 @@ def post_content(
     store: Records,
     text: str,
     files: Sequence[JsonValue],
-    place: social.Place,
+    place: social.ThreadPosition,
     *,
     answers: MsgId | None,
     channel: str | None,
@@ -95,7 +95,7 @@ def post_content(
     return content
 
 
-async def _resolved(peer: Peer, request: Post, place: social.Place) -> Resolved:
+async def _resolved(peer: Peer, request: Post, place: social.ThreadPosition) -> Resolved:
     text, choices = request.text, parse_choices({**request.people})
     if request.as_written or "@" not in text:
         resolved = Resolved(text)
@@ -107,7 +107,7 @@ async def _resolved(peer: Peer, request: Post, place: social.Place) -> Resolved:
     return resolved
 
 
-async def _place(peer: Peer, request: Post) -> social.Place:
+async def _place(peer: Peer, request: Post) -> social.ThreadPosition:
     root = request.root
     if root is None:
         if request.fork or request.branch or request.answers:
@@ -147,7 +147,7 @@ def _refuse_public_reply(peer: Peer, key: MsgId) -> None:
     )
 
 
-def _reply_place(store: Records, root: MsgId, request: Post) -> social.Place:
+def _reply_place(store: Records, root: MsgId, request: Post) -> social.ThreadPosition:
     """Return the place of a reply, given ``branch``, ``answers`` and ``fork``."""
     chosen = request.branch if isinstance(request.branch, list) else [request.branch]
     if len(chosen) > BRANCH_MAX or not all(is_msg_id(key) for key in chosen):

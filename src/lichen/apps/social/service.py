@@ -33,8 +33,8 @@ from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
 from lichen.people import abouts
-from lichen.people.circle import BLOCKS, FOLLOWS, circle_of
 from lichen.people.faces import faces
+from lichen.people.network import BLOCKS, FOLLOWS, network_of
 from lichen.sdk.methods import method_table
 from lichen.sdk.moderation.blocks import to_unblock
 from lichen.words import N_, Phrase
@@ -50,16 +50,16 @@ async def thread(peer: Peer, request: Thread) -> AsyncIterator[JsonValue | Encod
     entries = threads.read_thread(peer, root)
     if not entries:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
-    circle = circle_of(peer, peer.id)
-    seen = faces(peer, peer.id, {each.feed for each in entries}, circle=circle)
+    network = network_of(peer, peer.id)
+    seen = faces(peer, peer.id, {each.feed for each in entries}, network=network)
     for item in threads.with_gaps(peer, root, entries):
         if isinstance(item, Gap):
             yield {"key": item.key, "isMissing": True}
-        elif not (why := circle.cause_of(item.feed, item.content)) or request.hidden:
+        elif not (why := network.cause_of(item.feed, item.content)) or request.hidden:
             title = item.key == root and later_title(peer, item)
             added = {"looksLike": seen[item.feed].looks_like, "title": title}
             yield _with_members(encode_for_program(peer.log, item.stored), added)
-        elif item.feed not in circle.blocks:
+        elif item.feed not in network.blocks:
             yield {"key": item.key, "hidden": to_json(why)}
 
 
@@ -77,7 +77,7 @@ async def timeline(peer: Peer, request: Timeline) -> AsyncIterator[Encoded]:
     last_no = peer.log.last_no
     if request.lt is not None:
         last_no = peer.log.last_no_at(math.nextafter(request.lt, -math.inf))
-    hidden = circle_of(peer, peer.id).hidden
+    hidden = network_of(peer, peer.id).hidden
     roots = (each for each in threads.newest_roots(peer, last_no) if each.feed not in hidden)
     for stored in islice(roots, request.limit):
         yield Encoded(encode_for_program(peer.log, stored))

@@ -174,7 +174,7 @@ class _Total:
             words = _("{path}: bytes {from} to {to} are damaged or cut off, and were left out.")
             self.notes.append(with_counts(words, each, path=text_member(each, "file")))
         for each in list_member(last, "notes"):
-            self.notes.append(WORDS.tell(parse_phrase(member(each, "phrase")) or ""))
+            self.notes.append(WORDS.translate(parse_phrase(member(each, "phrase")) or ""))
 
 
 class _Meter:

@@ -130,7 +130,7 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     if method is not None and not reason and not is_guarded:
         session.out.value({"isGuarded": False}, _("Publishing is allowed."))
         return
-    sentence = WORDS.tell(SENTENCES[reason or "guard"])
+    sentence = WORDS.translate(SENTENCES[reason or "guard"])
     again = shlex.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
     if method is None:
         raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)

@@ -67,7 +67,7 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) 
         await names.learn([peer])
     name = clean_line(text_member(answer, "name"), 80) or names.name(peer)
     session.out.value(answer, peer)
-    session.out.info(WORDS.tell(outcome(text_member(answer, "kind"), name)))
+    session.out.info(WORDS.translate(outcome(text_member(answer, "kind"), name)))
 
 
 def _read(given: str) -> str:

@@ -180,7 +180,7 @@ def _show_report(out: Output, report: JsonValue) -> None:
 
 
 def _damage_words(damage: JsonValue) -> str:
-    words = WORDS.tell(parse_phrase(member(damage, "phrase")) or text_member(damage, "words"))
+    words = WORDS.translate(parse_phrase(member(damage, "phrase")) or text_member(damage, "words"))
     place = _PLACES.get(text_member(damage, "place"), "")
     feed, blob = text_member(damage, "feed"), text_member(damage, "blob")
     if feed and number_member(damage, "sequence"):

@@ -51,7 +51,7 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
                 raise
             # The user did not ask for this import, and publishing has its own check.
             words = _("{path} was not imported: {reason}")
-            warn_or_log(session.out, words.format(path=folder, reason=WORDS.tell(error.words)))
+            warn_or_log(session.out, words.format(path=folder, reason=WORDS.translate(error.words)))
     return session, str(folder) if as_ssb_server else None
 
 
@@ -61,10 +61,10 @@ def warn_at_start(out: Output, service: Service) -> None:
     first = service.predecessors.fork_warning()
     # A served folder holds the secret even if ssb-server never ran there.
     if warning := first or (served and never_again(served)):
-        warn_or_log(out, WORDS.tell(warning))
+        warn_or_log(out, WORDS.translate(warning))
     if service.shell.is_guarded:
         words = _("Publishing waits until two peers have been asked for this feed.")
-        warn_or_log(out, WORDS.tell(WAITING) if first else words)
+        warn_or_log(out, WORDS.translate(WAITING) if first else words)
         if first and home != find_home():
             command = shlex.join(["lichen", "allow-publishing", "--home", str(home.directory)])
             out.warning(f"  {command}")

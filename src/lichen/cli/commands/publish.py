@@ -115,7 +115,7 @@ def _check(number: int, content: JsonValue, own: FeedId | None) -> None:
         raise ApiError(
             Exit.INVALID.slug,
             _("Content {number} cannot be published: {reason}.").format(
-                number=number, reason=WORDS.tell(Phrase(error.template, error.values))
+                number=number, reason=WORDS.translate(Phrase(error.template, error.values))
             ),
         ) from error
 

@@ -64,7 +64,7 @@ async def who_command(session: Session, room: str) -> None:
     from lichen.api.invites import REASONS  # noqa: PLC0415 (slow, and not for --help)
 
     def row(each: JsonValue, names: Names) -> list[str]:
-        reason = WORDS.tell(REASONS[text_member(each, "reason")])
+        reason = WORDS.translate(REASONS[text_member(each, "reason")])
         return [names.name(text_member(each, "peer")), reason, text_member(each, "address")]
 
     header, empty = [_("PEER"), _("STATE"), _("ADDRESS")], _("Nobody else is here right now.")

@@ -149,7 +149,7 @@ def _unreached(reason: str) -> str:
 
     if reason == "no-address":
         return _("not reached: no address is known")
-    return _("not reached: {reason}").format(reason=WORDS.tell(explain_failure(reason)))
+    return _("not reached: {reason}").format(reason=WORDS.translate(explain_failure(reason)))
 
 
 def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:

@@ -17,7 +17,7 @@ from lichen.feed.message import FeedId
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.values import to_json
-from lichen.people.circle import BLOCKS, FOLLOWS
+from lichen.people.network import BLOCKS, FOLLOWS
 from lichen.store.errors import NotSaved, StoreError
 from lichen.words import N_
 

@@ -24,7 +24,7 @@ from lichen.node.invites.guest_client import redeem
 from lichen.node.invites.rooms import NoRoomError
 from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
 from lichen.node.net.relays import RefusalError
-from lichen.people.circle import FOLLOWS
+from lichen.people.network import FOLLOWS
 from lichen.words import N_
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.invites.websites import link_in
 from lichen.node.net.connect import require_running
 from lichen.node.peer import Peer
-from lichen.people.circle import FOLLOWS
+from lichen.people.network import FOLLOWS
 from lichen.store.views.queries import Page
 from lichen.text.lines import clean_line
 from lichen.words import N_

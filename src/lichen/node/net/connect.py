@@ -17,7 +17,7 @@ from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import find_parts
 from lichen.node.net.failures import explain_failure, next_step
 from lichen.node.net.transports.transport import Transport
-from lichen.people.circle import BLOCKS
+from lichen.people.network import BLOCKS
 from lichen.words import N_
 
 

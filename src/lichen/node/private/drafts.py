@@ -17,7 +17,7 @@ from nacl.exceptions import CryptoError
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.keyring import Keyring
-from lichen.store.desk import DRAFT_BYTES_MAX, Desk
+from lichen.store.drafts import DRAFT_BYTES_MAX, Drafts
 from lichen.store.errors import DraftRefused
 from lichen.store.views.rows import decode_value
 
@@ -41,25 +41,25 @@ class PrivateDraft(Hidden, frozen=True):
 class PrivateDrafts:
     """The private drafts of one peer. Reading is for any thread and never waits."""
 
-    __slots__ = ("_desk", "_keyring")
+    __slots__ = ("_drafts", "_keyring")
 
-    def __init__(self, keyring: Keyring, desk: Desk) -> None:
+    def __init__(self, keyring: Keyring, drafts: Drafts) -> None:
         self._keyring = keyring
-        self._desk = desk
+        self._drafts = drafts
 
     def all(self) -> list[PrivateDraft]:
         """Return all drafts, the one kept last first."""
         key = self._key(_DRAFTS)
         opened = [
             _open(key, kept.text, kept.saved_ms)
-            for place, kept in self._desk.drafts().items()
+            for place, kept in self._drafts.all().items()
             if place.startswith(_PLACE_FIRST)
         ]
         return [draft for draft in opened if draft is not None]
 
     def get(self, place: str) -> PrivateDraft | None:
         """Return what was begun at a place; None for nothing."""
-        kept = self._desk.draft(self._sealed_place(place))
+        kept = self._drafts.get(self._sealed_place(place))
         return None if kept is None else _open(self._key(_DRAFTS), kept.text, kept.saved_ms)
 
     def save(self, place: str, value: JsonValue, now_ms: float) -> Future[None]:
@@ -70,11 +70,11 @@ class PrivateDrafts:
         nonce = os.urandom(_NONCE_BYTES)
         box = nonce + crypto_secretbox_easy(plain, nonce, self._key(_DRAFTS))
         sealed = b2a_base64(box, newline=False).decode("ascii")
-        return self._desk.save_draft(self._sealed_place(place), sealed, now_ms)
+        return self._drafts.save(self._sealed_place(place), sealed, now_ms)
 
     def drop(self, place: str) -> Future[None]:
         """Forget what was begun at a place: it was sent, or given up."""
-        return self._desk.drop_draft(self._sealed_place(place))
+        return self._drafts.drop(self._sealed_place(place))
 
     def browser_key(self) -> bytes:
         """Return the key with which pages seal what a browser keeps while the peer is away.

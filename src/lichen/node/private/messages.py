@@ -120,7 +120,7 @@ class PrivateMessages:
     @property
     def drafts(self) -> PrivateDrafts:
         """Return the drafts of private messages, which lie sealed on this machine."""
-        return PrivateDrafts(self._context.keyring, self._context.store.local.desk)
+        return PrivateDrafts(self._context.keyring, self._context.store.local.drafts)
 
     def mark_of(self, conversation: bytes) -> MsgId:
         """Return by what the desk keeps how far something private was read: as for threads, an id.

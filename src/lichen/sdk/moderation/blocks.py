@@ -14,8 +14,8 @@ from lichen.feed.content import contact_of
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
 from lichen.people.abouts import encode_block, encode_follow, encode_unfollow
-from lichen.people.circle import BLOCKS, FOLLOWS, as_list, as_marks
 from lichen.people.mutes import reason_in
+from lichen.people.network import BLOCKS, FOLLOWS, as_list, as_marks
 from lichen.store.log import Stored, feed_mark
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row

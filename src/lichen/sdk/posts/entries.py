@@ -11,8 +11,8 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import normalize_channel
 from lichen.feed.threads import (
     Mention,
-    Place,
     ThreadMessage,
+    ThreadPosition,
     message_links,
     parse_mentions,
     parse_place,
@@ -42,7 +42,7 @@ class Entry(msgspec.Struct, frozen=True):
     channel: str | None
     content: dict[str, JsonValue]
     is_private: bool
-    place: Place
+    place: ThreadPosition
     mentions: tuple[Mention, ...]
     stored: Stored
     change: str = ""

@@ -52,7 +52,7 @@ class TextForm(msgspec.Struct, frozen=True):
     def drafts(self) -> dict[str, Typed]:
         """Return the drafts by their words, the one saved last first."""
         found: dict[str, Typed] = {}
-        for key, kept in self.visit.peer.desk.drafts().items():
+        for key, kept in self.visit.peer.drafts.all().items():
             if key.startswith(f"form {self.purpose} "):
                 word, name = key.split(" ")[2:]
                 empty = Typed(self.purpose, word, dict.fromkeys(self.blank, ""), kept.saved_ms)
@@ -128,7 +128,7 @@ class TextForm(msgspec.Struct, frozen=True):
     def _keep(self, word: str, fields: Mapping[str, str]) -> None:
         if self.is_private:
             return
-        desk, now_ms = self.visit.peer.desk, self.visit.now * 1000
+        drafts, now_ms = self.visit.peer.drafts, self.visit.now * 1000
         for name, value in fields.items():
             text = "" if fields == self.blank else value
-            desk.save_draft(f"form {self.purpose} {word} {name}", text, now_ms)
+            drafts.save(f"form {self.purpose} {word} {name}", text, now_ms)

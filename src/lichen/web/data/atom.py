@@ -16,8 +16,8 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.uris import to_uri
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Sent, Shown, Visit
-from lichen.people.circle import circle_of
 from lichen.people.faces import faces
+from lichen.people.network import network_of
 from lichen.sdk.posts.asking import feed_at, message_at
 from lichen.sdk.posts.entries import Entry, read_entry, title_of
 from lichen.store.log import Stored
@@ -90,7 +90,7 @@ async def _find_subject(visit: OwnVisit) -> _Subject:
 
 def _read_subject(visit: OwnVisit) -> _Subject:
     peer = visit.peer
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     if "feed" in visit.path:
         feed = feed_at(visit)
         posts = _newest(visit, feed)
@@ -98,7 +98,7 @@ def _read_subject(visit: OwnVisit) -> _Subject:
     if "message" in visit.path:
         key = message_at(visit)
         root = peer.log.get(key)
-        title = title_of(read_entry(root)) if root and root.feed not in circle.hidden else ""
+        title = title_of(read_entry(root)) if root and root.feed not in network.hidden else ""
         posts = _newest(visit, key)
         return _Subject(PATHS.message(key), title or short_id(key), posts)
     name = channel_meant(visit.path["channel"])

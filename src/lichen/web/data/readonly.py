@@ -18,8 +18,8 @@ from lichen.node.private.drafts import PrivateDrafts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened, PrivateMessages
 from lichen.node.service import Service
-from lichen.people.circle import BLOCKS, FOLLOWS, read_circle
-from lichen.store.desk import Desk
+from lichen.people.network import BLOCKS, FOLLOWS, read_network
+from lichen.store.drafts import Drafts
 from lichen.words import N_
 
 
@@ -32,22 +32,15 @@ def refuse_private() -> NoReturn:
     )
 
 
-class _ReadOnlyDesk(Desk):
-    """Has the real read marks and no drafts, and ignores changes."""
+class _NoDrafts(Drafts):
+    """Is empty, and ignores changes."""
 
-    __slots__ = ("_real",)
+    __slots__ = ()
 
-    def __init__(self, real: Desk) -> None:
-        self._real = real
+    def __init__(self) -> None:
         self._drafts = {}
 
-    def read_to(self, thread: MsgId) -> int:
-        return self._real.read_to(thread)
-
-    def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
-        return _done()
-
-    def save_draft(self, place: str, text: str, now_ms: float) -> Future[None]:
+    def save(self, place: str, text: str, now_ms: float) -> Future[None]:
         return _done()
 
 
@@ -56,7 +49,7 @@ class _WithoutDrafts(PrivateMessages):
 
     @property
     def drafts(self) -> PrivateDrafts:
-        return PrivateDrafts(self._context.keyring, _ReadOnlyDesk(self._context.store.local.desk))
+        return PrivateDrafts(self._context.keyring, _NoDrafts())
 
 
 class _Sealed(_WithoutDrafts):
@@ -81,9 +74,13 @@ class ScriptPeer(Peer):
         )
 
     @property
-    def desk(self) -> Desk:
-        """Return read marks that cannot be changed."""
-        return _ReadOnlyDesk(super().desk)
+    def drafts(self) -> Drafts:
+        """No drafts."""
+        return _NoDrafts()
+
+    def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
+        """Do nothing."""
+        return _done()
 
     def set_note(self, name: str, value: JsonValue) -> None:
         """Do nothing."""
@@ -106,8 +103,8 @@ class PublicScriptPeer(ScriptPeer):
 
     def relations(self) -> Mapping[FeedId, int]:
         """Return whom the owner follows and blocks in public."""
-        circle = read_circle(self, self.id)
-        return dict.fromkeys(circle.follows, FOLLOWS) | dict.fromkeys(circle.blocks, BLOCKS)
+        network = read_network(self, self.id)
+        return dict.fromkeys(network.follows, FOLLOWS) | dict.fromkeys(network.blocks, BLOCKS)
 
     def relation(self, feed: FeedId) -> int | None:
         """Return the owner's public relation to one feed."""

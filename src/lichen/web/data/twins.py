@@ -134,7 +134,7 @@ def _plain(value: object, visit: Visit) -> object:
     if isinstance(value, Collection) and not isinstance(value, str | bytes | bytearray):
         in_order = sorted(value, key=str) if isinstance(value, set | frozenset) else value
         return [_plain(each, visit) for each in in_order]
-    return visit.words.tell(value) if isinstance(value, str) else _scalar(value)
+    return visit.words.translate(value) if isinstance(value, str) else _scalar(value)
 
 
 def _members(value: object) -> Mapping[str, object] | None:

@@ -83,7 +83,7 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None = None) -> Answe
     """Show the form for a friend link, or explain that there is no place to meet yet."""
     service = visit.service
     suggested = await rendezvous.friends_aliases(service)
-    joined = join.joined_in(visit.query, dict(visit.peer.standing().rooms))
+    joined = join.joined_in(visit.query, dict(visit.peer.status().rooms))
     named = [each.peer for each in (*suggested, joined) if each]
     data = {
         "joined": joined,

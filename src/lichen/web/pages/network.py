@@ -75,7 +75,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     staged, given, joined = (
         _staged(visit),
         _given(visit),
-        joined_in(visit.query, dict(visit.peer.standing().rooms)),
+        joined_in(visit.query, dict(visit.peer.status().rooms)),
     )
     choices = _choices(visit)
     chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
@@ -99,7 +99,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             # blocks.
             "why": lambda peer: _why(chosen.get(peer), visit.words),
             "advice": lambda: advice,
-            "outgoing": visit.words.tell(reasons.places_words(choices)),
+            "outgoing": visit.words.translate(reasons.places_words(choices)),
             "is_metered": choices.is_metered,
             "may_use_pubs": service.candidates.may_use_pubs,
             "uses_pubs": service.candidates.uses_pubs,
@@ -138,7 +138,7 @@ def _why(choice: Choice | None, words: Words) -> str:
         return ""
     is_in_row = choice.why in {"dialling", "failed", choice.last_error}
     reason = [] if is_in_row else [reasons.REASONS[choice.why]]
-    return " ".join(map(words.tell, [*reason, *reasons.carried_words(choice)]))
+    return " ".join(map(words.translate, [*reason, *reasons.carried_words(choice)]))
 
 
 def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
@@ -205,7 +205,7 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Near
             next_s=None if entry.next_at is None else visit.now + entry.next_at - loop_now,
             fault=describe_failure(entry.last_error, visit.words),
             is_dialling=entry.is_dialling,
-            advice=visit.words.tell(next_step(entry.last_error or "", entry.address)),
+            advice=visit.words.translate(next_step(entry.last_error or "", entry.address)),
         )
         for entry in status.addresses
         if entry.peer not in connected
@@ -223,7 +223,7 @@ def describe_failure(reason: str | None, words: Words) -> str:
     if not reason:
         return ""
     # An unknown reason may be untrusted text from the peer.
-    return clean_line(words.tell(FAILURES.get(reason, reason)), REASON_CHARACTERS_MAX)
+    return clean_line(words.translate(FAILURES.get(reason, reason)), REASON_CHARACTERS_MAX)
 
 
 def _source(source: str, address: str) -> str:
@@ -246,7 +246,7 @@ def _ways(words: Words) -> list[tuple[str, str]]:
 
 
 def _met(source: str, words: Words) -> str:
-    return words.tell(reasons.met_words(source))
+    return words.translate(reasons.met_words(source))
 
 
 async def watch_network(visit: OwnVisit) -> JsonValue:

@@ -22,9 +22,9 @@ async def show_publishing(visit: OwnVisit) -> Answer:
 def _show(visit: OwnVisit, typed: str = "") -> Shown:
     pause = visit.service.store.pause
     data = {
-        "pause": pause and {"reason": pause.reason, "words": visit.words.tell(pause.message)},
+        "pause": pause and {"reason": pause.reason, "words": visit.words.translate(pause.message)},
         "state": waiting_state(visit.service, visit.words),
-        "override": visit.words.tell(SENTENCES[pause.reason] if pause else OVERRIDE_WORDS),
+        "override": visit.words.translate(SENTENCES[pause.reason] if pause else OVERRIDE_WORDS),
         "typed": typed,
         "faces": {},
     }

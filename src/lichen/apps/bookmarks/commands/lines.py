@@ -31,7 +31,7 @@ async def show_lines(session: Session, request: StreamRequest[Line], since: Sinc
         await names.learn(line.author for line in lines if line.author)
         await warn_if_incomplete(session.out, client)
     for line in lines:
-        title = clean_line(line.title) or WORDS.tell(REASONS[line.state])
+        title = clean_line(line.title) or WORDS.translate(REASONS[line.state])
         parts = (short_id(line.id), line.author and names.name(line.author), title)
         session.out.value(line, "  ".join(filter(None, parts)))
     if not lines:

@@ -63,6 +63,6 @@ async def resolve_feeds(client: "Client", texts: Iterable[str]) -> list[FeedId]:
 def print_phrases(session: Session, phrases: list[JsonValue]) -> None:
     """Print the phrases of a result, and translate them in place for ``--json``."""
     for index, phrase in enumerate(phrases):
-        text = WORDS.tell(parse_phrase(phrase) or str(phrase))
+        text = WORDS.translate(parse_phrase(phrase) or str(phrase))
         session.out.info(text)
         phrases[index] = text

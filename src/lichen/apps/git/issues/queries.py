@@ -18,7 +18,7 @@ from lichen.feed.refs import RefError, extract_ref
 from lichen.feed.uris import from_uri
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.store.views.revisions import RevisionsView
 from lichen.text.lines import clean_line
@@ -71,7 +71,7 @@ def get_issue(peer: Peer, repo: Repo, key: object) -> Issue | None:
     """Return an issue of a repository, without reactions; None if it must not be shown."""
     for root in repos.messages_in(peer, repo, [key]):
         maintainers = repos.trust_of(peer, repo).counted
-        hidden = circle_of(peer, peer.id).hidden
+        hidden = network_of(peer, peer.id).hidden
         answers = (
             each
             for each in _answers(peer, repo, root.key)
@@ -116,7 +116,7 @@ def filter_issues(
     search: str = "",
 ) -> list[Issue]:
     """Return the first matching issues, without their events. ``closed`` includes ``merged``."""
-    hidden, words = circle_of(peer, peer.id).hidden, search.casefold().split()
+    hidden, words = network_of(peer, peer.id).hidden, search.casefold().split()
     fitting = (
         each
         for each in issues
@@ -146,7 +146,7 @@ def reactions_on(peer: Peer, repo: Repo, target: MsgId) -> dict[str, list[FeedId
                 message.content
             )
     found: dict[str, list[FeedId]] = {}
-    hidden = circle_of(peer, peer.id).hidden
+    hidden = network_of(peer, peer.id).hidden
     for author, emoji in sorted(latest.items()):
         if emoji and author not in hidden:
             found.setdefault(emoji, []).append(author)

@@ -70,7 +70,7 @@ async def show_in_repo(
 
     def read() -> Heading:
         stars = stars_of(peer, repo)
-        warnings = [visit.words.tell(each) for each in warnings_of(peer, mirror)]
+        warnings = [visit.words.translate(each) for each in warnings_of(peer, mirror)]
         upstream = get_repo(peer, repo.upstream)
         return Heading(upstream, len(stars), peer.id in stars, warnings, state_of(peer, mirror))
 

@@ -28,8 +28,8 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.people.circle import circle_of
 from lichen.people.names import feeds_named
+from lichen.people.network import network_of
 from lichen.store.views.queries import EVERYTHING
 from lichen.text.lines import clean_line, split_commas
 from lichen.words import N_
@@ -67,7 +67,7 @@ def _page(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Rep
         for each in repos
         if each.received_no < before and search in f"{each.name} {each.description}".casefold()
     ]
-    hidden = () if is_kept else circle_of(peer, peer.id).hidden
+    hidden = () if is_kept else network_of(peer, peer.id).hidden
     shown = [each for each in repos[:PAGE_REPOS] if each.owner not in hidden]
     return shown, repos[PAGE_REPOS - 1].received_no if repos[PAGE_REPOS:] else 0
 
@@ -88,7 +88,7 @@ async def show_forks(visit: Visit, mirror: Mirror) -> Answer:
     """List the direct and indirect forks of a repository."""
 
     def read() -> list[Repo]:
-        found, hidden = [mirror.repo], circle_of(visit.peer, visit.peer.id).hidden
+        found, hidden = [mirror.repo], network_of(visit.peer, visit.peer.id).hidden
         for repo in found:
             found += queries.forks_of(visit.peer, repo, max(0, FORKS_MAX - len(found)))
         return [each for each in found[1:] if each.owner not in hidden]

@@ -33,7 +33,7 @@ async def advertise(visit: Visit) -> Answer:
         words = N_("This address is only for fetching. Push to {url}", url=mirror.repo.url)
         raise ApiError("refused", words)
     if not mirror.refs and (warnings := warnings_of(visit.peer, mirror)):
-        raise ApiError("not-found", " ".join(map(visit.words.tell, warnings)))
+        raise ApiError("not-found", " ".join(map(visit.words.translate, warnings)))
     refs = await read_git(mirror.path, *_UPLOAD, "--advertise-refs", ".")
     body = b"001e# service=git-upload-pack\n0000" + refs
     return Sent(body, "application/x-git-upload-pack-advertisement")

@@ -175,7 +175,7 @@ def _environment() -> dict[str, str]:
 def _print(*phrases: object) -> None:
     for phrase in filter(None, phrases):
         words = words_for(language_of_environment(os.environ))
-        text = words.tell(phrase if isinstance(phrase, str) else parse_phrase(phrase) or "")
+        text = words.translate(phrase if isinstance(phrase, str) else parse_phrase(phrase) or "")
         harmless = "".join(sign if sign.isprintable() else " " for sign in text)
         sys.stderr.write(f"lichen: {harmless}\n")
 

@@ -28,8 +28,8 @@ from lichen.feed.uris import from_uri
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.abouts import parse_about
-from lichen.people.circle import circle_of
 from lichen.people.names import names_of
+from lichen.people.network import network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, believable_ms, rank_names
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.store.views.rows import decode_row
@@ -129,11 +129,11 @@ def _name_of(peer: Peer, repo: Repo) -> str:
         Claim(FeedId(str(author)), clean_line(str(value or ""), NAME_CHARACTERS_MAX))
         for author, value in given.items()
     ]
-    circle, private = circle_of(peer, peer.id), peer.private_names().get(repo.id)
+    network, private = network_of(peer, peer.id), peer.private_names().get(repo.id)
     visible = [
-        each for each in claims if each.author == repo.owner or each.author not in circle.hidden
+        each for each in claims if each.author == repo.owner or each.author not in network.hidden
     ]
-    names = rank_names(visible, peer.id, circle.follows, repo.owner, private)
+    names = rank_names(visible, peer.id, network.follows, repo.owner, private)
     return names[0].text if names else ""
 
 

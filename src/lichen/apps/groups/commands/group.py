@@ -141,7 +141,7 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
         unsettled = await api.ListUnsettled(ref).call(client)
         # The peer's refusal names the first one.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
-            session.out.info(clean_line(WORDS.tell(parse_phrase(each.phrase) or each.text)))
+            session.out.info(clean_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
         if not is_sure:
             raise usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),

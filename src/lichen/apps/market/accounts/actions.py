@@ -17,7 +17,7 @@ from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import BLOCKS
+from lichen.people.network import BLOCKS
 from lichen.words import N_
 
 

@@ -220,7 +220,7 @@ def _warnings(statement: Statement, names: Names) -> Iterator[str]:
     yield from (_gap(gap, names) for gap in statement.gaps)
     for key, advice in statement.advice.items():
         other = _("The other entry: {id}").format(id=short_id(advice.other))
-        yield f"{short_id(key)}  {WORDS.tell(ADVICE[advice.kind])} {other}"
+        yield f"{short_id(key)}  {WORDS.translate(ADVICE[advice.kind])} {other}"
         if advice.amount is not None:
             right = typed(in_hours(statement.account.amount(advice.amount)), WORDS.language)
             command_line = f'lichen market account correct {key[:12]} "{right}"'
@@ -228,7 +228,7 @@ def _warnings(statement: Statement, names: Names) -> Iterator[str]:
 
 
 def _gap(gap: Gap, names: Names) -> str:
-    return WORDS.tell(
+    return WORDS.translate(
         describe_gap(gap, names.name(gap.person), names.name(gap.other or gap.person))
     )
 

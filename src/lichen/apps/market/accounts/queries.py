@@ -23,7 +23,7 @@ from lichen.apps.market.amounts import SCALE
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import as_list, circle_of
+from lichen.people.network import as_list, network_of
 from lichen.words import N_
 
 PAGE_ENTRIES = 30
@@ -261,7 +261,7 @@ def _on_payment(peer: Peer, one: Signed, series: list[Signed]) -> Advice | None:
 def _asked(peer: Peer, account: Account) -> list[Entry]:
     sql = "SELECT rowid FROM market_entries WHERE book = ? AND asked = ? AND state = 0 LIMIT ?"
     found = _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
-    hidden = circle_of(peer, peer.id).hidden if found else ()
+    hidden = network_of(peer, peer.id).hidden if found else ()
     return [each for each in found if each.author not in hidden]
 
 
@@ -269,7 +269,7 @@ def _proposed(peer: Peer) -> Iterator[str]:
     sql, author = "SELECT min(author) FROM market_accounts WHERE author > ?", ""
     while author := _read(peer, sql, author)[0][0]:
         rows = _read(peer, _PROPOSED, author, peer.id, PROPOSALS_MAX)
-        if rows and author not in circle_of(peer, peer.id).hidden:
+        if rows and author not in network_of(peer, peer.id).hidden:
             yield from (key for (key,) in rows)
 
 

@@ -20,7 +20,7 @@ async def request_feeds(peer: Peer) -> set[FeedId] | None:
     with suppress(ApiError), store_faults():
         await queries.folded(peer)
         feeds = await asyncio.to_thread(_feeds_to_settle, peer)
-        peer.further.keep_feeds(dict.fromkeys(feeds, inf), is_private=True)
+        peer.replication.fetch_feeds(dict.fromkeys(feeds, inf), is_private=True)
         return feeds
     return None
 

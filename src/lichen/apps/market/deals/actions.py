@@ -33,7 +33,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.times import parse_day
-from lichen.people.circle import BLOCKS
+from lichen.people.network import BLOCKS
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

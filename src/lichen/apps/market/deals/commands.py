@@ -112,7 +112,7 @@ async def deal_command(
         await names.learn(case.deal.terms.people)
     session.out.value(case, "\n".join(_deal_lines(case, names)))
     for each in case.acts:
-        label = WORDS.tell(wording.STEP_LABELS[each])
+        label = WORDS.translate(wording.STEP_LABELS[each])
         more = " --due DATE" if each == "extend" else ""
         session.out.info(f"lichen market deal {key[:12]} {each + more:8}  # {label}")
 
@@ -145,7 +145,7 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
         cases = [each for each in cases if any(since.includes(s.at_ms) for s in each.deal.steps)]
         await names.learn(feed for case in cases for feed in case.deal.terms.people)
     for case in cases:
-        deal, section = case.deal, WORDS.tell(wording.SECTIONS[case.section])
+        deal, section = case.deal, WORDS.translate(wording.SECTIONS[case.section])
         facts = (section, _between(deal.terms, names), str(deal.due or ""), _status(case))
         head = f"{short_id(deal.id)}  {clean_line(deal.terms.title)}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
@@ -164,13 +164,13 @@ async def history_command(session: Session, since: Since, offer: str) -> None:
         await names.learn(feed for move in moves for feed in (move.giver, move.taker))
     lines = []
     for move in moves:
-        when, what = WORDS.moment(move.at_ms / 1000), WORDS.tell(wording.MOVES[move.what])
+        when, what = WORDS.moment(move.at_ms / 1000), WORDS.translate(wording.MOVES[move.what])
         lines.append(f"{when}  {what}: {_between(move, names)}  {_amount(move.quantity)}")
     for each in thing.holdings:
         holder = names.name(each.holder)
         lines.append(f"{_('Who has it')}: {holder}  {_amount(each.quantity)}")
     if thing.is_overdrawn:
-        lines.append(WORDS.tell(wording.WARNINGS["twice"]))
+        lines.append(WORDS.translate(wording.WARNINGS["twice"]))
     session.out.value(replace(thing, moves=moves), "\n".join(lines) or _("No deals here"))
 
 
@@ -210,12 +210,12 @@ def _status(case: api.Case) -> str:
         wording.URGENCIES.get(case.urgency),
         wording.WARNINGS.get(case.warning),
     )
-    return " · ".join(WORDS.tell(part) for part in parts if part)
+    return " · ".join(WORDS.translate(part) for part in parts if part)
 
 
 def _entry(entry: Entry) -> str:
     state = wording.PAYMENTS.get(entry.state, wording.STATES["cancelled"])
-    return f"{WORDS.tell(state)}: {_amount(Amount(entry.amount, entry.unit))}"
+    return f"{WORDS.translate(state)}: {_amount(Amount(entry.amount, entry.unit))}"
 
 
 def _payment(payment: api.Payment) -> str:
@@ -224,7 +224,7 @@ def _payment(payment: api.Payment) -> str:
         corrected = _amount(Amount(payment.corrected, payment.unit))
         parts.append(_("With confirmed corrections: %(amount)s") % {"amount": corrected})
     if payment.advice:
-        advice = WORDS.tell(ADVICE[payment.advice.kind])
+        advice = WORDS.translate(ADVICE[payment.advice.kind])
         parts.append(f"{advice} (lichen market account show {payment.account[:12]})")
     return " · ".join(parts)
 

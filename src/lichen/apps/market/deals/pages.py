@@ -21,7 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.sdk.forms import chosen_in, number_in
 
 PAGE_DEALS = 30
@@ -151,7 +151,7 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
     await accounts.folded(peer)
     payments = await asyncio.to_thread(actions.payments_of, peer, case.deal)
     possible = await asyncio.to_thread(actions.accounts_for, peer, case.deal)
-    circle = await asyncio.to_thread(circle_of, peer, peer.id)
+    network = await asyncio.to_thread(network_of, peer, peer.id)
     return {
         "case": replace(case, is_new=False),
         "payments": payments,
@@ -161,15 +161,15 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
             (account.id, account.name, None if actions.is_exact(case.deal, price) else price)
             for account, price in possible
         ],
-        "hidden": [feed for feed in case.deal.terms.people if feed in circle.hidden],
+        "hidden": [feed for feed in case.deal.terms.people if feed in network.hidden],
     }
 
 
 async def _request_form(
     visit: Visit, offer: Offer, form: Mapping[str, str], error: ApiError | None = None
 ) -> Answer:
-    circle = await asyncio.to_thread(circle_of, visit.peer, visit.peer.id)
-    known = sorted(circle.follows - circle.hidden - {offer.author})[:CANDIDATES_MAX]
+    network = await asyncio.to_thread(network_of, visit.peer, visit.peer.id)
+    known = sorted(network.follows - network.hidden - {offer.author})[:CANDIDATES_MAX]
     faces = await visit.peer.faces(known)
     known.sort(key=lambda feed: (not faces[feed].name, (faces[feed].name or "").casefold()))
     data = {"offer": offer, "form": form, "known": known, "chosen": chosen_in(form), "fault": error}

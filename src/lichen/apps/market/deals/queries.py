@@ -21,7 +21,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import as_list, circle_of
+from lichen.people.network import as_list, network_of
 from lichen.words import N_
 
 PUBLIC, PRIVATE = "market_deals", "private_market_deals"
@@ -120,7 +120,7 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
 def mark_read(peer: Peer, deal: Deal) -> None:
     """Mark a deal as read."""
     if number := _unread_answer(peer, deal):
-        peer.desk.mark_read(peer.private.mark_of(deal.id.encode()), number)
+        peer.mark_read(peer.private.mark_of(deal.id.encode()), number)
 
 
 def read_deal(peer: Peer, key: object) -> Deal | None:
@@ -134,7 +134,7 @@ def my_deals(peer: Peer) -> tuple[Deal, ...]:
     Hiding a person hides their requests, but no deal in which the owner took a step. Every page
     needs the result, so it is cached until a view changes.
     """
-    hidden = circle_of(peer, peer.id).hidden_listed
+    hidden = network_of(peer, peer.id).hidden_listed
     version = (peer.private.views.changes(PRIVATE), peer.views.changes(PUBLIC), hidden)
     known = _known.get(peer)
     if known is None or known[0] != version:

@@ -61,10 +61,10 @@ MOVES = {
 def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
     """Return the label of a step, with the date of an extension."""
     if day is None:
-        return words.tell(STEP_LABELS[act])
+        return words.translate(STEP_LABELS[act])
     if is_giver:
-        return words.tell(N_("You can keep it until {day}", day=format_day(day, words)))
-    return words.tell(N_("I ask to keep it until {day}", day=format_day(day, words)))
+        return words.translate(N_("You can keep it until {day}", day=format_day(day, words)))
+    return words.translate(N_("I ask to keep it until {day}", day=format_day(day, words)))
 
 
 def format_day(day: date, words: Words) -> str:

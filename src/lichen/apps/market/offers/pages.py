@@ -28,7 +28,7 @@ from lichen.node.attachments.pictures import prepare_picture
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.paths import segment_of
-from lichen.people.circle import BLOCKS, circle_of
+from lichen.people.network import BLOCKS, network_of
 
 PAGE_ROWS = 24
 """Offers per page: full rows of two or three."""
@@ -75,7 +75,7 @@ async def show_one(visit: Visit) -> Answer:
     peer, now_ms = visit.peer, visit.now * 1000
     offer = await open_offer(peer, parse_key(visit.path["offer"]))
     matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
-    cause, shown = cause_of(circle_of(peer, peer.id), offer), [offer, *matches]
+    cause, shown = cause_of(network_of(peer, peer.id), offer), [offer, *matches]
     named = cause.named if cause else ()
     return Shown(
         "market/offers/one.html",

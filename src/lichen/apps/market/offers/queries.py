@@ -18,8 +18,8 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import BLOCKS, Circle, as_list, circle_of
 from lichen.people.mutes import Cause
+from lichen.people.network import BLOCKS, SocialNetwork, as_list, network_of
 from lichen.words import N_
 
 REMINDER_MS = 3 * DAY_MS
@@ -86,10 +86,10 @@ def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
 
 def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iterator[Offer]:
     """Yield the open, unexpired, unhidden offers of replicated feeds, newest first."""
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     rows = peer.views.read(_CURRENT, (now_ms, AUTHOR_OFFERS_MAX, before))
     near = (row for row in rows if _is_near(peer, FeedId(str(row[1]))))
-    return (offer for offer in _in_order(peer, near) if cause_of(circle, offer) is None)
+    return (offer for offer in _in_order(peer, near) if cause_of(network, offer) is None)
 
 
 def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
@@ -97,10 +97,10 @@ def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
     return list(_in_order(peer, peer.views.read(_DUE, (peer.id, now_ms + REMINDER_MS, CHUNK_ROWS))))
 
 
-def cause_of(circle: Circle, offer: Offer) -> Cause | None:
+def cause_of(network: SocialNetwork, offer: Offer) -> Cause | None:
     """Return why an offer is hidden; None if it is not."""
     text = f"{offer.title}\n{offer.text}\n{offer.area}"
-    return circle.cause_of(offer.author, {"text": text}, offer.id)
+    return network.cause_of(offer.author, {"text": text}, offer.id)
 
 
 def _offer(row: tuple[bytes, str, int, int, str | None, str]) -> Offer:

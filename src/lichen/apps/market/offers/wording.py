@@ -24,9 +24,9 @@ _STATUS_LABELS = {"promised": N_("Promised"), "expired": N_("Expired"), "closed"
 def _describe_terms(terms: Terms, words: Words) -> dict[str, str]:
     """Return the terms as display texts; absent ones are empty."""
     return {
-        "side": words.tell(_SIDE_LABELS[terms.side]),
-        "way": words.tell(WAY_LABELS[terms.way]),
-        "kind": words.tell(KIND_LABELS.get(terms.kind, "")),
+        "side": words.translate(_SIDE_LABELS[terms.side]),
+        "way": words.translate(WAY_LABELS[terms.way]),
+        "kind": words.translate(KIND_LABELS.get(terms.kind, "")),
         "quantity": _format_quantity(terms, words),
         "price": format_amount(terms.price, words) if terms.price else "",
         "start": _format_day(terms.from_ms, words) if terms.from_ms else "",
@@ -35,7 +35,7 @@ def _describe_terms(terms: Terms, words: Words) -> dict[str, str]:
 
 def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
     """Return the display texts of the terms, the expiry and, unless it is open, the status."""
-    status = words.tell(_STATUS_LABELS.get(offer.status(now_ms), ""))
+    status = words.translate(_STATUS_LABELS.get(offer.status(now_ms), ""))
     facts = {
         **_describe_terms(offer, words),
         "status": status,
@@ -43,9 +43,9 @@ def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
     }
     if offer.left and offer.quantity and offer.state == "open":
         left, whole = format_amount(offer.left, words), facts["quantity"]
-        facts["quantity"] = words.tell(N_("{left} left of {whole}", left=left, whole=whole))
+        facts["quantity"] = words.translate(N_("{left} left of {whole}", left=left, whole=whole))
         if offer.price:
-            facts["price"] = words.tell(
+            facts["price"] = words.translate(
                 N_("{price} for {whole}", price=facts["price"], whole=whole)
             )
     return facts

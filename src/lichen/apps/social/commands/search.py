@@ -78,7 +78,7 @@ def _render(hit: SearchHit, names: Names, out: Output) -> str:
 
 def _print_notes(out: Output, page: SearchPage) -> None:
     for phrase in filter(None, map(parse_phrase, page.notes)):
-        out.info(WORDS.tell(phrase))
+        out.info(WORDS.translate(phrase))
     if page.folded < page.total:
         words = _("Searched so far: {folded} of {total} messages. The rest is being indexed.")
         out.info(words.format(folded=WORDS.number(page.folded), total=WORDS.number(page.total)))

@@ -112,11 +112,11 @@ def _refreshed(visit: Visit, composer: Composer) -> Composer:
 def _measured(store: Peer, own: FeedId, composer: Composer) -> Composer:
     """Return a composer with the text and the size of the message as it would be published now."""
     said = _resolved(store, own, composer)
-    place = social.Place()
+    place = social.ThreadPosition()
     if composer.root is not None:
         branch = _branch(store, composer)
         found = threads.reply_place(store, composer.root, branch, is_fork=True)
-        place = found or social.Place(root=composer.root, branch=(composer.root,))
+        place = found or social.ThreadPosition(root=composer.root, branch=(composer.root,))
     channel = normalize_channel(composer.channel)
     files = file_mentions(store.blobs, said.text)
     content = post_content(
@@ -261,7 +261,7 @@ async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
     A post that would be refused after the wait is refused at once.
     """
     peer = visit.peer
-    is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.standing().is_guarded
+    is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.status().is_guarded
     request = Post(
         composer.text,
         root=composer.root,

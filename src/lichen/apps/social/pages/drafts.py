@@ -84,7 +84,7 @@ def place_in(visit: Visit, purpose: str) -> str:
     found = _match_key(place)
     if found is None or found[2] != purpose or found[3]:
         return purpose
-    saved, shown = visit.peer.desk.draft(place), visit.form.get("was")
+    saved, shown = visit.peer.drafts.get(place), visit.form.get("was")
     if saved is None or shown is None or saved.text == visit.form.get(TEXT):
         return place
     return place if digest_of(saved.text) == shown else new_place(purpose)
@@ -105,7 +105,7 @@ def drafts(visit: Visit) -> list[Draft]:
 def all_drafts(visit: Visit) -> list[Draft]:
     """Return all drafts, the last saved first."""
     found: dict[str, Draft] = {}
-    for key, saved in visit.peer.desk.drafts().items():
+    for key, saved in visit.peer.drafts.all().items():
         parts = _match_key(key)
         if parts is not None:
             draft = found.setdefault(parts[1], Draft(parts[1], {}, saved.saved_ms))
@@ -133,19 +133,19 @@ def save(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
     if not any(fields.get(name, "").strip() for name in TYPED):
         drop(visit, place)
         return
-    desk = visit.peer.desk
+    drafts = visit.peer.drafts
     for name in FIELDS:
         key = _key(place, name)
         if value := fields.get(name, ""):
-            desk.save_draft(key, value, visit.now * 1000)
+            drafts.save(key, value, visit.now * 1000)
         else:
-            desk.drop_draft(key)
+            drafts.drop(key)
 
 
 def drop(visit: Visit, place: str) -> None:
     """Delete a draft. Raises StoreError."""
     for name in FIELDS:
-        visit.peer.desk.drop_draft(_key(place, name))
+        visit.peer.drafts.drop(_key(place, name))
 
 
 def _key(place: str, field: str) -> str:

@@ -30,8 +30,8 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.people.circle import Circle, circle_of
 from lichen.people.faces import Lookalike, lookalikes
+from lichen.people.network import SocialNetwork, network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk.posts.asking import feed_at, number_in
 from lichen.store.errors import StoreError
@@ -78,10 +78,10 @@ async def show_profile(visit: Visit) -> Answer:
         return await show_people(visit)
     store, feed = visit.peer, feed_at(visit)
     await visit.peer.folded()
-    circle, profile, twins = await asyncio.to_thread(_person, visit, feed)
+    network, profile, twins = await asyncio.to_thread(_person, visit, feed)
     before = number_in(visit, "before")
     is_replies = visit.query.get("show") == "replies"
-    written, named = await (_replies if is_replies else _threads)(visit, circle, feed, before)
+    written, named = await (_replies if is_replies else _threads)(visit, network, feed, before)
     named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)
     named.update([feed], profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
@@ -96,40 +96,44 @@ async def show_profile(visit: Visit) -> Answer:
             "is_replies": is_replies,
             "storage": used,
             "is_limited": feed in store.storage.limit.feeds(),
-            "is_hidden": feed in circle.hidden,
-            "is_blocked_privately": profiles.is_blocked_privately(store, circle, feed),
+            "is_hidden": feed in network.hidden,
+            "is_blocked_privately": profiles.is_blocked_privately(store, network, feed),
             "is_first": before is None,
             "faces": await visit.peer.faces(named),
         },
     )
 
 
-def _person(visit: Visit, feed: FeedId) -> tuple[Circle, profiles.Profile, list[Lookalike]]:
+def _person(visit: Visit, feed: FeedId) -> tuple[SocialNetwork, profiles.Profile, list[Lookalike]]:
     store, own = visit.peer, visit.peer.id
-    circle = circle_of(store, own)
-    profile = profiles.open_profile(store, own, feed, circle=circle)
-    return circle, profile, lookalikes(store, own, feed, circle=circle)
+    network = network_of(store, own)
+    profile = profiles.open_profile(store, own, feed, network=network)
+    return network, profile, lookalikes(store, own, feed, network=network)
 
 
 _Written = tuple[dict[str, object], set[FeedId]]
 """The template data for a profile's posts, and the feeds that it names."""
 
 
-async def _threads(visit: Visit, circle: Circle, feed: FeedId, before: int | None) -> _Written:
+async def _threads(
+    visit: Visit, network: SocialNetwork, feed: FeedId, before: int | None
+) -> _Written:
     page = await asyncio.to_thread(
-        timeline.profile_page, visit.peer, circle.viewer, feed, before=before, circle=circle
+        timeline.profile_page, visit.peer, network.viewer, feed, before=before, network=network
     )
     page = cards.fitted(page)
     return {"page": page, "likes": await reactions_on(visit, page)}, set(cards.people_of(page))
 
 
-async def _replies(visit: Visit, circle: Circle, feed: FeedId, before: int | None) -> _Written:
+async def _replies(
+    visit: Visit, network: SocialNetwork, feed: FeedId, before: int | None
+) -> _Written:
     page = await asyncio.to_thread(profiles.replies_of, visit.peer, feed, before)
     keys = [entry.key for entry in page.entries]
-    likes = await asyncio.to_thread(reactions, visit.peer, circle.viewer, keys)
+    likes = await asyncio.to_thread(reactions, visit.peer, network.viewer, keys)
     roots = {entry.place.root for entry in page.entries if entry.place.root}
     found = await asyncio.to_thread(visit.peer.log.with_keys, roots)
-    starters = {key: root.feed for key, root in found.items() if root.feed not in circle.hidden}
+    starters = {key: root.feed for key, root in found.items() if root.feed not in network.hidden}
     return {"page": page, "likes": likes, "starters": starters}, set(starters.values())
 
 

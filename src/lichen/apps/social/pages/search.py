@@ -29,8 +29,8 @@ from lichen.feed.refs import (
 from lichen.feed.uris import from_uri
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
-from lichen.people.circle import circle_of
 from lichen.people.names import feeds_named
+from lichen.people.network import network_of
 
 QUERY_CHARACTERS_MAX = 500
 FOUND_MAX = 50
@@ -164,12 +164,12 @@ async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, obje
     asked = data["asked"]
     if isinstance(asked, SearchResult):
         named |= {found.entry.feed for found in asked.answer.found}
-    circle = circle_of(visit.peer, visit.peer.id)
-    causes = {feed: why for feed in named if (why := circle.cause_of(feed))}
+    network = network_of(visit.peer, visit.peer.id)
+    causes = {feed: why for feed in named if (why := network.cause_of(feed))}
     return {
         "causes": causes,
         "shows_hidden": "hidden" in visit.query,
-        "may_hide": bool(circle.hidden)
+        "may_hide": bool(network.hidden)
         and isinstance(asked, SearchResult)
         and not asked.query.is_private,
         "faces": await visit.peer.faces(named | named_by(causes.values())),

@@ -18,8 +18,8 @@ from lichen.feed.message import FeedId
 from lichen.node.page import Answer, Sent, Visit
 from lichen.node.paths import feed_of, segment_of
 from lichen.people import suggestions
-from lichen.people.circle import circle_of
 from lichen.people.faces import faces
+from lichen.people.network import network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.text.emoji import emoji_beginning
 from lichen.text.lines import clean_line
@@ -54,19 +54,19 @@ async def suggest(visit: Visit) -> Answer:
 
 def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     peer, words = visit.peer, visit.words
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     found = suggestions.people_called(peer, peer.id, typed, first=list(_present(visit)))
     if len(found) < SUGGESTIONS_MAX and len(typed) > 1:
-        found += people_called(peer, peer.id, typed, circle=circle)
-    left_out = {peer.id, *circle.hidden}
+        found += people_called(peer, peer.id, typed, network=network)
+    left_out = {peer.id, *network.hidden}
     feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
-    seen = faces(peer, peer.id, feeds, circle=circle)
+    seen = faces(peer, peer.id, feeds, network=network)
     for feed in feeds:
         face, name = seen[feed], _public_name(visit, feed)
         hints = [f"{feed[:ID_CHARACTERS]}…"]
         if face.looks_like:
             hints.insert(0, words.gettext("look-alike"))
-        if feed not in circle.follows:
+        if feed not in network.follows:
             hints.append(words.gettext("not followed"))
         if face.name not in {name, None}:
             hints.append(words.gettext("written as @{name}").format(name=name))
@@ -99,7 +99,7 @@ def _public_name(visit: Visit, feed: FeedId) -> str:
 
 def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:
     peer = visit.peer
-    for each in shown_channels(peer, circle_of(peer, peer.id), channels_beginning(peer, typed)):
+    for each in shown_channels(peer, network_of(peer, peer.id), channels_beginning(peer, typed)):
         tag = f"#{each.name}"
         # A stranger's channel name may parse as something else in a text.
         if tag.isprintable() and [link.target.to for link in links_in(tag)] == [each.name]:

@@ -19,7 +19,7 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
-from lichen.people.circle import Circle, circle_of
+from lichen.people.network import SocialNetwork, network_of
 from lichen.sdk.posts.asking import message_at, number_in
 from lichen.sdk.posts.entries import Entry, read_entry
 from lichen.text.references import channel_meant
@@ -36,17 +36,17 @@ async def show_home(visit: Visit) -> Answer:
         return Moved("/welcome")
     await visit.peer.folded()
     show, near = _filter_in(visit), visit.peer.neighbours()
-    circle = await asyncio.to_thread(circle_of, store, own)
-    suggested = await asyncio.to_thread(timeline.suggested, store, circle)
+    network = await asyncio.to_thread(network_of, store, own)
+    suggested = await asyncio.to_thread(timeline.suggested, store, network)
     named = {*near, *(feed for each in suggested for feed in (each.feed, *each.by[:2]))}
     read = partial(timeline.home_page, store, own, show=show)
     return Shown(
         "social/home.html",
         {
-            **await _cards(visit, circle, read, named),
+            **await _cards(visit, network, read, named),
             "show": show,
             "suggested": suggested,
-            "has_people": bool(circle.follows),
+            "has_people": bool(network.follows),
             "near": near,
             "held": held_posts(visit),
             "near_version": digest_of(near),
@@ -59,13 +59,13 @@ def _filter_in(visit: Visit) -> str:
 
 
 async def _cards(
-    visit: Visit, circle: Circle, read: Callable[..., cards.Timeline], named: set[FeedId]
+    visit: Visit, network: SocialNetwork, read: Callable[..., cards.Timeline], named: set[FeedId]
 ) -> dict[str, object]:
     """Return the template data for a page of cards; ``?hidden`` adds hidden ones with causes."""
     before, shows_hidden = number_in(visit, "before"), "hidden" in visit.query
-    seen = circle.showing_all() if shows_hidden else circle
-    page = cards.fitted(await asyncio.to_thread(read, before=before, circle=seen))
-    causes = cards.causes_on(circle, page) if shows_hidden else {}
+    seen = network.showing_all() if shows_hidden else network
+    page = cards.fitted(await asyncio.to_thread(read, before=before, network=seen))
+    causes = cards.causes_on(network, page) if shows_hidden else {}
     return {
         "page": page,
         "before": before,
@@ -73,7 +73,7 @@ async def _cards(
         "likes": await reactions_on(visit, page),
         "causes": causes,
         "shows_hidden": shows_hidden,
-        "may_hide": bool(circle.hidden or circle.choices.words or circle.choices.threads),
+        "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
         "faces": await visit.peer.faces(named | cards.people_of(page) | named_by(causes.values())),
     }
 
@@ -162,7 +162,7 @@ async def show_thread(visit: Visit) -> Answer:
     feeds = {feed for item in items if isinstance(item, Entry) for feed in cards.named_in(item)}
     feeds.update(feed for item in items if isinstance(item, Hidden) for feed in item.feeds)
     feeds.update(each.feed for each in page.participants)
-    causes = causes_of(circle_of(peer, own), items) if "hidden" in visit.query else {}
+    causes = causes_of(network_of(peer, own), items) if "hidden" in visit.query else {}
     feeds |= named_by([*causes.values(), *page.causes.values()])
     composer = composer_of(visit, page.thread)
     if composer.answered is not None:
@@ -180,7 +180,7 @@ async def show_thread(visit: Visit) -> Answer:
         },
     )
     if not page.has_unread_later:
-        peer.desk.mark_read(page.thread, page.newest_no)
+        peer.mark_read(page.thread, page.newest_no)
     return answer
 
 
@@ -196,11 +196,11 @@ async def show_channel(visit: Visit) -> Answer:
         raise ApiError("not-found", visit.words.gettext("This cannot be the name of a channel."))
     await visit.peer.folded()
     peer, own = visit.peer, visit.peer.id
-    circle = await asyncio.to_thread(circle_of, peer, own)
+    network = await asyncio.to_thread(network_of, peer, own)
     return Shown(
         "social/channel.html",
         {
-            **await _cards(visit, circle, partial(timeline.channel_page, peer, own, name), set()),
+            **await _cards(visit, network, partial(timeline.channel_page, peer, own, name), set()),
             "channel": name,
             "is_subscribed": name in await asyncio.to_thread(channels.subscriptions_of, peer, own),
         },
@@ -211,8 +211,8 @@ async def show_channels(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the subscribed channels, and the others."""
     await visit.peer.folded()
     before = number_in(visit, "before")
-    circle = await asyncio.to_thread(circle_of, visit.peer, visit.peer.id)
-    page = await asyncio.to_thread(channels.list_channels, visit.peer, circle, before)
+    network = await asyncio.to_thread(network_of, visit.peer, visit.peer.id)
+    page = await asyncio.to_thread(channels.list_channels, visit.peer, network, before)
     typed = visit.form.get("channel", "")
     data = {"page": page, "is_first": not before, "fault": error, "typed": typed}
     return Shown("social/channels.html", data, 400 if error else 200)
@@ -240,7 +240,7 @@ async def show_message(visit: Visit) -> Answer:
     if "reactions" in visit.query:
         return await show_reactions(visit, key)
     entry = read_entry(stored)
-    cause = circle_of(visit.peer, visit.peer.id).cause_of(entry.feed, entry.content)
+    cause = network_of(visit.peer, visit.peer.id).cause_of(entry.feed, entry.content)
     text = "" if entry.change == "deleted" else encode_indented(parse_json(stored.signed.data))
     return Shown(
         "social/message.html",

@@ -14,8 +14,8 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.invites.join import joined_in, outcome
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
-from lichen.people.circle import circle_of
 from lichen.people.faces import Face, faces
+from lichen.people.network import network_of
 from lichen.store.errors import StoreError
 from lichen.store.views.queries import Page
 
@@ -71,7 +71,7 @@ async def show_welcome(
             "typed": dict(visit.form) or (draft.fields if draft else {}),
             "own": visit.peer.id,
             "faces": seen | await visit.peer.faces([joined.peer] if joined else []),
-            "reachable": visit.peer.standing().addresses,
+            "reachable": visit.peer.status().addresses,
         },
         400 if error else 200,
     )
@@ -80,17 +80,17 @@ async def show_welcome(
 async def read_steps(visit: Visit) -> Steps:
     """Return the owner's progress."""
     peer, own = visit.peer, visit.peer.id
-    standing = peer.standing()
+    standing = peer.status()
     near = tuple(visit.peer.neighbours())
     face = (await asyncio.to_thread(faces, peer, own, [own]))[own]
-    circle = await asyncio.to_thread(circle_of, peer, own)
+    network = await asyncio.to_thread(network_of, peer, own)
     return Steps(
         name=face.name or "",
         has_picture=face.image is not None,
         lan=standing.lan_mode,
         door=tuple(each for each in standing.nearby if each[0] not in near),
         near=near,
-        follows=tuple(sorted(circle.follows)),
+        follows=tuple(sorted(network.follows)),
         has_written=bool(peer.views.by_author(own, ONE, kind="post")),
         is_guarded=standing.is_guarded and not standing.is_paused,
         has_met=bool(near) or standing.has_met or peer.log.count() > peer.log.received(own),

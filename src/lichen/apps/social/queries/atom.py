@@ -2,7 +2,7 @@
 
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.peer import Peer
-from lichen.people.circle import circle_of
+from lichen.people.network import network_of
 from lichen.store.log import Stored, message_mark
 from lichen.store.views.queries import Page
 
@@ -12,20 +12,20 @@ def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:
 
     A blocked feed has none; threads and channels leave out all hidden feeds.
     """
-    circle = circle_of(peer, peer.id)
+    network = network_of(peer, peer.id)
     if is_feed_id(subject):
         page = Page(limit=limit, newest_first=True)
-        return [] if subject in circle.blocks else peer.views.by_author(subject, page, kind="post")
+        return [] if subject in network.blocks else peer.views.by_author(subject, page, kind="post")
     if is_msg_id(subject):
         rows = peer.views.read(
             "SELECT received_no FROM social_threads WHERE thread = ? AND is_post = 1"
             " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
-            (message_mark(subject), circle.hidden_marked, limit),
+            (message_mark(subject), network.hidden_marked, limit),
         )
     else:
         rows = peer.views.read(
             "SELECT received_no FROM social_channels WHERE channel = ?"
             " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
-            (subject[1:], circle.hidden_marked, limit),
+            (subject[1:], network.hidden_marked, limit),
         )
     return peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])

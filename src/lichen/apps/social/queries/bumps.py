@@ -13,7 +13,7 @@ import msgspec
 
 from lichen.apps.social.queries.cards import Found
 from lichen.feed.message import FeedId
-from lichen.people.circle import as_hex, as_list, as_numbers
+from lichen.people.network import as_hex, as_list, as_numbers
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue

@@ -14,8 +14,8 @@ from lichen.apps.social.queries.entries import Gap, causes_of, named_by, person_
 from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.circle import Circle, as_hex
 from lichen.people.mutes import NAMED_MAX, Cause
+from lichen.people.network import SocialNetwork, as_hex
 from lichen.sdk.posts.entries import Entry, order_of, read_entry
 from lichen.store.log import Stored, message_mark
 from lichen.store.records import Records
@@ -93,12 +93,12 @@ class Sketch(msgspec.Struct, frozen=True):
     replies: tuple[Row, ...]
 
 
-Why = Callable[[Circle, Sketch], Reason]
+Why = Callable[[SocialNetwork, Sketch], Reason]
 """A function that explains why a card is shown."""
 
 
 def make_page(
-    store: Records, circle: Circle, found: Iterator[Found], limit: int, why: Why
+    store: Records, network: SocialNetwork, found: Iterator[Found], limit: int, why: Why
 ) -> Timeline:
     """Return the cards of the first visible threads, and the cursor of the next page."""
     limit = max(1, min(limit, CARDS_MAX))
@@ -106,7 +106,7 @@ def make_page(
     looked_at, older_before = 0, None
     # One extra thread shows whether there is a next page.
     while len(chosen) <= limit and (some := list(islice(found, limit + 1 - len(chosen)))):
-        chosen += _sketches(store, circle, some)
+        chosen += _sketches(store, network, some)
         looked_at += len(some)
         if looked_at >= THREADS_LOOKED_AT_MAX:
             older_before = some[-1][1]
@@ -116,7 +116,7 @@ def make_page(
     numbers += [sketch.root for sketch in sketches if isinstance(sketch.root, int)]
     messages = {stored.received_no: stored for stored in store.log.at_numbers(numbers)}
     cards = tuple(
-        _card(store, circle, sketch, root, messages, why)
+        _card(store, network, sketch, root, messages, why)
         for sketch in sketches
         if (root := messages.get(sketch.root) if isinstance(sketch.root, int) else sketch.root)
     )
@@ -127,18 +127,18 @@ def make_page(
     )
 
 
-def muted_among(store: Records, circle: Circle, marks: Sequence[bytes]) -> set[bytes]:
+def muted_among(store: Records, network: SocialNetwork, marks: Sequence[bytes]) -> set[bytes]:
     """Return the threads among ``marks`` that are muted or whose root has a muted word."""
-    muted = set(circle.muted_marks.intersection(marks))
-    if circle.choices.words:
+    muted = set(network.muted_marks.intersection(marks))
+    if network.choices.words:
         roots = map(read_entry, store.log.with_marks(marks).values())
-        muted.update(map(message_mark, causes_of(circle, roots)))
+        muted.update(map(message_mark, causes_of(network, roots)))
     return muted
 
 
-def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterator[Sketch]:
+def _sketches(store: Records, network: SocialNetwork, found: Sequence[Found]) -> Iterator[Sketch]:
     """Read the rows of threads, and skip the hidden threads."""
-    muted = muted_among(store, circle, [mark for mark, _ in found])
+    muted = muted_among(store, network, [mark for mark, _ in found])
     found = [each for each in found if each[0] not in muted]
     rows: dict[bytes, list[Row]] = {mark: [] for mark, _ in found}
     for mark, number, whose, role in store.views.read(
@@ -163,9 +163,9 @@ def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterato
         row, other = begun.get(mark), others.get(mark)
         root_feed = row.feed if row else other.feed if other else None
         root = row.received_no if row else other or _root_named(store, mark, newest_no)
-        if root is None or root_feed in circle.hidden:
+        if root is None or root_feed in network.hidden:
             continue
-        visible = (r for r in rows[mark] if not r.is_root and r.feed not in circle.hidden)
+        visible = (r for r in rows[mark] if not r.is_root and r.feed not in network.hidden)
         yield Sketch(
             mark,
             newest_no,
@@ -185,7 +185,7 @@ def _root_named(store: Records, mark: bytes, number: int) -> MsgId | None:
 
 def _card(
     store: Records,
-    circle: Circle,
+    network: SocialNetwork,
     sketch: Sketch,
     root: Stored | MsgId,
     messages: Mapping[int, Stored],
@@ -196,8 +196,8 @@ def _card(
     read_to_no = store.read_to(thread)
     # A reply may have been removed from the log since.
     last = [stored for row in sketch.replies if (stored := messages.get(row.received_no))]
-    worded = causes_of(circle, map(read_entry, last)) if circle.choices.words else {}
-    causes = [circle.cause_of(row.feed) for row in rows if row.feed in circle.hidden]
+    worded = causes_of(network, map(read_entry, last)) if network.choices.words else {}
+    causes = [network.cause_of(row.feed) for row in rows if row.feed in network.hidden]
     hidden = len(causes) + len(worded)
     replies = sum(not row.is_root for row in rows)
     if len(rows) == CARD_ROWS_MAX:
@@ -205,14 +205,14 @@ def _card(
     return Card(
         thread=thread,
         root=titled(store, read_entry(root)) if isinstance(root, Stored) else Gap(root),
-        reason=why(circle, sketch),
+        reason=why(network, sketch),
         replies=_last_replies({each.key: each for each in last if each.key not in worded}),
         reply_count=replies - hidden,
         hidden_count=hidden,
         unread_count=sum(
             row.received_no > read_to_no
-            and row.feed != circle.viewer
-            and row.feed not in circle.hidden
+            and row.feed != network.viewer
+            and row.feed not in network.hidden
             for row in rows
         ),
         read_to_no=read_to_no,
@@ -252,13 +252,13 @@ def fitted(timeline: Timeline) -> Timeline:
     return timeline
 
 
-def causes_on(circle: Circle, timeline: Timeline) -> dict[MsgId, Cause]:
+def causes_on(network: SocialNetwork, timeline: Timeline) -> dict[MsgId, Cause]:
     """Return the causes for the messages on an unfiltered page that are normally hidden."""
     causes: dict[MsgId, Cause] = {}
     for card in timeline.cards:
-        if muted := circle.cause_of(None, thread=card.thread):
+        if muted := network.cause_of(None, thread=card.thread):
             causes[card.thread] = muted
-        causes |= causes_of(circle, (card.root, *card.replies))
+        causes |= causes_of(network, (card.root, *card.replies))
     return causes
 
 

@@ -7,7 +7,7 @@ import orjson
 
 from lichen.apps.social.api import Channel, Channels
 from lichen.feed.message import FeedId
-from lichen.people.circle import Circle
+from lichen.people.network import SocialNetwork
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 
@@ -26,9 +26,9 @@ def subscriptions_of(store: Records, feed: FeedId) -> tuple[str, ...]:
     return tuple(str(channel) for (channel,) in rows)
 
 
-def list_channels(store: Records, circle: Circle, before: int | None = None) -> Channels:
+def list_channels(store: Records, network: SocialNetwork, before: int | None = None) -> Channels:
     """Return the viewer's channels, and the others by their newest post."""
-    own = subscriptions_of(store, circle.viewer)
+    own = subscriptions_of(store, network.viewer)
     rows = store.views.read(
         "SELECT channel, newest_no FROM social_channel_names WHERE newest_no < ?1"
         " AND newest_no >= ifnull((SELECT newest_no FROM social_channel_names WHERE newest_no < ?1"
@@ -37,23 +37,25 @@ def list_channels(store: Records, circle: Circle, before: int | None = None) -> 
     )
     newest = dict(msgspec.convert(rows, list[tuple[str, int]]))
     return Channels(
-        [] if before else _counted(store, circle, own, True),
-        shown_channels(store, circle, [name for name in newest if name not in own]),
+        [] if before else _counted(store, network, own, True),
+        shown_channels(store, network, [name for name in newest if name not in own]),
         min(newest.values()) if len(newest) >= PAGE_CHANNELS else None,
     )
 
 
-def shown_channels(store: Records, circle: Circle, names: Sequence[str]) -> list[Channel]:
+def shown_channels(store: Records, network: SocialNetwork, names: Sequence[str]) -> list[Channel]:
     """Return the channels that are not muted and have posts by people who are not hidden."""
-    names = [name for name in names if not circle.cause_of(None, {"channel": name})]
-    return [each for each in _counted(store, circle, names, False) if each.posts]
+    names = [name for name in names if not network.cause_of(None, {"channel": name})]
+    return [each for each in _counted(store, network, names, False) if each.posts]
 
 
-def _counted(store: Records, circle: Circle, names: Sequence[str], is_own: bool) -> list[Channel]:
+def _counted(
+    store: Records, network: SocialNetwork, names: Sequence[str], is_own: bool
+) -> list[Channel]:
     rows = store.views.read(
         "SELECT n.value, (SELECT count(*) FROM (SELECT 1 FROM social_channels"
         " WHERE channel = n.value AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT ?))"
         " FROM json_each(?) n ORDER BY n.key",
-        (circle.hidden_marked, POSTS_COUNTED_MAX, orjson.dumps(names).decode()),
+        (network.hidden_marked, POSTS_COUNTED_MAX, orjson.dumps(names).decode()),
     )
     return [Channel(*row, is_own) for row in msgspec.convert(rows, list[tuple[str, int]])]

@@ -8,8 +8,8 @@ import msgspec
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.people.abouts import link_of
-from lichen.people.circle import Circle
 from lichen.people.mutes import Cause
+from lichen.people.network import SocialNetwork
 from lichen.sdk.posts.entries import Entry, read_entry
 from lichen.store.records import Records
 from lichen.store.views.queries import Page
@@ -38,10 +38,10 @@ Item = Entry | Gap | Hidden
 """One item of a thread."""
 
 
-def causes_of(circle: Circle, items: Iterable[Item]) -> dict[MsgId, Cause]:
+def causes_of(network: SocialNetwork, items: Iterable[Item]) -> dict[MsgId, Cause]:
     """Return the cause for each message that is hidden by its author or by a word."""
     entries = (each for each in items if isinstance(each, Entry))
-    return {one.key: why for one in entries if (why := circle.cause_of(one.feed, one.content))}
+    return {one.key: why for one in entries if (why := network.cause_of(one.feed, one.content))}
 
 
 def fold_hidden(items: Iterable[Entry | Gap], hidden: Collection[MsgId]) -> Iterator[Item]:

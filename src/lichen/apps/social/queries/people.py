@@ -22,21 +22,21 @@ from lichen.apps.social.search.query import Term
 from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
-from lichen.people.circle import (
-    BLOCKS,
-    FOLLOWS,
-    Circle,
-    Relation,
-    as_list,
-    as_numbers,
-    circle_of,
-    feeds_in,
-    feeds_marked,
-    read_circle,
-    relation_word,
-)
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.people.names import names_of
+from lichen.people.network import (
+    BLOCKS,
+    FOLLOWS,
+    Relation,
+    SocialNetwork,
+    as_list,
+    as_numbers,
+    feeds_in,
+    feeds_marked,
+    network_of,
+    read_network,
+    relation_word,
+)
 from lichen.people.suggestions import whom_to_follow
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
@@ -92,7 +92,7 @@ def people(
     name: str = "",
     before: int | None = None,
     limit: int = 50,
-    circle: Circle | None = None,
+    network: SocialNetwork | None = None,
 ) -> People:
     """Return a page of people, latest contact message first.
 
@@ -102,22 +102,22 @@ def people(
     viewer), ``suggested`` and, on a peer, ``kept`` (ordered by disk usage). With ``name``, the list
     is scanned for names with a word that starts with it, until the page is full.
     """
-    circle = circle or circle_of(store, viewer)
+    network = network or network_of(store, viewer)
     limit = max(1, min(limit, PEOPLE_PAGE_MAX))
     sizes = largest_first(store) if kind == "kept" and isinstance(store, Peer) else {}
     if kind == "kept":
         found = _numbered(dict.fromkeys(sizes, ()), before)
     else:
-        found = _listed(store, circle, kind, of or viewer, before, at_once=limit + 1)
+        found = _listed(store, network, kind, of or viewer, before, at_once=limit + 1)
     if of not in {None, viewer}:
-        found = (each for each in found if each[0] not in circle.hidden)
+        found = (each for each in found if each[0] not in network.hidden)
     if name.strip():
         found = _with_name(store, viewer, found, name)
     # One extra person shows whether there is a next page.
     chosen = list(islice(found, limit + 1))
     shown = chosen[:limit]
     return People(
-        _persons(store, circle, {feed: by for feed, _, by in shown}, sizes),
+        _persons(store, network, {feed: by for feed, _, by in shown}, sizes),
         older_before=shown[-1][1] if len(chosen) > limit else None,
     )
 
@@ -128,7 +128,7 @@ _Ranked = tuple[FeedId, int, tuple[FeedId, ...]]
 
 def _listed(
     store: Records,
-    circle: Circle,
+    network: SocialNetwork,
     kind: PeopleKind,
     of: FeedId,
     before: int | None,
@@ -137,25 +137,25 @@ def _listed(
 ) -> Iterator[_Ranked]:
     end = min(store.log.last_no + 1, BEYOND_LOG if before is None else before)
     if kind == "nearby":
-        return _nearby(store, circle, end, is_first=before is None)
+        return _nearby(store, network, end, is_first=before is None)
     if kind == "suggested":
-        suggested = whom_to_follow(store, circle, SUGGESTED_MAX)
+        suggested = whom_to_follow(store, network, SUGGESTED_MAX)
         return _numbered({each.feed: each.by[:FEEDS_NAMED_MAX] for each in suggested}, before)
     if kind in {"mutual", "introducers"}:
-        introducers, mutual = followed_in_between(store, circle, of)
+        introducers, mutual = followed_in_between(store, network, of)
         return _numbered(
             dict.fromkeys(sorted(mutual if kind == "mutual" else introducers), ()), before
         )
     if kind == "friends":
-        follows = (circle if of == circle.viewer else read_circle(store, of)).follows
+        follows = (network if of == network.viewer else read_network(store, of)).follows
         return (
             each for each in _contacts(store, of, "followers", end, at_once) if each[0] in follows
         )
     contacts = _contacts(store, of, kind, end, at_once)
-    if kind == "followers" or of != circle.viewer or store.relations() is None:
+    if kind == "followers" or of != network.viewer or store.relations() is None:
         return contacts
     now, public = (
-        c.follows if kind == "follows" else c.blocks for c in (circle, read_circle(store, of))
+        c.follows if kind == "follows" else c.blocks for c in (network, read_network(store, of))
     )
     private = _numbered(dict.fromkeys(sorted(now - public), ()), before, BEYOND_LOG)
     return chain(private, (each for each in contacts if each[0] in now))
@@ -216,10 +216,12 @@ def _contact_rows(
     )
 
 
-def _nearby(store: Records, circle: Circle, end: int, *, is_first: bool) -> Iterator[_Ranked]:
+def _nearby(
+    store: Records, network: SocialNetwork, end: int, *, is_first: bool
+) -> Iterator[_Ranked]:
     """Yield the people followed by follows but not by the viewer, the last introduced first."""
     top, span = end, NEARBY_SPAN
-    seen: set[FeedId] = set(circle.mine | circle.hidden)
+    seen: set[FeedId] = set(network.mine | network.hidden)
     while end > 0:
         introduced: dict[FeedId, tuple[int, list[FeedId]]] = {}
         for target, source, number in store.views.read(
@@ -227,14 +229,14 @@ def _nearby(store: Records, circle: Circle, end: int, *, is_first: bool) -> Iter
             " CROSS JOIN contacts INDEXED BY contacts_by_source ON source = f.value"
             " WHERE contacts.value = 1 AND received_no >= ? AND received_no < ?"
             " ORDER BY received_no DESC",
-            (circle.follows_marked, end - span, end),
+            (network.follows_marked, end - span, end),
         ):
             assert isinstance(number, int), "the column holds integers"
             if target not in seen:
                 _, by = introduced.setdefault(FeedId(str(target)), (number, []))
                 by.extend(feeds_marked(store, [source]))
         seen.update(introduced)
-        earlier = set() if is_first else _introduced_later(store, circle, introduced, top)
+        earlier = set() if is_first else _introduced_later(store, network, introduced, top)
         for feed, (number, by) in introduced.items():
             if feed not in earlier:
                 yield feed, number, tuple(by[:FEEDS_NAMED_MAX])
@@ -242,7 +244,7 @@ def _nearby(store: Records, circle: Circle, end: int, *, is_first: bool) -> Iter
 
 
 def _introduced_later(
-    store: Records, circle: Circle, feeds: Collection[FeedId], top: int
+    store: Records, network: SocialNetwork, feeds: Collection[FeedId], top: int
 ) -> frozenset[FeedId]:
     """Return the feeds that are on an earlier page."""
     return feeds_in(
@@ -251,38 +253,38 @@ def _introduced_later(
             " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = t.value"
             " AND contacts.value = 1 AND received_no >= ?"
             " AND source IN (SELECT value FROM json_each(?)))",
-            (as_list(feeds), top, circle.follows_marked),
+            (as_list(feeds), top, network.follows_marked),
         )
     )
 
 
 def _persons(
     store: Records,
-    circle: Circle,
+    network: SocialNetwork,
     introduced: Mapping[FeedId, tuple[FeedId, ...]],
     sizes: Mapping[FeedId, Storage],
 ) -> tuple[Person, ...]:
     feeds = list(introduced)
-    known = faces(store, circle.viewer, feeds, circle=circle)
+    known = faces(store, network.viewer, feeds, network=network)
     marks = {feed_mark(feed): feed for feed in feeds}
     seen_by = {
         marks[source]: value
         for source, value in store.views.read(
             "SELECT source, contacts.value FROM json_each(?) s"
             " CROSS JOIN contacts ON source = s.value AND target = ?",
-            (as_numbers(marks), circle.viewer),
+            (as_numbers(marks), network.viewer),
         )
         if isinstance(source, int)
     }
     others = [f for f in feeds if not introduced[f] and seen_by.get(f) != FOLLOWS]
-    introducers = {**introduced, **_introducers(store, others, circle)}
+    introducers = {**introduced, **_introducers(store, others, network)}
     return tuple(
         Person(
             feed,
             known.get(feed, NOBODY),
-            Relation(circle.word_for(feed), relation_word(seen_by.get(feed))),
+            Relation(network.word_for(feed), relation_word(seen_by.get(feed))),
             introducers[feed],
-            is_blocked_privately(store, circle, feed),
+            is_blocked_privately(store, network, feed),
             sizes.get(feed),
         )
         for feed in feeds
@@ -290,7 +292,7 @@ def _persons(
 
 
 def _introducers(
-    store: Records, feeds: Collection[FeedId], circle: Circle
+    store: Records, feeds: Collection[FeedId], network: SocialNetwork
 ) -> dict[FeedId, tuple[FeedId, ...]]:
     """Return, for each feed, some of its newest followers whom the viewer follows."""
     found: dict[FeedId, list[FeedId]] = {}
@@ -301,7 +303,7 @@ def _introducers(
         "  INDEXED BY contacts_by_target WHERE target = t.value AND contacts.value = 1"
         "  ORDER BY received_no DESC LIMIT 1 OFFSET ?), 0)"
         " WHERE source IN (SELECT value FROM json_each(?)) ORDER BY t.key, received_no DESC",
-        (as_list(feeds), FOLLOWERS_LOOKED_AT - 1, circle.follows_marked),
+        (as_list(feeds), FOLLOWERS_LOOKED_AT - 1, network.follows_marked),
     ):
         found.setdefault(FeedId(str(target)), []).extend(feeds_marked(store, [source]))
     return {feed: tuple(by[:FEEDS_NAMED_MAX]) for feed, by in found.items()}

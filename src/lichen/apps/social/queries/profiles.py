@@ -11,19 +11,19 @@ from typing import cast
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.people.circle import (
-    BLOCKS,
-    Circle,
-    Relation,
-    as_list,
-    as_numbers,
-    circle_of,
-    feeds_in,
-    feeds_marked,
-    relation_word,
-)
 from lichen.people.faces import Face, faces, nearest
 from lichen.people.names import claim_of
+from lichen.people.network import (
+    BLOCKS,
+    Relation,
+    SocialNetwork,
+    as_list,
+    as_numbers,
+    feeds_in,
+    feeds_marked,
+    network_of,
+    relation_word,
+)
 from lichen.people.rules import choose_value
 from lichen.sdk.posts.entries import Entry, read_entry
 from lichen.store.log import feed_mark
@@ -87,11 +87,11 @@ class Profile(msgspec.Struct, frozen=True):
 
 
 def open_profile(
-    store: Records, viewer: FeedId, feed: FeedId, *, circle: Circle | None = None
+    store: Records, viewer: FeedId, feed: FeedId, *, network: SocialNetwork | None = None
 ) -> Profile:
     """Return the profile of a feed."""
-    circle = circle or circle_of(store, viewer)
-    face = faces(store, viewer, [feed], circle=circle)[feed]
+    network = network or network_of(store, viewer)
+    face = faces(store, viewer, [feed], network=network)[feed]
     fields = _own_fields(store, viewer, feed)
     (row,) = store.views.read(
         "SELECT (SELECT count(*) FROM contacts WHERE source = ?1 AND value = 1 AND target != ?2),"
@@ -100,8 +100,8 @@ def open_profile(
         (feed_mark(feed), feed, viewer),
     )
     follows, followers, theirs = cast("tuple[int, int, int | None]", row)
-    followed_by, in_common = followed_in_between(store, circle, feed)
-    blockers = circle.follows & _blockers(store, feed)
+    followed_by, in_common = followed_in_between(store, network, feed)
+    blockers = network.follows & _blockers(store, feed)
     last = store.log.at(feed, store.log.received(feed))
     description = fields.get(("description", viewer)) or fields.get(("description", feed))
     if not description:
@@ -111,10 +111,10 @@ def open_profile(
         face=face,
         petname=fields.get(("name", viewer)) if viewer != feed else None,
         own_name=face.own_name,
-        other_names=_other_names(store, feed, circle),
+        other_names=_other_names(store, feed, network),
         description=description[:DESCRIPTION_CHARACTERS_MAX] if description else None,
         image=face.image,
-        relation=Relation(circle.word_for(feed), relation_word(theirs)),
+        relation=Relation(network.word_for(feed), relation_word(theirs)),
         follows=follows,
         followers=followers,
         in_common=_some(in_common),
@@ -147,9 +147,9 @@ def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Repli
     return Replies(tuple(map(read_entry, found)), older)
 
 
-def is_blocked_privately(store: Records, circle: Circle, feed: FeedId) -> bool:
+def is_blocked_privately(store: Records, network: SocialNetwork, feed: FeedId) -> bool:
     """Return whether the viewer blocks a feed, but not publicly."""
-    return feed in circle.blocks and circle.viewer not in _blockers(store, feed)
+    return feed in network.blocks and network.viewer not in _blockers(store, feed)
 
 
 def _own_fields(
@@ -176,7 +176,7 @@ def _description_by_others(store: Records, feed: FeedId) -> str | None:
     return choose_value(claims, feed, feed)
 
 
-def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherName, ...]:
+def _other_names(store: Records, feed: FeedId, network: SocialNetwork) -> tuple[OtherName, ...]:
     """Return the names that others gave, ordered by their nearest user, then by popularity."""
     namers: dict[str, list[FeedId]] = {}
     for author, value in store.views.read(
@@ -185,17 +185,17 @@ def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherNam
         " AND author NOT IN (SELECT value FROM json_each(?3))"
         # If there are too many, prefer those whom the viewer follows.
         " ORDER BY author NOT IN (SELECT value FROM json_each(?4)) LIMIT ?5",
-        (feed, circle.viewer, as_list(circle.hidden), circle.follows_listed, NAMERS_LOOKED_AT),
+        (feed, network.viewer, as_list(network.hidden), network.follows_listed, NAMERS_LOOKED_AT),
     ):
         if name := claim_of(author, value, is_line=True).value:
             namers.setdefault(name, []).append(FeedId(str(author)))
     authors = {author for feeds in namers.values() for author in feeds}
-    near = _followed_by_followed(store, circle, authors - circle.follows)
-    in_order = {name: nearest(feeds, circle, near) for name, feeds in namers.items()}
+    near = _followed_by_followed(store, network, authors - network.follows)
+    in_order = {name: nearest(feeds, network, near) for name, feeds in namers.items()}
 
     def rank(name: str) -> tuple[int, bool, int, str]:
         first = in_order[name][0]
-        return circle.steps(first), first not in near, -len(in_order[name]), name
+        return network.steps(first), first not in near, -len(in_order[name]), name
 
     return tuple(
         OtherName(name, in_order[name][:FEEDS_NAMED_MAX], len(in_order[name]))
@@ -204,17 +204,17 @@ def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherNam
 
 
 def followed_in_between(
-    store: Records, circle: Circle, feed: FeedId
+    store: Records, network: SocialNetwork, feed: FeedId
 ) -> tuple[frozenset[FeedId], frozenset[FeedId]]:
     """Return a feed's followers whom the viewer follows, and the mutual friends among them."""
-    if feed == circle.viewer:
+    if feed == network.viewer:
         return frozenset(), frozenset()
     mark = feed_mark(feed)
     followed_by = _sources(
         store,
         "SELECT source FROM contacts INDEXED BY contacts_by_target WHERE target = ?1"
         " AND value = 1 AND source != ?2 AND source IN (SELECT value FROM json_each(?3))",
-        (feed, mark, circle.follows_marked),
+        (feed, mark, network.follows_marked),
     )
     friends = feeds_in(
         store.views.read(
@@ -227,13 +227,13 @@ def followed_in_between(
         store,
         "SELECT source FROM json_each(?) s CROSS JOIN contacts"
         " ON source = s.value AND target = ? AND contacts.value = 1",
-        (as_numbers(list(map(feed_mark, friends))), circle.viewer),
+        (as_numbers(list(map(feed_mark, friends))), network.viewer),
     )
     return followed_by, in_common
 
 
 def _followed_by_followed(
-    store: Records, circle: Circle, among: Collection[FeedId]
+    store: Records, network: SocialNetwork, among: Collection[FeedId]
 ) -> frozenset[FeedId]:
     """Return the feeds in ``among`` that one of the viewer's follows follows."""
     return feeds_in(
@@ -241,7 +241,7 @@ def _followed_by_followed(
             "SELECT a.value FROM json_each(?) a WHERE EXISTS ("
             " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = a.value"
             " AND contacts.value = 1 AND source IN (SELECT value FROM json_each(?)))",
-            (as_list(among), circle.follows_marked),
+            (as_list(among), network.follows_marked),
         )
     )
 

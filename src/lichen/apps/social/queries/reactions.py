@@ -6,8 +6,8 @@ import msgspec
 
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, plain_expression
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.circle import Circle, as_hex, circle_of
 from lichen.people.faces import nearest
+from lichen.people.network import SocialNetwork, as_hex, network_of
 from lichen.store.log import feed_mark, message_mark
 from lichen.store.records import Records
 
@@ -30,26 +30,26 @@ class Reaction(msgspec.Struct, frozen=True):
 
 
 def reactions(
-    store: Records, viewer: FeedId, keys: Collection[MsgId], *, circle: Circle | None = None
+    store: Records, viewer: FeedId, keys: Collection[MsgId], *, network: SocialNetwork | None = None
 ) -> dict[MsgId, tuple[Reaction, ...]]:
     """Return the reactions to some messages, the most frequent first, in one SQL query.
 
     Only each author's latest vote counts, if it is above 0 and the author is not hidden.
     """
-    circle = circle or circle_of(store, viewer)
+    network = network or network_of(store, viewer)
     found: dict[MsgId, dict[str, list[FeedId]]] = {}
     marks = {message_mark(key): key for key in keys}
     for target, mark, expression in store.views.read(
         "SELECT target, author, expression FROM social_votes"
         " WHERE target IN (SELECT unhex(value) FROM json_each(?)) AND value > 0"
         " AND author NOT IN (SELECT value FROM json_each(?)) LIMIT ?",
-        (as_hex(marks), circle.hidden_marked, VOTES_MAX),
+        (as_hex(marks), network.hidden_marked, VOTES_MAX),
     ):
         author = store.log.feed_of(mark) if isinstance(mark, int) else None
         if author is not None and isinstance(target, bytes):
             of_target = found.setdefault(marks[target], {})
             of_target.setdefault(plain_expression(str(expression)), []).append(author)
-    return {target: _ranked(voters, circle) for target, voters in found.items()}
+    return {target: _ranked(voters, network) for target, voters in found.items()}
 
 
 def own_vote(store: Records, viewer: FeedId, key: MsgId) -> tuple[int, str] | None:
@@ -63,13 +63,13 @@ def own_vote(store: Records, viewer: FeedId, key: MsgId) -> tuple[int, str] | No
     return None
 
 
-def _ranked(voters: Mapping[str, Sequence[FeedId]], circle: Circle) -> tuple[Reaction, ...]:
+def _ranked(voters: Mapping[str, Sequence[FeedId]], network: SocialNetwork) -> tuple[Reaction, ...]:
     return tuple(
         Reaction(
             expression,
             len(feeds),
-            nearest(feeds, circle)[:VOTERS_MAX],
-            circle.viewer in feeds,
+            nearest(feeds, network)[:VOTERS_MAX],
+            network.viewer in feeds,
         )
         for expression, feeds in sorted(voters.items(), key=lambda item: (-len(item[1]), item[0]))
     )

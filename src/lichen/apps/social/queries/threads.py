@@ -5,13 +5,13 @@ from collections.abc import Collection, Iterator, Sequence
 
 import msgspec
 
-from lichen.apps.social.content import Place
+from lichen.apps.social.content import ThreadPosition
 from lichen.apps.social.queries.entries import Gap, Hidden, Item, causes_of, fold_hidden, titled
 from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.circle import Circle, as_hex, as_marks, circle_of
 from lichen.people.mutes import Cause
+from lichen.people.network import SocialNetwork, as_hex, as_marks, network_of
 from lichen.sdk.posts.entries import Entry, read_entry
 from lichen.sdk.posts.entries import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.store.log import Stored, feed_mark, message_mark
@@ -92,7 +92,7 @@ def open_thread(
     since_no: int | None = None,
     shows_hidden: bool = False,
     is_side: bool = False,
-    circle: Circle | None = None,
+    network: SocialNetwork | None = None,
 ) -> ThreadPage:
     """Return a window of a message's thread: ``limit`` items from position ``after`` on.
 
@@ -100,16 +100,16 @@ def open_thread(
     ``after``, the window surrounds ``key`` if that is a reply. Otherwise it has the first unread
     reply after ``since_no`` if that is given, or else the end of the thread.
     """
-    circle = circle or circle_of(store, viewer)
+    network = network or network_of(store, viewer)
     limit = max(1, min(limit, WINDOW_MAX))
-    circle = circle.showing_all() if shows_hidden else circle
+    network = network.showing_all() if shows_hidden else network
     thread, root = _root_of(store, key, is_side=is_side)
     root = root and titled(store, root)
-    replies, hidden_count, reply_count = _read_replies(store, thread, circle.hidden)
+    replies, hidden_count, reply_count = _read_replies(store, thread, network.hidden)
     ordered = _in_order([*replies, root] if root else replies)
-    hidden = causes_of(circle, ordered)
-    hidden_count += sum(each.key in hidden and each.feed not in circle.hidden for each in replies)
-    places = with_gaps(store, thread, ordered, circle.hidden)
+    hidden = causes_of(network, ordered)
+    hidden_count += sum(each.key in hidden and each.feed not in network.hidden for each in replies)
+    places = with_gaps(store, thread, ordered, network.hidden)
     items = list(fold_hidden((each for each in places if each.key != thread), hidden))
     read_to_no = store.read_to(thread)
     unread = None if since_no is None else _first_new(items, viewer, max(since_no, read_to_no))
@@ -135,7 +135,7 @@ def open_thread(
         outer=_outer(root),
         side_threads=_side_threads(store, thread, ordered),
         newest_no=max(
-            (entry.received_no for entry in ordered if entry.feed not in circle.hidden), default=0
+            (entry.received_no for entry in ordered if entry.feed not in network.hidden), default=0
         ),
         read_to_no=read_to_no,
         has_unread_later=_first_new(items[start + limit :], viewer, read_to_no) is not None,
@@ -144,14 +144,19 @@ def open_thread(
 
 
 def count_replies_after(
-    store: Records, viewer: FeedId, thread: MsgId, after_no: int, *, circle: Circle | None = None
+    store: Records,
+    viewer: FeedId,
+    thread: MsgId,
+    after_no: int,
+    *,
+    network: SocialNetwork | None = None,
 ) -> int:
     """Return how many posts others wrote in a thread after ``after_no``; stops at ``FRESH_MAX``."""
-    circle = circle or circle_of(store, viewer)
+    network = network or network_of(store, viewer)
     ((count,),) = store.views.read(
         "SELECT count(*) FROM (SELECT 1 FROM social_threads WHERE thread = ? AND is_post = 1"
         " AND received_no > ? AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT ?)",
-        (message_mark(thread), after_no, as_marks(circle.hidden | {viewer}), FRESH_MAX),
+        (message_mark(thread), after_no, as_marks(network.hidden | {viewer}), FRESH_MAX),
     )
     assert isinstance(count, int), "a count is a number"
     return count
@@ -226,7 +231,7 @@ def branch_to(store: Records, thread: MsgId, answered: MsgId) -> list[MsgId]:
 
 def reply_place(
     store: Records, answered: MsgId, branch: Sequence[MsgId] = (), *, is_fork: bool = False
-) -> Place | None:
+) -> ThreadPosition | None:
     """Return the place of a reply to a message; None if no part of its thread is stored.
 
     ``branch`` defaults to the heads of the thread. With ``is_fork``, a reply to a reply starts a
@@ -238,7 +243,7 @@ def reply_place(
     known = read_thread(store, root)
     if not known:
         return None
-    return Place(root=root, fork=fork, branch=tuple(branch or thread_heads(known)) or (root,))
+    return ThreadPosition(root=root, fork=fork, branch=tuple(branch or thread_heads(known)) or (root,))
 
 
 def newest_roots(store: Records, last_no: int | None = None) -> Iterator[Stored]:

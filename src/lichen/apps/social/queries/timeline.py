@@ -20,7 +20,7 @@ from lichen.apps.social.queries.cards import Sketch, Timeline, make_page, muted_
 from lichen.apps.social.queries.channels import subscriptions_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import normalize_channel
-from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in
+from lichen.people.network import SocialNetwork, as_list, as_marks, feeds_in, network_of
 from lichen.people.suggestions import Suggestion, introducers_of, whom_to_follow
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
@@ -44,14 +44,14 @@ def home_page(
     *,
     before: int | None = None,
     limit: int = 12,
-    circle: Circle | None = None,
+    network: SocialNetwork | None = None,
     show: str = ALL,
 ) -> Timeline:
     """Return the threads of Home for one of ``FILTERS``, latest activity first."""
-    circle = circle or circle_of(store, viewer)
-    sources = _bump_sources(store, circle, show)
+    network = network or network_of(store, viewer)
+    sources = _bump_sources(store, network, show)
     found = bumped_threads(store, sources, before)
-    return make_page(store, circle, found, limit, partial(_why_home, store, sources))
+    return make_page(store, network, found, limit, partial(_why_home, store, sources))
 
 
 def channel_page(
@@ -61,14 +61,14 @@ def channel_page(
     *,
     before: int | None = None,
     limit: int = 12,
-    circle: Circle | None = None,
+    network: SocialNetwork | None = None,
 ) -> Timeline:
     """Return the threads with posts in a channel, by anybody not hidden, latest post first."""
-    circle = circle or circle_of(store, viewer)
+    network = network or network_of(store, viewer)
     name = normalize_channel(channel)
-    sources = BumpSources(frozenset(), (name,) if name else (), circle.hidden_marked)
+    sources = BumpSources(frozenset(), (name,) if name else (), network.hidden_marked)
     found = bumped_threads(store, sources, before)
-    return make_page(store, circle, found, limit, lambda _circle, _sketch: Reason("channel", ()))
+    return make_page(store, network, found, limit, lambda _network, _sketch: Reason("channel", ()))
 
 
 def profile_page(
@@ -78,73 +78,82 @@ def profile_page(
     *,
     before: int | None = None,
     limit: int = 12,
-    circle: Circle | None = None,
+    network: SocialNetwork | None = None,
 ) -> Timeline:
     """Return the threads that a feed started, newest first, even if the feed is hidden."""
-    circle = circle or circle_of(store, viewer)
+    network = network or network_of(store, viewer)
     found = started_threads(store, feed, before)
-    return make_page(store, circle.showing(feed), found, limit, lambda *_: Reason("wrote", (feed,)))
+    return make_page(
+        store, network.showing(feed), found, limit, lambda *_: Reason("wrote", (feed,))
+    )
 
 
 def count_fresh(
-    store: Records, viewer: FeedId, after: int, *, circle: Circle | None = None, show: str = ALL
+    store: Records,
+    viewer: FeedId,
+    after: int,
+    *,
+    network: SocialNetwork | None = None,
+    show: str = ALL,
 ) -> int:
     """Return how many threads on Home were bumped after ``after``.
 
     The viewer's own posts do not count. Stops at ``FRESH_MAX``.
     """
-    circle = circle or circle_of(store, viewer)
-    sources, besides = _bump_sources(store, circle, show), as_marks(circle.hidden | {viewer})
+    network = network or network_of(store, viewer)
+    sources, besides = _bump_sources(store, network, show), as_marks(network.hidden | {viewer})
     others = BumpSources(sources.feeds - {feed_mark(viewer)}, sources.channels, besides)
     fresh = [thread for thread, _ in islice(bumped_threads(store, others, None, after), FRESH_MAX)]
     roots = store.log.with_marks(fresh)
-    hidden = {mark for mark, root in roots.items() if root.feed in circle.hidden}
-    return len(fresh) - len(hidden | muted_among(store, circle, fresh))
+    hidden = {mark for mark, root in roots.items() if root.feed in network.hidden}
+    return len(fresh) - len(hidden | muted_among(store, network, fresh))
 
 
-def suggested(store: Records, circle: Circle) -> list[Suggestion]:
+def suggested(store: Records, network: SocialNetwork) -> list[Suggestion]:
     """Return the people whom Home suggests following."""
-    basis = (circle, store.views.changes("contacts"))
+    basis = (network, store.views.changes("contacts"))
     cached = _suggested.get(store)
     if cached is None or cached[0] != basis:
-        cached = _suggested[store] = (basis, whom_to_follow(store, circle, SUGGESTED))
+        cached = _suggested[store] = (basis, whom_to_follow(store, network, SUGGESTED))
     return cached[1]
 
 
-def _bump_sources(store: Records, circle: Circle, show: str) -> BumpSources:
+def _bump_sources(store: Records, network: SocialNetwork, show: str) -> BumpSources:
     feeds: frozenset[int] = frozenset()
     if show in {ALL, NEARBY}:
-        feeds = _nearby_marks(store, circle)
+        feeds = _nearby_marks(store, network)
     if show in {ALL, FOLLOWING}:
-        feeds |= circle.mine_marks.difference(map(feed_mark, circle.follows & circle.hidden))
-    channels = subscriptions_of(store, circle.viewer) if show in {ALL, CHANNELS} else ()
-    return BumpSources(feeds, channels, circle.hidden_marked)
+        feeds |= network.mine_marks.difference(map(feed_mark, network.follows & network.hidden))
+    channels = subscriptions_of(store, network.viewer) if show in {ALL, CHANNELS} else ()
+    return BumpSources(feeds, channels, network.hidden_marked)
 
 
-def _nearby_marks(store: Records, circle: Circle) -> frozenset[int]:
+def _nearby_marks(store: Records, network: SocialNetwork) -> frozenset[int]:
     """Return the marks of the people followed by follows but not by the viewer."""
-    basis = (circle, store.views.changes("contacts"))
+    basis = (network, store.views.changes("contacts"))
     cached = _nearby.get(store)
     if cached is None or cached[0] != basis:
         rows = store.views.read(
             "SELECT DISTINCT target FROM json_each(?) f"
             " CROSS JOIN contacts ON source = f.value AND contacts.value = 1",
-            (circle.follows_marked,),
+            (network.follows_marked,),
         )
-        feeds = feeds_in(rows) - circle.mine - circle.hidden
+        feeds = feeds_in(rows) - network.mine - network.hidden
         cached = _nearby[store] = (basis, frozenset(map(feed_mark, feeds)))
     return cached[1]
 
 
-def _why_home(store: Records, sources: BumpSources, circle: Circle, sketch: Sketch) -> Reason:
+def _why_home(
+    store: Records, sources: BumpSources, network: SocialNetwork, sketch: Sketch
+) -> Reason:
     replied = dict.fromkeys(row.feed for row in sketch.rows if not row.is_root)
     for kind, authors in (("replied", [*replied]), ("wrote", [sketch.root_feed])):
         counting = (feed for feed in authors if feed and feed_mark(feed) in sources.feeds)
         feeds = tuple(islice(counting, REPLIERS_NAMED))
-        if feeds and feeds[0] in circle.mine:
+        if feeds and feeds[0] in network.mine:
             return Reason(kind, feeds)
         if feeds:
-            by = introducers_of(store, circle, feeds[:1]).get(feeds[0], ())
+            by = introducers_of(store, network, feeds[:1]).get(feeds[0], ())
             return Reason(kind, feeds[:1], by=by[:REPLIERS_NAMED])
     for (channel,) in store.views.read(
         "SELECT channel FROM social_channels"

@@ -6,8 +6,8 @@ from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
-from lichen.people.circle import Circle, circle_of
 from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
+from lichen.people.network import SocialNetwork, network_of
 from lichen.sdk.posts.entries import read_entry
 from lichen.store.records import Records
 
@@ -30,7 +30,7 @@ def people_meant(store: Records, viewer: FeedId, text: str) -> tuple[FeedId, ...
     bare = text.removeprefix("@")
     named = feeds_named(store, viewer, bare)
     if named:
-        return tuple(sorted(named, key=circle_of(store, viewer).steps)[:PEOPLE_MAX])
+        return tuple(sorted(named, key=network_of(store, viewer).steps)[:PEOPLE_MAX])
     called = people_called(store, viewer, bare)
     if called or len(bare) < ID_LETTERS_MIN:
         return tuple(called)
@@ -38,7 +38,7 @@ def people_meant(store: Records, viewer: FeedId, text: str) -> tuple[FeedId, ...
 
 
 def people_called(
-    store: Records, viewer: FeedId, text: str, *, circle: Circle | None = None
+    store: Records, viewer: FeedId, text: str, *, network: SocialNetwork | None = None
 ) -> dict[FeedId, str]:
     """Return the people whose displayed name has words that start with this text.
 
@@ -47,7 +47,7 @@ def people_called(
     term = Term(searched_text(text), is_beginning=True)
     if not term.text:
         return {}
-    near = circle or circle_of(store, viewer)
+    near = network or network_of(store, viewer)
     match = match_expression(Query(all_of=((term,),)), {})
     numbers = [
         number

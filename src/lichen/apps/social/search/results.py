@@ -30,7 +30,7 @@ from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
 from lichen.feed.message import FeedId
 from lichen.node.private.messages import PrivateMessages
 from lichen.people.abouts import parse_about
-from lichen.people.circle import Circle, as_list, circle_of
+from lichen.people.network import SocialNetwork, as_list, network_of
 from lichen.sdk.posts.entries import Entry, read_entry, title_of
 from lichen.store.log import Stored
 from lichen.store.records import Records
@@ -153,16 +153,16 @@ def answer_query(
     *,
     after: Cursor | None = None,
     limit: int = LIMIT_DEFAULT,
-    circle: Circle | None = None,
+    network: SocialNetwork | None = None,
     index: Index | None = None,
 ) -> Answer:
     """Return a page of matches with excerpts; ``people`` maps the query's names to feeds."""
-    circle = circle or circle_of(store, viewer)
+    network = network or network_of(store, viewer)
     index = index or Index(store.views)
     (progress,) = (one for one in index.views.progress() if one.name == index.view.name)
-    matched = find(store, query, people, circle, after=after, limit=limit, index=index)
+    matched = find(store, query, people, network, after=after, limit=limit, index=index)
     return Answer(
-        found=tuple(_shown(store, index, query, circle, matched.entries)),
+        found=tuple(_shown(store, index, query, network, matched.entries)),
         after=None if matched.after is None else str(matched.after),
         count=matched.count,
         is_count_whole=matched.is_count_whole,
@@ -175,7 +175,7 @@ def find(
     store: Records,
     query: Query,
     people: Mapping[str, Sequence[FeedId]],
-    circle: Circle,
+    network: SocialNetwork,
     *,
     after: Cursor | None = None,
     limit: int = LIMIT_DEFAULT,
@@ -189,7 +189,7 @@ def find(
         or not can_match(query, people)
     ):
         return Matched((), None, 0, is_count_whole=True)
-    asked = _Search(store, index, query, match_expression(query, people), circle)
+    asked = _Search(store, index, query, match_expression(query, people), network)
     begin = Cursor(_KINDS[query.order], store.log.last_no, *_BEGIN)
     start = begin if after is None or after.kind != begin.kind else after
     first = asked.best(start) if query.order == BEST else asked.window(start.top)
@@ -215,16 +215,16 @@ def find(
 class _Search:
     """The execution of one query."""
 
-    __slots__ = ("_circle", "_index", "_match", "_query", "_store")
+    __slots__ = ("_index", "_match", "_network", "_query", "_store")
 
     def __init__(
-        self, store: Records, index: Index, query: Query, match: str | None, circle: Circle
+        self, store: Records, index: Index, query: Query, match: str | None, network: SocialNetwork
     ) -> None:
         self._store = store
         self._index = index
         self._query = query
         self._match = match
-        self._circle = circle
+        self._network = network
 
     def walk(
         self, window: "_Window", start: Cursor, *, at_once: int
@@ -264,7 +264,7 @@ class _Search:
     def best(self, start: Cursor) -> "_Window":
         """Return the ranked window; later pages reuse the order of the first."""
         cached = _best_orders.setdefault(self._store, deque(maxlen=BEST_KEPT_MAX))
-        asked = (self._index.view, self._match, start.top, self._times(), self._circle.hidden)
+        asked = (self._index.view, self._match, start.top, self._times(), self._network.hidden)
         if start.written_s == 0:
             for known, window in tuple(cached):
                 if known == asked:
@@ -295,7 +295,7 @@ class _Search:
                 "bottom": bottom,
                 "after": after,
                 "before": before,
-                "blocked": _numbers_listed(self._circle.hidden),
+                "blocked": _numbers_listed(self._network.hidden),
                 "most": most + 1,
             },
         )
@@ -329,7 +329,7 @@ class _Search:
             for entry in entries
             if int(entry.shown_ms // 1000) == seconds[entry.received_no]
             and entry.change != "deleted"
-            and entry.feed not in self._circle.hidden
+            and entry.feed not in self._network.hidden
         }
         for number in _outdated(self._store, shown.values()):
             del shown[number]
@@ -337,14 +337,14 @@ class _Search:
 
 
 def _shown(
-    store: Records, index: Index, query: Query, circle: Circle, entries: Sequence[Entry]
+    store: Records, index: Index, query: Query, network: SocialNetwork, entries: Sequence[Entry]
 ) -> Iterator[Found]:
     """Yield the matches with their excerpts and thread titles."""
     threads = {entry.place.root for entry in entries if entry.place.root}
     titles = {
         thread: title_of(index.read(root))
         for thread, root in store.log.with_keys(threads).items()
-        if root.feed not in circle.hidden
+        if root.feed not in network.hidden
     }
     words = query.terms
     for entry in entries:

@@ -29,7 +29,7 @@ from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.private.messages import PrivateMessages
 from lichen.node.values import phrase_json
-from lichen.people.circle import Circle, circle_of
+from lichen.people.network import SocialNetwork, network_of
 from lichen.people.view import NamesView
 from lichen.store.records import Records
 from lichen.words import N_, N_many, Phrase
@@ -147,13 +147,13 @@ def run_search(
     if isinstance(query, InvalidQuery):
         return query
     people = {typed: people_meant(store, viewer, typed) for typed in query.people()}
-    circle = circle_of(store, viewer)
+    network = network_of(store, viewer)
     # Mutes and the blocks of others hide public messages only.
-    private_circle = Circle(viewer, circle.follows, circle.blocks)
+    private_network = SocialNetwork(viewer, network.follows, network.blocks)
     if query.is_private:
-        circle = private_circle
+        network = private_network
     elif shows_hidden:
-        circle = circle.showing_all()
+        network = network.showing_all()
     answer = answer_query(
         store,
         viewer,
@@ -161,14 +161,14 @@ def run_search(
         people,
         after=parse_cursor(after),
         limit=limit,
-        circle=circle,
+        network=network,
         index=private_index(private) if private and query.is_private else None,
     )
-    notes = [*_notes(query, people, answer, circle)]
+    notes = [*_notes(query, people, answer, network)]
     if query.is_private or query.is_empty or after:
         return SearchResult(query, people, answer, tuple(notes))
     has_private = (
-        _matches_private(store, query, people, private_circle, private) if private else None
+        _matches_private(store, query, people, private_network, private) if private else None
     )
     if has_private:
         notes.append(N_("There are results in your private messages. Add is:private to see them."))
@@ -181,7 +181,7 @@ def _matches_private(
     store: Records,
     query: Query,
     people: Mapping[str, tuple[FeedId, ...]],
-    circle: Circle,
+    network: SocialNetwork,
     private: PrivateMessages,
 ) -> bool | None:
     """Return whether a private message matches; None if the index is behind or unreadable."""
@@ -190,7 +190,7 @@ def _matches_private(
     except ApiError:
         return None
     result = msgspec.structs.replace(query, is_private=True)
-    matched = find(store, result, people, circle, limit=1, index=index)
+    matched = find(store, result, people, network, limit=1, index=index)
     if matched.entries:
         return True
     return None if matched.after or index.views.behind(index.view.name) else False
@@ -203,7 +203,7 @@ def asks_for_private(text: str) -> bool:
 
 
 def _notes(
-    query: Query, people: Mapping[str, tuple[FeedId, ...]], answer: Answer, circle: Circle
+    query: Query, people: Mapping[str, tuple[FeedId, ...]], answer: Answer, network: SocialNetwork
 ) -> Iterator[Phrase]:
     if query.is_empty:
         yield N_("You can only search for words and numbers, and there are none here.")
@@ -226,9 +226,9 @@ def _notes(
                 len(feeds),
                 name=shown,
             )
-        elif feeds[0] in circle.blocks:
+        elif feeds[0] in network.blocks:
             yield N_("You block {name}; messages by blocked people are left out.", name=shown)
-        elif feeds[0] in circle.hidden:
+        elif feeds[0] in network.hidden:
             yield N_("{name} is hidden; their profile shows their messages.", name=shown)
     if query.order == BEST and not answer.is_count_whole:
         yield N_("The best of the {n} newest results.", n=BEST_WINDOW)

@@ -116,7 +116,7 @@ def _sweep(
             bar.step()
     except (ClusterError, WorkerError) as error:
         words = _("{words}; {count} runs are kept.").format(
-            words=WORDS.tell(error.args[0]), count=WORDS.number(len(results.runs))
+            words=WORDS.translate(error.args[0]), count=WORDS.number(len(results.runs))
         )
         if isinstance(error, ClusterError):
             hint = _("Start it, check the address, or omit --scheduler.")

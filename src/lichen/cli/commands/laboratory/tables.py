@@ -66,7 +66,7 @@ def reproduce_command(
     except WorkerError as error:
         raise ApiError(
             Exit.FAILED.slug,
-            WORDS.tell(error.args[0]) + ".",
+            WORDS.translate(error.args[0]) + ".",
             _("Memory may have run out: try fewer --jobs."),
         ) from error
     return _judge(session.out, [row for name in names for row in found[name]])

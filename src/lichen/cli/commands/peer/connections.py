@@ -243,7 +243,7 @@ async def _explain_peers(session: Session) -> None:
 
 
 def _translate(phrase: JsonValue) -> str:
-    return WORDS.tell(parse_phrase(phrase) or "")
+    return WORDS.translate(parse_phrase(phrase) or "")
 
 
 def _explain(out: Output, choice: JsonValue, names: Names) -> None:

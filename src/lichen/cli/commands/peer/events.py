@@ -193,7 +193,7 @@ def _reason(notice: JsonValue, topic: str) -> str:
         return describe_failure(detail) or _("no reason given")
     if topic == "refused":
         return _(detail)
-    return WORDS.tell(parse_phrase(member(notice, "phrase")) or detail)
+    return WORDS.translate(parse_phrase(member(notice, "phrase")) or detail)
 
 
 def _line_of(topic: str) -> str | None:

@@ -64,7 +64,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     run = _Run(session, cast("int | None", given.get("web_port")), is_opened=is_opened)
     apps = all_apps()
     for missing in apps.left_out:
-        session.out.warning(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
+        session.out.warning(f"{WORDS.translate(missing.words)}\n{WORDS.translate(missing.remedy)}")
     for error in broken_commands():
         session.out.warning(error)
     chosen = msgspec.structs.replace(
@@ -79,7 +79,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
             announce=run.printer.announce,
             on_ready=run.ready,
             face=run.face if given.get("web", True) else nullcontext,
-            tell=lambda words: session.out.info(WORDS.tell(words)),
+            tell=lambda words: session.out.info(WORDS.translate(words)),
         )
 
 

@@ -92,12 +92,12 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
             (_("connected"), ngettext("{n} peer", "{n} peers", count).format(n=WORDS.number(count)))
         )
     if member(answer, "writeTrouble"):
-        reason = WORDS.tell(phrase_of(text_member(answer, "writeTrouble", "reason")))
+        reason = WORDS.translate(phrase_of(text_member(answer, "writeTrouble", "reason")))
         rows.append((_("disk"), _("cannot write to disk: {reason}").format(reason=reason)))
     damage = text_member(answer, "damage")
     if damage:
         words = _("damaged: {reason}. Repair it with: lichen fsck --heal")
-        rows.append((_("disk"), words.format(reason=WORDS.tell(phrase_of(damage)))))
+        rows.append((_("disk"), words.format(reason=WORDS.translate(phrase_of(damage)))))
     if pause := pause_words(answer):
         rows.append((_("publishing"), " ".join(pause)))
     elif member(answer, "isGuarded"):
@@ -171,7 +171,7 @@ def _translate(finding: JsonValue) -> JsonValue:
         "verdict": text_member(finding, "verdict"),
         **({"feeds": member(finding, "feeds")} if member(finding, "feeds") else {}),
         **{
-            name: WORDS.tell(
+            name: WORDS.translate(
                 parse_phrase(member(finding, "phrases", name)) or text_member(finding, name)
             )
             for name in ("words", "remedy")

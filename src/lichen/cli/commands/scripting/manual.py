@@ -63,7 +63,7 @@ def man_command(session: Session, topic: tuple[str, ...], folder: Path | None) -
         reason, words = reason_of(error), _("The folder {path} cannot be used: {words}.")
         raise ApiError(
             (Exit.LIMIT if reason == DISK_FULL else Exit.REFUSED).slug,
-            words.format(path=folder, words=WORDS.tell(phrase_of(reason))),
+            words.format(path=folder, words=WORDS.translate(phrase_of(reason))),
         ) from error
     session.out.value({"folder": str(folder), "pages": len(written)}, str(folder))
     session.out.info(_("Next: {command}").format(command=f"man {next(iter(written)).stem}"))

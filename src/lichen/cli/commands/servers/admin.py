@@ -151,7 +151,7 @@ def status_command(session: Session) -> None:
 
 def _quotas(function: Callable[..., None]) -> Callable[..., None]:
     for name, words in reversed(QUOTAS.items()):
-        text = _("Quota: {what}.").format(what=WORDS.tell(words))
+        text = _("Quota: {what}.").format(what=WORDS.translate(words))
         kind = click.IntRange(0, QUOTA_MAX)
         function = click.option(f"--{name}", type=kind, metavar="N", help=text)(function)
     return function

@@ -1,7 +1,7 @@
-"""Whom the viewer follows, blocks and hides: the facts from which every list is chosen.
+"""Whom the viewer follows, blocks and hides. Every list is filtered by this.
 
-Those of the owner come from the running peer, which also knows whom the owner blocks in secret;
-all others from the contacts that are folded so far. Other rooms may hand in a circle of their own.
+The owner's network comes from the running peer, which also knows the owner's private blocks. That
+of anybody else comes from the contacts that are folded so far.
 """
 
 import time
@@ -42,10 +42,10 @@ class Relation(msgspec.Struct, frozen=True):
     theirs: str
 
 
-class Circle(msgspec.Struct, frozen=True, dict=True):
-    """The viewer, and whom the viewer follows and blocks. Nobody follows or blocks oneself.
+class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
+    """The viewer, and whom the viewer follows and blocks. The viewer is never in these sets.
 
-    ``causes``: who else is hidden, by the viewer's ``choices`` or by the blocks of others.
+    ``causes`` says who else is hidden, by the viewer's ``choices`` or by the blocks of others.
     """
 
     viewer: FeedId
@@ -60,22 +60,22 @@ class Circle(msgspec.Struct, frozen=True, dict=True):
 
     @cached_property
     def hidden(self) -> frozenset[FeedId]:
-        """Return whom no list shows: the blocked, the muted, and those whom others hide."""
+        """The feeds that no list shows: blocked, muted, or hidden by the blocks of others."""
         return self.blocks.union(self.causes)
 
     @cached_property
     def hidden_listed(self) -> str:
-        """Return these as a list for SQL."""
+        """``hidden`` as a JSON list for SQL."""
         return as_list(self.hidden)
 
     @cached_property
     def hidden_marked(self) -> str:
-        """Return the same as a list of marks."""
+        """The marks of ``hidden`` as a JSON list for SQL."""
         return as_marks(self.hidden)
 
     @cached_property
     def muted_marks(self) -> frozenset[bytes]:
-        """Return the marks of the muted threads."""
+        """The marks of the muted threads."""
         return frozenset(map(message_mark, self.choices.threads))
 
     def cause_of(
@@ -94,74 +94,64 @@ class Circle(msgspec.Struct, frozen=True, dict=True):
             return Cause(WORD)
         return None
 
-    def showing_all(self) -> "Circle":
-        """Return the circle that hides nothing."""
-        return Circle(self.viewer, self.follows)
+    def showing_all(self) -> "SocialNetwork":
+        """Return a copy that hides nothing."""
+        return SocialNetwork(self.viewer, self.follows)
 
-    def showing(self, feed: FeedId) -> "Circle":
-        """Return the circle for somebody's own page: it hides other people, and nothing else."""
+    def showing(self, feed: FeedId) -> "SocialNetwork":
+        """Return a copy for somebody's own page, which hides only other people."""
         causes = {other: cause for other, cause in self.causes.items() if other != feed}
-        return Circle(self.viewer, self.follows, self.blocks - {feed}, causes=causes)
+        return SocialNetwork(self.viewer, self.follows, self.blocks - {feed}, causes=causes)
 
     @cached_property
     def mine(self) -> frozenset[FeedId]:
-        """Return whose messages a home page is made of: the followed, and the viewer."""
+        """The authors of Home: the viewer and those whom the viewer follows."""
         return self.follows | {self.viewer}
 
     @cached_property
     def mine_marks(self) -> frozenset[int]:
-        """Return the marks of the same."""
+        """The marks of ``mine``."""
         return frozenset(map(feed_mark, self.mine))
 
     @cached_property
-    def mine_marked(self) -> str:
-        """Return these as a list for SQL."""
-        return as_numbers(self.mine_marks)
-
-    @cached_property
     def follows_marks(self) -> frozenset[int]:
-        """Return the marks of whom the viewer follows."""
+        """The marks of ``follows``."""
         return frozenset(map(feed_mark, self.follows))
 
     @cached_property
     def follows_marked(self) -> str:
-        """Return these as a list for SQL."""
+        """The marks of ``follows`` as a JSON list for SQL."""
         return as_numbers(self.follows_marks)
 
     @cached_property
     def follows_listed(self) -> str:
-        """Return whom the viewer follows as a list for SQL."""
+        """``follows`` as a JSON list for SQL."""
         return as_list(self.follows)
 
     @cached_property
     def blocks_listed(self) -> str:
-        """Return whom the viewer blocks as a list for SQL."""
+        """``blocks`` as a JSON list for SQL."""
         return as_list(self.blocks)
 
-    @cached_property
-    def blocks_marked(self) -> str:
-        """Return the same as a list of marks."""
-        return as_marks(self.blocks)
-
     def word_for(self, feed: FeedId) -> str:
-        """Return how the viewer sees a feed, as a ``Relation`` says it."""
+        """Return ``follows``, ``blocks`` or ``none``."""
         if feed in self.follows:
             return "follows"
         return "blocks" if feed in self.blocks else "none"
 
     def steps(self, feed: FeedId) -> int:
-        """Return how far a feed is: 0 the viewer, 1 followed, 2 anybody else."""
+        """Return a feed's distance: 0 for the viewer, 1 if followed, otherwise 2."""
         return 0 if feed == self.viewer else 1 if feed in self.follows else 2
 
 
-_kept: WeakKeyDictionary[Records, tuple[object, Circle]] = WeakKeyDictionary()
-"""The circle of the person whose peer this is, and from what it was made."""
+_kept: WeakKeyDictionary[Records, tuple[object, SocialNetwork]] = WeakKeyDictionary()
+"""Each peer's cached network of its owner, with the state that it was computed from."""
 
 
-def circle_of(store: Records, viewer: FeedId) -> Circle:
-    """Return the circle of a feed; that of a running peer's owner has secret blocks and mutes."""
+def network_of(store: Records, viewer: FeedId) -> SocialNetwork:
+    """Return a feed's network. The owner's includes private blocks and mutes."""
     if viewer != store.own():
-        return read_circle(store, viewer)
+        return read_network(store, viewer)
     relations, facts, now_ms = store.relations(), store.known_facts(), time.time() * 1000
     facts_changes = None if facts is None else facts.changes()
     basis: object = (relations, store.views.changes("contacts"), facts_changes)
@@ -172,16 +162,16 @@ def circle_of(store: Records, viewer: FeedId) -> Circle:
     if facts is not None and facts_changes is not None:
         try:
             choices = parse_choices(facts.all, now_ms)
-        except StoreReadFailed:  # private.db is made anew; public pages go on meanwhile
+        except StoreReadFailed:  # private.db is being rebuilt; public pages go on meanwhile
             basis = None
-    plain = read_circle(store, viewer) if relations is None else _circle(viewer, relations)
+    plain = read_network(store, viewer) if relations is None else _network(viewer, relations)
     blockers = public_blockers(store, (plain.follows | choices.lists) - plain.blocks)
     causes = hidden_people(viewer, plain.follows, choices, blockers)
-    made = Circle(viewer, plain.follows, plain.blocks, choices, causes)
-    # An equal one has its lists for SQL already.
-    circle = kept if kept is not None and kept == made else made
-    _kept[store] = (basis, circle)
-    return circle
+    made = SocialNetwork(viewer, plain.follows, plain.blocks, choices, causes)
+    # An equal one has already cached its lists for SQL.
+    network = kept if kept is not None and kept == made else made
+    _kept[store] = (basis, network)
+    return network
 
 
 def public_blockers(store: Records, sources: Collection[FeedId]) -> dict[FeedId, list[FeedId]]:
@@ -200,18 +190,18 @@ def public_blockers(store: Records, sources: Collection[FeedId]) -> dict[FeedId,
     return found
 
 
-def read_circle(store: Records, viewer: FeedId) -> Circle:
-    """Return the circle of a feed by the contacts folded so far, read anew."""
+def read_network(store: Records, viewer: FeedId) -> SocialNetwork:
+    """Read a feed's network from the contacts that are folded so far."""
     rows = store.views.read(
         "SELECT target, value FROM contacts WHERE source = ? AND target != ? AND value IN (1, -1)",
         (feed_mark(viewer), viewer),
     )
-    return _circle(viewer, {FeedId(str(target)): value for target, value in rows})
+    return _network(viewer, {FeedId(str(target)): value for target, value in rows})
 
 
-def _circle(viewer: FeedId, relations: Mapping[FeedId, SqlValue]) -> Circle:
+def _network(viewer: FeedId, relations: Mapping[FeedId, SqlValue]) -> SocialNetwork:
     others = [(feed, value) for feed, value in relations.items() if feed != viewer]
-    return Circle(
+    return SocialNetwork(
         viewer,
         frozenset(feed for feed, value in others if value == FOLLOWS),
         frozenset(feed for feed, value in others if value == BLOCKS),
@@ -224,17 +214,17 @@ def as_list(ids: Collection[str]) -> str:
 
 
 def as_marks(feeds: Collection[FeedId]) -> str:
-    """Return the marks of feeds as such a list."""
+    """Return the marks of feeds as a JSON list for SQL."""
     return orjson.dumps(sorted(map(feed_mark, feeds))).decode()
 
 
 def as_numbers(marks: Collection[int]) -> str:
-    """Return marks as such a list."""
+    """Return marks as a JSON list for SQL."""
     return orjson.dumps(sorted(marks)).decode()
 
 
 def as_hex(marks: Collection[bytes]) -> str:
-    """Return marks of messages, in this order, as a list from which SQL gets them by ``unhex``."""
+    """Return marks of messages in this order, as a JSON list of hex texts for SQL's ``unhex``."""
     return orjson.dumps([mark.hex() for mark in marks]).decode()
 
 
@@ -244,12 +234,15 @@ def relation_word(value: SqlValue) -> str:
 
 
 def feeds_in(rows: Sequence[Sequence[SqlValue]]) -> frozenset[FeedId]:
-    """Return the feeds in the first column of what was read."""
+    """Return the feeds in the first column of some rows."""
     return frozenset(FeedId(str(row[0])) for row in rows)
 
 
 def feeds_marked(store: Records, marks: Iterable[SqlValue]) -> Iterator[FeedId]:
-    """Yield the feeds that marks stand for, as far as they are in the log."""
+    """Yield the feeds of these marks that are in the log."""
     for mark in marks:
         if isinstance(mark, int) and (feed := store.log.feed_of(mark)) is not None:
             yield feed
+
+
+circle_of = network_of  # its released name
