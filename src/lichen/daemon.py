@@ -1,8 +1,7 @@
-"""Running a peer until it is asked to end, whatever happens to its data directory meanwhile.
+"""Runs a peer until SIGINT, SIGTERM or SIGHUP.
 
-A person, the system or a closed terminal asks it to end (SIGINT, SIGTERM, SIGHUP). A peer that
-steps aside, so that its directory can be healed, is closed whole. Another one is opened afterwards:
-what the directory says then, the publishing guard included, counts as at any start.
+For a repair of its data directory, the peer is closed completely and a new one is opened
+afterwards. That one reads the directory as at any start, including the publishing guard.
 """
 
 import asyncio
@@ -30,12 +29,12 @@ from lichen.store.lock import HEALER_FILE, LOCK_FILE, is_locked
 from lichen.version import __version__
 
 LOCK_POLL_S = 0.1
-"""How often a peer that stepped aside looks whether it may come back."""
+"""How often a peer that stopped for a repair checks whether the directory is free."""
 Face = Callable[[Service], AbstractAsyncContextManager[object]]
 
 
 class Run(msgspec.Struct):
-    """One run of the program: a peer, and those that follow it in the same process."""
+    """One run of the program: a peer, and its successors after repairs."""
 
     home: Home
     apps: Sequence[App]
@@ -47,14 +46,14 @@ class Run(msgspec.Struct):
     _ended: asyncio.Event = msgspec.field(default_factory=asyncio.Event)
 
     async def run(self, settings: Settings) -> None:
-        """Be a peer until asked to end. Raises ApiError when it cannot start."""
+        """Serve until asked to stop. Raises ApiError if the peer cannot start."""
         chosen = settings
         while True:
             service = await self._serve(chosen)
             if not service.is_stepping_aside or not await self._is_free():
                 return
             assert service.listeners is not None, "it was listening"
-            # It is found where it was, and what was set since it started counts, not how it was.
+            # Keep the port, and use the saved settings: they may have changed since the start.
             chosen = msgspec.structs.replace(
                 settings,
                 port=service.listeners.port,
@@ -67,7 +66,7 @@ class Run(msgspec.Struct):
             )
 
     async def _serve(self, chosen: Settings) -> Service:
-        """Open a peer, serve, close it; return it."""
+        """Open a peer, serve, close it and return it."""
         service = Service(self.home, chosen, self.apps, LOCAL_API)
         service.hub.listen(self.announce)
         await self._open(service)
@@ -88,7 +87,7 @@ class Run(msgspec.Struct):
         return service
 
     async def _open(self, service: Service) -> None:
-        """Open the directory; another command that has it is waited for, another peer is not."""
+        """Open the directory. Wait if a command has locked it, but not if a peer has."""
         began, is_told = time.monotonic(), False
         while True:
             try:
@@ -110,7 +109,7 @@ class Run(msgspec.Struct):
             return peer is not None
 
     async def _is_free(self) -> bool:
-        """Wait until nobody heals the directory, nor holds it; False: asked to end meanwhile."""
+        """Wait until the directory is unlocked; return False if asked to stop meanwhile."""
         while any(is_locked(self.home.directory, file) for file in (HEALER_FILE, LOCK_FILE)):
             with suppress(TimeoutError):
                 await asyncio.wait_for(self._ended.wait(), LOCK_POLL_S)
@@ -122,11 +121,11 @@ class Run(msgspec.Struct):
         notify_ready()
 
     def _on_signals(self) -> None:
-        """Hear what asks to end; it counts also while one peer is closed and the next not open."""
+        """Install the signal handlers. They stay active between one peer and the next."""
         loop = asyncio.get_running_loop()
         for number in (signal.SIGINT, signal.SIGTERM):
             loop.add_signal_handler(number, self._end)
-        if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # else it was started with nohup
+        if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # ignored under nohup
             loop.add_signal_handler(signal.SIGHUP, self._end)
 
     def _end(self) -> None:
@@ -137,7 +136,7 @@ class Run(msgspec.Struct):
 
 @asynccontextmanager
 async def _listening(service: Service) -> AsyncIterator[None]:
-    """Listen. The manifest is written only where programs read it: it imports every method."""
+    """Listen. Write the manifest only where programs read it, because it imports every method."""
     if service.settings.ssb_folder is None and not is_ssb_folder(service.home.directory):
         await service.listen()
         yield
@@ -158,10 +157,10 @@ def run_service(
     face: Face = nullcontext,
     tell: Callable[[str], None] = lambda _words: None,
 ) -> int:
-    """Run a peer until it is asked to end. Returns the exit code.
+    """Run a peer until it is asked to stop, and return the exit code.
 
-    ``face`` is entered once the peer is serving, and left before it closes. ``tell`` is told what
-    is waited for before it can start. Raises ApiError when it cannot.
+    ``face`` is entered once the peer is serving, and left before it closes. ``tell`` receives a
+    message if the start has to wait for a lock. Raises ApiError if the peer cannot start.
     """
     asyncio.run(Run(home, apps, announce, on_ready, face, tell).run(settings))
     return 0

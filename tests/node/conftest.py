@@ -1,4 +1,4 @@
-"""Peers that really run: on a directory of their own, listening on 127.0.0.1 only."""
+"""Fixtures for real peers, each in its own directory and listening only on 127.0.0.1."""
 
 import asyncio
 import json
@@ -23,7 +23,7 @@ from lichen.node.home import Home, Settings, make_private_directory, write_secre
 from lichen.node.service import Service
 
 WAIT_S_MAX = 30.0
-"""Nothing here takes long; what takes longer than this does not come at all."""
+"""The timeout of every wait; nothing here should take nearly as long."""
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 OpenClient = Callable[..., AbstractAsyncContextManager[SocketClient | OfflineClient]]
@@ -31,7 +31,7 @@ OpenClient = Callable[..., AbstractAsyncContextManager[SocketClient | OfflineCli
 
 @pytest.fixture(autouse=True)
 def umask() -> Iterator[None]:
-    """Put back the umask that a service sets for its process."""
+    """Restore the umask that a service sets for its process."""
     before = os.umask(0o022)
     yield
     os.umask(before)
@@ -39,7 +39,7 @@ def umask() -> Iterator[None]:
 
 @pytest.fixture(scope="session")
 def until() -> Callable[..., Any]:
-    """Wait, without blocking the loop, until something is true, and return that."""
+    """Poll a condition without blocking the loop, and return its first true result."""
 
     async def wait(is_so: Callable[[], Any]) -> Any:
         deadline = time.monotonic() + WAIT_S_MAX
@@ -57,7 +57,7 @@ def until() -> Callable[..., Any]:
 
 @pytest.fixture
 def open_peer(tmp_path: Path) -> OpenPeer:
-    """Run a peer in this process, by name: the directory of that name is its own."""
+    """Run a peer in this process, in a directory of the given name."""
 
     @asynccontextmanager
     async def open_it(
@@ -87,7 +87,7 @@ def open_peer(tmp_path: Path) -> OpenPeer:
 
 @pytest.fixture
 def open_calls(tmp_path: Path) -> OpenClient:
-    """Open a client of the directory of a name, as local programs do."""
+    """Open a client of the named directory, as local programs do."""
 
     @asynccontextmanager
     async def open_it(name: str = "peer") -> AsyncIterator[Any]:
@@ -100,7 +100,7 @@ def open_calls(tmp_path: Path) -> OpenClient:
 
 @pytest.fixture(scope="session")
 def link_up(until: Callable[..., Any]) -> Callable[..., Any]:
-    """Let one peer dial another, and return once both know."""
+    """Let one peer dial another, and wait until both are connected."""
 
     async def connect(one: Service, other: Service) -> None:
         client = OfflineClient(one)
@@ -112,7 +112,7 @@ def link_up(until: Callable[..., Any]) -> Callable[..., Any]:
 
 
 class Author(SignedFeed):
-    """Somebody with a key who writes messages, also wrong ones."""
+    """A feed with its key, for writing valid and invalid messages."""
 
     def __init__(self, seed: int) -> None:
         super().__init__(generate_identity(seed.to_bytes(32, "big")))
@@ -125,7 +125,7 @@ class Author(SignedFeed):
         return self.after(first)
 
     def on_another_machine(self, sequence: int) -> "Author":
-        """Return the same key where nothing after ``sequence`` is known."""
+        """Return a copy of this author that knows nothing after ``sequence``."""
         other = Author(0)
         other.identity, other.id = self.identity, self.id
         other.messages = self.messages[:sequence]
@@ -134,12 +134,12 @@ class Author(SignedFeed):
 
 @pytest.fixture(scope="session")
 def author() -> Callable[[int], Author]:
-    """Make somebody from a number."""
+    """Create an author from a seed number."""
     return Author
 
 
 class Process:
-    """A peer as a process of its own, as a person starts it."""
+    """A peer in its own process, started from the command line."""
 
     def __init__(self, directory: Path, *arguments: str) -> None:
         self.home = Home(directory)
@@ -154,7 +154,7 @@ class Process:
         self.started: dict[str, Any] = {}
 
     def wait_started(self) -> "Process":
-        """Wait for the line that says where it can be reached."""
+        """Wait for the line with its addresses."""
         deadline = time.monotonic() + WAIT_S_MAX
         while b"\n" not in (told := self.out.read_bytes()):
             assert self.popen.poll() is None, self.err.read_text()
@@ -172,7 +172,7 @@ class Process:
         return str(self.started["addresses"][0])
 
     def end(self) -> None:
-        """End it by force, if it has not ended."""
+        """Kill it if it is still running."""
         if self.popen.poll() is None:
             self.popen.kill()
         self.popen.wait(WAIT_S_MAX)
@@ -185,7 +185,7 @@ def process() -> type[Process]:
 
 @pytest.fixture
 def start(tmp_path: Path) -> Iterator[Callable[..., Process]]:
-    """Start peers as processes; they are killed in the end."""
+    """Start peers as processes, and kill them after the test."""
     started: list[Process] = []
 
     def start_it(name: str = "peer", *arguments: str) -> Process:

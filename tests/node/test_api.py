@@ -1,4 +1,4 @@
-"""What local programs may call: every method, over the socket and without a running peer."""
+"""Every method of the local API, over the socket and without a running peer."""
 
 import asyncio
 import json

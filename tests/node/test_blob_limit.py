@@ -1,4 +1,4 @@
-"""The setting ``blob_limit``: larger files are attached, fetched and opened only where it says."""
+"""The setting ``blob_limit``: larger files are attached and fetched only if it is raised."""
 
 import asyncio
 from typing import Any

@@ -1,4 +1,4 @@
-"""Room for blobs in a running peer: what comes from afar goes, what is one's own never does."""
+"""The blob quota in a running peer: distant blobs are evicted, own ones never."""
 
 import asyncio
 import random
@@ -71,7 +71,7 @@ def test_blobs_of_others_make_room_and_own_ones_never(
                 theirs[0]: "pinned",
                 **dict.fromkeys(theirs[1:], "followed"),
             }
-            # A further one comes, and there is room for five.
+            # Another one arrives, and the quota fits five.
             bert.store.local.set_setting("blob_quota", 5 * SIZE + 1000)
             theirs.append(await post(anna))
             await until(lambda: bert.store.log.received(anna.keyring.id) == 5)
@@ -79,7 +79,7 @@ def test_blobs_of_others_make_room_and_own_ones_never(
             await until(lambda: bert.store.blobs.total_bytes <= quota_of(bert.context))
             kept = set(bert.store.blobs.sizes())
             assert {own, private, added, theirs[0], theirs[-1]} == kept
-            # Where nothing may go, nothing goes.
+            # Protected blobs stay, even over the quota.
             await bert.blob_quota.change(1)
             assert set(bert.store.blobs.sizes()) == {own, private, added, theirs[0]}
             assert await bert.blob_quota.evict() == 0

@@ -40,7 +40,7 @@ async def befriend(*peers: Service) -> None:
 
 
 def keep(peer: Service, data: bytes) -> BlobId:
-    """Have a blob lie there from the start, without a push."""
+    """Store a blob without pushing it."""
     return peer.store.blobs.add(data, BLOB_BYTES_MAX)
 
 

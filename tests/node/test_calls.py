@@ -1,4 +1,4 @@
-"""Calls that fail, are broken off, or are too many: what is told, and what is left behind."""
+"""Calls that fail, are aborted or exceed the limit: their errors and what they leave behind."""
 
 import asyncio
 import gc

@@ -1,6 +1,6 @@
-"""A private text that is looked for everywhere: it lies in private.db, and is told to its owner.
+"""A canary text must appear only in private.db and in answers to its owner.
 
-Every method, page and command is found by listing them, so that new ones are asked, too.
+Methods, pages and commands are enumerated, so that new ones are covered, too.
 """
 
 import asyncio
@@ -47,21 +47,21 @@ from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceive
 FRIEND = generate_identity(b"\2" * 32)
 STRANGER = generate_identity(b"\3" * 32)
 ENEMY = generate_identity(b"\4" * 32).id
-"""Whom the owner blocks in secret."""
+"""A feed that the owner blocks privately."""
 CANARY = "xylophone-canary"
 LOUD = "for-everybody"
 READ_BYTES = 1 << 16
 OPEN_CALLS = 4
 TELLING = ("private.", "groups.")
-"""How the methods begin that are asked for private messages."""
+"""The prefixes of the methods that are meant to return private messages."""
 QUERIES = {"query.read", "backlinks.read", "links2.read"}
 """These decrypt without being asked, as in ssb-server: but only a ``.box``, none with a channel,
 and no fact, group key, deal, private block or private name."""
 LETTER = "zither-letter"
-"""Stands in the one private message that they may give."""
+"""The text of the one private message that they may return."""
 PRIVATE_PAGES = ("/private", "/groups")
 ENDLESS = {"lichen.hear", "lichen.stepAside"}
-"""Methods that go on for ever, or end the peer."""
+"""Methods that never end, or that stop the peer."""
 ENDLESS |= {"blobs.changes", "gossip.changes", "replicate.changes"}
 ENDLESS |= {"blobs.createWants", "friends.stream", "createSequenceStream"}
 FOR_PEERS = {"whoami", "manifest", "createHistoryStream"}
@@ -72,7 +72,7 @@ NO_DATA = {"service", "demo", "start", "open", "lab"}
 
 
 class Texts:
-    """Keeps whole private messages, as an app may do."""
+    """A view that stores whole private messages, as an app's may."""
 
     name = "texts"
     version = 1
@@ -99,7 +99,7 @@ def holding(folder: Path) -> set[str]:
 
 
 async def write_some(service: Service) -> tuple[str, str]:
-    """Write a private message and receive another one; return key and private text of the first."""
+    """Write a private message and receive one; return the key and ciphertext of the first."""
     own = service.keyring.id
     await service.publish([{"type": "contact", "contact": FRIEND.id, "following": True}])
     await service.publish([{"type": "post", "text": LOUD}])
@@ -183,7 +183,7 @@ def calls_of_all(service: Service, key: str, text: str) -> list[tuple[str, CallK
 
 
 async def ask_everything(service: Service, key: str) -> dict[str, str]:
-    """Call every method as programs do that do not ask for private messages."""
+    """Call every method like a program that does not ask for private messages."""
     client, answers = OfflineClient(service), {}
     own: Any = service.keyring.id
     arguments: list[Any] = [None, own, key, {"id": own}, {"id": key}, {"type": "post"}]
@@ -330,7 +330,7 @@ def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -
 
 
 def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
-    """Yield every command that works on a data directory, by its words."""
+    """Yield the path of every command that works on a data directory."""
     context = click.Context(group)
     for name in group.list_commands(context):
         found = group.get_command(context, name)

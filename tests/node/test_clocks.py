@@ -1,4 +1,4 @@
-"""A peer whose clock was wrong: what it writes then, how its log is read, what the doctor finds."""
+"""A peer with a wrong clock: what it publishes, how its log is read, what the doctor finds."""
 
 import asyncio
 import time
@@ -17,7 +17,7 @@ YEAR_S = 365 * 86_400
 
 
 class Clock:
-    """The clock of this machine, so many seconds beside the real one."""
+    """The wall clock, with an adjustable offset in seconds."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.ahead_s = 0.0
@@ -35,7 +35,7 @@ def post(text: str) -> dict[str, str]:
 
 
 def written(somebody: Any, claimed_ms: float) -> RawMessage:
-    """Return the first message of somebody, who claims a time."""
+    """Return an author's first message, with a claimed time."""
     data = b'{"type":"post","text":"x"}'
     made = ClassicFormat().create(data, somebody.identity, None, claimed_ms)
     return RawMessage(made.author, made.sequence, made.data)
@@ -69,7 +69,7 @@ def test_one_post_under_a_wrong_clock_does_not_date_what_follows(
             received = [item["timestamp"] for item in items]
             assert received == sorted(set(received))
             assert received[-1] <= clock.real() * 1000 + 1
-            # Programs go on from the time they were told last, be it as it was or as it is.
+            # Programs resume from the last time they received, whether corrected or not.
             for last in (ahead, items[1]):
                 assert texts(await read(gt=last["timestamp"])) == ["right", "and later"]
                 assert texts(await read(lt=last["timestamp"])) == ["before"]

@@ -1,7 +1,7 @@
-"""One list of events, one list of effects: what real peers lived through is played again.
+"""Replays the recorded events of real peers, which must give the same effects.
 
-Peers run on loopback with a core that writes everything down. A fresh core must go the same way,
-and so must a peer of the lab, whose links, log, blobs and pipes report what the real ones did.
+Peers run on loopback with a recording core. A fresh core must behave identically, and so must a lab
+peer, whose links, log, blobs and pipes report what the real ones did.
 """
 
 import asyncio
@@ -49,7 +49,7 @@ def follow(feed: str) -> dict[str, Any]:
 
 @pytest.fixture
 def recorded(monkeypatch: pytest.MonkeyPatch) -> list[Recorder]:
-    """Give every peer that is opened a core that writes down; return these cores."""
+    """Give every opened peer a recording core, and return these cores."""
     cores: list[Recorder] = []
     stores: list[Store] = []
     open_store = Store.open
@@ -81,7 +81,7 @@ def recorded(monkeypatch: pytest.MonkeyPatch) -> list[Recorder]:
 
 
 class Stranger:
-    """A scripted peer: it says what a test tells it to say."""
+    """A peer that sends what the test scripts."""
 
     def __init__(self, peer: Any, identity: Identity | None = None) -> None:
         self.heard: list[Any] = []
@@ -123,7 +123,7 @@ class Stranger:
         return found
 
     def call(self, name: str) -> Any:
-        """Return a call of the peer's that was not taken yet."""
+        """Return a call from the peer that was not handled yet."""
         for event in self.heard:
             if isinstance(event, CallReceived) and event.name[0] == name:
                 self.heard.remove(event)
@@ -135,7 +135,7 @@ class Stranger:
 
 
 def check(cores: list[Recorder]) -> list[Compared]:
-    """Play every recording again, written down and read back, in a bare core and in the lab."""
+    """Serialise and parse every recording, and replay it in a bare core and in the lab."""
     compared = []
     for core in cores:
         recording = core.recording()
@@ -147,7 +147,7 @@ def check(cores: list[Recorder]) -> list[Compared]:
 
 
 def kinds(core: Recorder) -> Counter[str]:
-    """Return how often each kind of event and effect stands in a recording."""
+    """Count the events and effects of a recording by kind."""
     steps = core.recording().steps
     told = Counter(str(step.event["is"]) for step in steps)
     return told + Counter(str(effect["is"]) for step in steps for effect in step.effects)

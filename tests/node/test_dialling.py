@@ -1,4 +1,4 @@
-"""Dialling: every part of an address has its chance, and of all links one remains."""
+"""Dialling: every part of an address is tried, and one link remains."""
 
 import asyncio
 import socket
@@ -26,7 +26,7 @@ ONION = "juhanurmihxlp77nkq76byazcldy2hlmovfu2epvl5ankdibsot4csyd.onion"
 
 
 def live(story: Coroutine[Any, Any, None]) -> None:
-    """Run a story to its end; one that hangs has none."""
+    """Run a coroutine with a timeout."""
     asyncio.run(asyncio.wait_for(story, WAIT_S_MAX))
 
 
@@ -36,7 +36,7 @@ def part(host: str, port: int, key: str) -> str:
 
 @pytest.fixture
 def silent() -> Iterator[int]:
-    """Return a port where connections are taken and nothing is ever said."""
+    """Return a port that accepts connections and never answers."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         yield server.getsockname()[1]
 
@@ -50,7 +50,7 @@ def refused() -> int:
 
 @asynccontextmanager
 async def babbler() -> AsyncIterator[int]:
-    """Listen like something else than a peer, which answers faster than one."""
+    """Run a server that is not a peer, and answers faster than one."""
 
     def answer(_reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(b"HTTP/1.1 400 Bad Request\r\n\r\n" * 10)
@@ -63,7 +63,7 @@ async def babbler() -> AsyncIterator[int]:
 
 @pytest.fixture
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Have a test wait for ever, in place of taking a time-out for an answer."""
+    """Raise the timeouts, so that a test cannot pass by timing out."""
     for name in ("DIAL_S_MAX", "HANDSHAKE_S_MAX"):
         monkeypatch.setattr(limits, name, 1000.0)
 

@@ -1,4 +1,4 @@
-"""The two doors: the port, for peers and one's own programs, and the local socket, for programs."""
+"""The listeners: the port, for peers and own programs, and the local socket."""
 
 import asyncio
 import socket

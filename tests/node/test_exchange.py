@@ -1,4 +1,4 @@
-"""Two peers of flesh and blood: durable before told, guarded before published."""
+"""Two real peers: messages are durable before they are sent, and the guard precedes publishing."""
 
 import asyncio
 import threading
@@ -33,7 +33,7 @@ def test_both_hear_what_either_writes(open_peer: OpenPeer, link_up: LinkUp, unti
             for one, other in ((anna, bert), (bert, anna)):
                 await one.publish([POST] * 300)
                 await one.publish([follow(other)])
-                # Else each would decline the other at first, and remember no clock of it.
+                # Otherwise each would decline the other at first, and save no clock of it.
                 await until(lambda one=one: one.shell.core.snapshot().feeds_wanted == 2)
             await link_up(anna, bert)
             for one, other in ((anna, bert), (bert, anna)):
@@ -147,7 +147,7 @@ def test_message_whose_program_has_gone_is_told_all_the_same(
 
 @pytest.fixture
 def hurry(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let the guard wait less for news of the own feed."""
+    """Shorten the guard's wait for the own feed."""
     assert gossip_limits.GUARD_QUIET_S == own_feed.GUARD_QUIET_S > 1
     monkeypatch.setattr(own_feed, "GUARD_QUIET_S", 0.2)
 

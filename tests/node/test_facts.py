@@ -1,4 +1,4 @@
-"""Facts of the person: the newest counts, in any order, and nobody else's."""
+"""Facts: the newest wins in any order, and only the owner's count."""
 
 import json
 import random

@@ -1,7 +1,7 @@
-"""A disk that is really full, a folder that cannot be written: told in words, and nothing is lost.
+"""A full disk and a read-only folder give clear errors and lose nothing.
 
-A peer of this program, web app included, lives on a disk of a few megabytes that this test mounts
-where nobody else sees it; that needs root on Linux.
+A peer with its web app runs on a disk of a few megabytes, which this test mounts in a private
+namespace. That needs root on Linux.
 """
 
 import os

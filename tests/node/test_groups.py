@@ -1,4 +1,4 @@
-"""Private groups between peers that really run: begun, joined, written to, left, and restored."""
+"""Private groups between real peers: creating, joining, publishing, leaving and restoring."""
 
 import asyncio
 import functools
@@ -117,7 +117,7 @@ async def test_a_group_that_is_not_known_is_refused_with_a_reason(open_peer: Ope
 
 
 async def copy_own_feed(one: Service, other: Service) -> None:
-    """Give a peer what another one with the same key has written, and nothing else."""
+    """Copy only the own feed to another peer with the same key."""
     feed = one.store.log.run(one.keyring.id, 1, one.store.log.received(one.keyring.id), 1 << 20)
     raw = [other.format.parse(each.data) for each in feed]
     result = await asyncio.wrap_future(
@@ -272,7 +272,7 @@ async def test_a_crash_between_joining_and_reading_old_messages_loses_nothing(
             await asyncio.wrap_future(bob.store.rebuild(["private", "groups"]))
             await until(lambda: said.key in listed(bob))
             await until(lambda: peer_of(bob).groups.all()[0].members == (ADA.id, BOB.id))
-        # What a damaged file is replaced by: nothing.
+        # A damaged file is replaced by an empty one.
         delete_database(bob.home.directory / PRIVATE_FILE)
         async with open_peer("bob", identity=BOB) as bob:
             await until(lambda: said.key in listed(bob))

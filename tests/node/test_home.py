@@ -1,4 +1,4 @@
-"""The data directory and the secret file: found, made, and refused in words."""
+"""The data directory and the secret file: finding, creating and refusing them."""
 
 import base64
 import errno
@@ -70,7 +70,7 @@ def test_socket_lies_inside_unless_its_path_is_too_long(
 
 @pytest.fixture
 def fat(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """Return a folder on a disk that knows no permissions and no links: all can read all."""
+    """Return a folder on a simulated FAT disk: no links, and everything is readable."""
 
     def refuse(*_paths: object) -> None:
         raise PermissionError(errno.EPERM, "Operation not permitted")

@@ -1,4 +1,4 @@
-"""Bringing a log in from a file: verified, counted, and kept as far as the file could be read."""
+"""Importing a log from a file: messages are verified, counted, and stored up to any damage."""
 
 import asyncio
 import gzip
@@ -38,12 +38,12 @@ async def import_lines(calls: Any, path: Path, lines: list[bytes], **options: An
 
 async def collect(source: AsyncIterator[Any], told: list[Any]) -> None:
     async for item in source:
-        told.append(item)  # noqa: PERF401 (what came before a fault counts)
+        told.append(item)  # noqa: PERF401 (items before an error count)
 
 
 @pytest.fixture(autouse=True, params=["here", "elsewhere"])
 def chaining(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each of these is so whether another process takes the lines apart, or this one."""
+    """Run each test with lines parsed in this process, and in another one."""
     start = Chainer.start
 
     def start_and_wait(chainer: Chainer) -> None:

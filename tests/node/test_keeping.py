@@ -1,4 +1,4 @@
-"""Keeping beside a running peer, and a peer whose log was healed: others give the rest again."""
+"""Maintenance of a running peer, and fetching lost messages again after a repair."""
 
 import asyncio
 from collections.abc import Callable
@@ -75,7 +75,7 @@ def test_beside_a_running_peer(open_peer: OpenPeer, tmp_path: Path) -> None:
 
 
 def test_a_log_that_was_deleted_under_its_peer(open_peer: OpenPeer, tmp_path: Path) -> None:
-    """The peer still has it: nothing may make it close the file."""
+    """The peer still has the file open, and nothing may make it close it."""
 
     async def run() -> None:
         home = tmp_path / "peer"
@@ -134,7 +134,7 @@ def test_what_a_check_or_the_doctor_finds_is_remembered(
 def test_an_address_of_nobody_is_dialled_in_vain(
     open_peer: OpenPeer, until: Callable[..., Any]
 ) -> None:
-    """The disk has changed the id beside it: that is told as any other dial that fails."""
+    """The disk has corrupted its id; that is reported like any failed dial."""
 
     async def run() -> None:
         async with open_peer(listens=False) as peer:
@@ -192,7 +192,7 @@ def test_healed_feed_comes_again_from_a_peer(
 def test_a_message_that_the_disk_has_changed_is_given_to_nobody(
     open_peer: OpenPeer, link_up: Callable[..., Any], until: Callable[..., Any], tmp_path: Path
 ) -> None:
-    """It reads like a message: a peer that was given it would blame us."""
+    """It still parses, and a peer that received it would blame us."""
 
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:
@@ -212,7 +212,7 @@ def test_a_message_that_the_disk_has_changed_is_given_to_nobody(
 def test_own_feed_healed_or_restored_publishes_after_peers_were_asked(
     open_peer: OpenPeer, link_up: Callable[..., Any], until: Callable[..., Any], tmp_path: Path
 ) -> None:
-    """What was published after the backup comes back from a peer, and the feed goes on from it."""
+    """Messages published after the backup return from a peer, and the feed continues."""
 
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:

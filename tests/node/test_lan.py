@@ -1,4 +1,4 @@
-"""The local network, on loopback: hearing, announcing, and doing neither."""
+"""Discovery on the local network, tested on loopback: listening, announcing, and neither."""
 
 import asyncio
 import socket

@@ -1,4 +1,4 @@
-"""What a process does not need, it does not import."""
+"""A process imports only what it needs."""
 
 import subprocess
 import sys

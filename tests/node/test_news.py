@@ -1,4 +1,4 @@
-"""What a peer tells of itself: the hub's notices, and the doctor's findings."""
+"""What a peer reports about itself: the hub's notices, and the doctor's findings."""
 
 import asyncio
 import time
@@ -41,7 +41,7 @@ def test_slow_listener_loses_the_oldest_and_slows_nobody() -> None:
 
 
 async def told() -> None:
-    """Let the loop come to what was put behind the live streams."""
+    """Let the loop deliver the notices that are scheduled after the live streams."""
     await asyncio.sleep(0)
 
 

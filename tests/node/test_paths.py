@@ -1,4 +1,4 @@
-"""Ids as segments of a path, and back."""
+"""Converting ids to path segments and back."""
 
 import pytest
 from hypothesis import given

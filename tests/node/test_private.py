@@ -1,4 +1,4 @@
-"""Private messages: written, sealed for some people, and opened for the owner alone."""
+"""Private messages: publishing, encrypting for recipients, and decrypting only for the owner."""
 
 import asyncio
 import functools
@@ -87,7 +87,7 @@ OpenLetters = Callable[..., Any]
 
 
 def in_loop(test: Callable[..., Any]) -> Callable[..., None]:
-    """Run a test that waits."""
+    """Run an async test."""
 
     @functools.wraps(test)
     def run(**fixtures: Any) -> None:
@@ -362,7 +362,7 @@ async def test_a_secret_block_counts_here_and_is_told_to_nobody(
         assert peer.relation(blocked) == -1
         assert peer.relation(followed) == 1
         assert circle_of(peer, own) == Circle(own, frozenset({followed}), frozenset({blocked}))
-        # What is said to others as well is no fact that one keeps for oneself.
+        # A contact that others can also read is not a private contact.
         await service.publish([{**block, "contact": OTHERS[2], "recps": [own, OTHERS[3]]}])
         assert peer.relation(OTHERS[2]) is None
         await asyncio.wrap_future(service.store.wait_folded("private"))

@@ -1,4 +1,4 @@
-"""Programs that apps run: what they may do, and what ends them."""
+"""External programs that apps run, and their limits."""
 
 import asyncio
 import gc
@@ -25,7 +25,7 @@ def test_it_gets_what_it_reads_and_gives_what_it_writes(tmp_path: Path) -> None:
 
 def test_it_need_not_read_everything(caplog: pytest.LogCaptureFixture) -> None:
     assert asyncio.run(run_limited(["true"], data=b"x" * (1 << 22))).code == 0
-    gc.collect()  # asyncio then logs the errors that nobody took
+    gc.collect()  # asyncio then logs unretrieved errors
     assert caplog.records == []
 
 
@@ -67,7 +67,7 @@ def test_what_it_started_ends_with_a_caller_who_gives_up(tmp_path: Path, turns: 
         work = asyncio.create_task(run_limited(["sh", "-c", f"sleep 600 & echo $! > {told}; wait"]))
         for _ in range(turns):
             await asyncio.sleep(0)
-        _wait_for_text(told)  # holds the loop: after two turns it is still connecting the pipes
+        _wait_for_text(told)  # blocks the loop while it is still connecting the pipes
         work.cancel()
         with pytest.raises(asyncio.CancelledError):
             await work
@@ -85,7 +85,7 @@ def _is_running(pid: int) -> bool:
         os.kill(pid, 0)
     except ProcessLookupError:
         return False
-    try:  # whoever takes care of orphans may be slow
+    try:  # the process that reaps orphans may be slow
         return Path(f"/proc/{pid}/stat").read_text().split()[2] != "Z"
     except OSError:
         return False

@@ -1,4 +1,4 @@
-"""How fast a peer catches up, by a clock that a test sets."""
+"""The rate of catching up, with a fake clock."""
 
 from lichen.node.progress import BEHIND_MIN, RATE_S_MIN, SAMPLE_S, SAMPLES_MAX, Pace
 

@@ -1,4 +1,4 @@
-"""Why connections end is told in words: no slug of the code lacks them."""
+"""Every close reason in the source has a description."""
 
 import ast
 from collections.abc import Iterator
@@ -9,7 +9,7 @@ from lichen.node.net.failures import FAILURES
 
 SOURCE = Path(lichen.__file__).parent
 ENDS = {"RemoteProtocolError": 0, "doom": 1, "close": 1, "abort": 0, "_fail": 0}
-"""What ends a connection, and which argument is the reason; a link's ``close`` has only that."""
+"""The calls that close a connection, with the position of their reason argument."""
 
 
 def reasons_in(module: ast.Module) -> Iterator[str]:

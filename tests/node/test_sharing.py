@@ -1,4 +1,4 @@
-"""Two commands on one data directory without a running peer: one has it, and the other one asks."""
+"""Two commands on one data directory without a running peer: one has the lock, the other not."""
 
 import asyncio
 from collections.abc import Callable, Iterator

@@ -1,4 +1,4 @@
-"""Signals: whatever asks a peer to end lets it end cleanly."""
+"""Every stop signal shuts a peer down cleanly."""
 
 import signal
 from collections.abc import Callable

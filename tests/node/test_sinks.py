@@ -1,4 +1,4 @@
-"""Methods that take a stream from a program: everything arrives, and nobody is drowned."""
+"""Sink methods: every item arrives, with back-pressure."""
 
 import asyncio
 import socket
@@ -17,7 +17,7 @@ Until = Callable[..., Any]
 
 
 class Program:
-    """A program on the local socket that sends as fast as it is let."""
+    """A program on the local socket that sends as fast as it can."""
 
     def __init__(self, path: str) -> None:
         self.connection = Connection.plain()

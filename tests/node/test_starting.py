@@ -1,4 +1,4 @@
-"""Starting a peer: what is refused in words, what survives, what is distrusted."""
+"""Starting a peer: what is refused, what survives a restart, and what is distrusted."""
 
 import asyncio
 import os
@@ -78,7 +78,7 @@ for _ in range(20):
 
 
 async def refusal(open_peer: OpenPeer, *arguments: Any, **settings: Any) -> ApiError:
-    """Return the fault with which a peer does not start."""
+    """Return the error that prevents a peer from starting."""
     with pytest.raises(ApiError) as refused:
         async with open_peer(*arguments, **settings):
             raise AssertionError("it starts")

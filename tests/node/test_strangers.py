@@ -1,4 +1,4 @@
-"""Which files a real peer gives to strangers, and which private files it keeps."""
+"""Which files a real peer serves to strangers, and which private files it retains."""
 
 import asyncio
 import os

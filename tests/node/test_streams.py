@@ -172,7 +172,7 @@ def test_slow_reader_stops_the_link_and_not_the_memory(
 
 
 class Program:
-    """A program on the local socket that reads only when it is told to."""
+    """A program on the local socket that reads only on request."""
 
     def __init__(self, path: str) -> None:
         self.connection = Connection.plain()

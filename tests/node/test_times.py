@@ -1,4 +1,4 @@
-"""The reader of typed dates, times and zones."""
+"""Parsing typed dates, times and zones."""
 
 import datetime as dt
 from importlib.resources import files

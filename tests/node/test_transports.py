@@ -1,4 +1,4 @@
-"""The table of transports: who dials which part of an address, and what is told if nobody does."""
+"""The table of transports: which one dials which part of an address, and the error if none."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What a call or a form says when the disk refuses a local change is what happens."""
+"""When the disk refuses a local change, calls and forms report what really happens."""
 
 import asyncio
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""On a slow line, messages wait in the peer, where a note can take them back."""
+"""On a slow link, messages queue in the peer, where an EBT note can still cancel them."""
 
 import asyncio
 import socket

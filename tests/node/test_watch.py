@@ -1,4 +1,4 @@
-"""What the peer notices of its machine: standstill, another network, a clock that was set."""
+"""The network monitor: sleep, a changed network, and a clock that was set."""
 
 import asyncio
 import socket
@@ -38,7 +38,7 @@ def machine(monkeypatch: pytest.MonkeyPatch) -> Machine:
 
 
 def watch_over(machine: Machine) -> NetworkMonitor:
-    """Return a watch that has looked once."""
+    """Return a monitor that has checked once."""
     seen = NetworkMonitor(machine.told.append, list)
     seen.look()
     assert machine.told == []
@@ -46,7 +46,7 @@ def watch_over(machine: Machine) -> NetworkMonitor:
 
 
 def look_after(machine: Machine, **passed: float) -> list[events.Event]:
-    """Return what is told after so much time."""
+    """Return the events that are reported after some time."""
     seen = watch_over(machine)
     machine.pass_time(**passed)
     seen.look()

@@ -1,1 +1,1 @@
-"""It runs for real: sockets, timers, keys, the local API."""
+"""The peer runtime: sockets, timers, keys."""

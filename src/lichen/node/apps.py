@@ -1,4 +1,4 @@
-"""The apps of a peer together: no name stands for two things, and what was left out is known."""
+"""The set of a peer's apps: name clashes, apps that failed to load, and background work."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 LICHEN = "lichen"
-"""Whose the names are that no app brings."""
+"""The owner of names that belong to no app."""
 METHOD = N_("method")
 PAGE = N_("page")
 Name = tuple[str, str]
-"""What has a name, in a phrase, and the name."""
+"""The kind of thing that is named, as a phrase, and its name."""
 
 _MADE = re.compile(
     r"CREATE\s+(?:UNIQUE\s+|VIRTUAL\s+)?(?:TABLE|INDEX)\s+(?:IF\s+NOT\s+EXISTS\s+)?(\w+)",
@@ -29,36 +29,36 @@ _MADE = re.compile(
 
 
 class LeftOut(msgspec.Struct, frozen=True):
-    """An installed app that could not be loaded: what is so, and what to do, in phrases."""
+    """An installed app that could not be loaded, with the problem and its remedy as phrases."""
 
     package: str
     words: str
     remedy: str
 
 
-class Apps(tuple[App, ...]):  # noqa: SLOT001 (a tuple can have none)
-    """Every app of a peer, and those that it has to do without."""
+class Apps(tuple[App, ...]):  # noqa: SLOT001 (a tuple subclass cannot have slots)
+    """The loaded apps of a peer; ``left_out`` has those that failed to load."""
 
     left_out: tuple[LeftOut, ...]
 
     def __new__(cls, apps: Iterable[App], left_out: Iterable[LeftOut] = ()) -> Self:
-        """Keep both."""
+        """Create the tuple."""
         made = super().__new__(cls, apps)
         made.left_out = tuple(left_out)
         return made
 
 
 def left_out_of(service: "Service") -> tuple[LeftOut, ...]:
-    """Return the apps that a peer has to do without."""
+    """Return the apps that failed to load."""
     return service.apps.left_out if isinstance(service.apps, Apps) else ()
 
 
 def failed_folds(service: "Service") -> Iterator[tuple[str, str]]:
-    """Yield for each view that lacks messages what is so, and what to do, in phrases."""
+    """Yield a problem and a remedy, as phrases, for each view that failed on some messages."""
     owners = {
         view.name: app.name for app in service.apps for view in (*app.views, *app.private_views)
     }
-    with suppress(StoreError):  # damaged views are made anew
+    with suppress(StoreError):  # damaged views are rebuilt
         for each in service.store.views.set_aside():
             words = N_many(
                 "The view {view} of {app} failed on {n} message ({fault}) and does not show it.",
@@ -79,7 +79,7 @@ def failed_folds(service: "Service") -> Iterator[tuple[str, str]]:
 def check_names(
     apps: Iterable[App], methods: Mapping[str, Method], taken: Iterable[Name] = ()
 ) -> None:
-    """See that no two apps use one name, nor one that the peer has. Raises ApiError.
+    """Raise ApiError if two apps, or an app and Lichen, use the same name.
 
     ``methods`` and ``taken`` are Lichen's own methods and other names.
     """

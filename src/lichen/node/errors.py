@@ -1,7 +1,6 @@
-"""Faults that a person or a local program caused or can mend, in words, with the next step.
+"""``ApiError``: an error that the user or a local program can act on.
 
-Every fault has a slug, which also decides the exit code of the command line; the table below is
-the one documented in ``lichen help exit-codes``.
+Its slug also sets the exit code of a command, as documented in ``lichen help exit-codes``.
 """
 
 from collections.abc import Iterator
@@ -54,10 +53,11 @@ EXIT_CODES: dict[str, int] = {
 
 
 class ApiError(Exception):
-    """A fault of a local call: ``slug`` for programs, ``message`` and ``hint`` for people.
+    """An expected failure: ``slug`` is for programs, ``message`` and ``hint`` are for the user.
 
-    Both are English phrases (``N_``) where the reader is not known; ``told`` says them in the
-    reader's language. A plain text counts as told already.
+    Raise it from a method or page with a slug such as ``usage``, ``not-found``, ``refused`` or
+    ``limit``. Mark both texts with ``N_``, so that they are translated for their reader; a plain
+    string is shown as it is.
     """
 
     def __init__(self, slug: str, message: str, hint: str = "") -> None:
@@ -68,16 +68,16 @@ class ApiError(Exception):
 
     @property
     def exit_code(self) -> int:
-        """Return the exit code of a command that ends with this fault."""
+        """Return the exit code of a command that fails with this error."""
         return EXIT_CODES.get(self.slug, 1)
 
     def told(self, words: Words) -> tuple[str, str]:
-        """Return message and hint in the language of whoever reads them."""
+        """Return the message and the hint in the language of ``words``."""
         return words.tell(self.message), words.tell(self.hint)
 
     @property
     def details(self) -> bytes:
-        """Return the phrases as JSON text, for a program that speaks another language."""
+        """Return the untranslated phrases as JSON, so that a client can translate them."""
         said = {"message": self.message, "hint": self.hint}
         return orjson.dumps(
             {key: text.to_json() for key, text in said.items() if isinstance(text, Phrase)}
@@ -85,14 +85,14 @@ class ApiError(Exception):
 
     @property
     def words(self) -> str:
-        """Return message and hint as they travel in one error text, the hint on its own line."""
+        """Return the message and the hint as one text, the hint on its own line."""
         return f"{self.message}\n{self.hint}" if self.hint else self.message
 
 
 class ServerError(ApiError):
-    """A fault that travels with the ``name`` and ``text`` that ssb-server gives it.
+    """An error that is sent with the ``name`` and ``text`` that ssb-server uses for it.
 
-    ``parse_error`` finds slug, message and hint in its details.
+    ``parse_error`` restores slug, message and hint from its details.
     """
 
     def __init__(self, fault: ApiError, name: str, text: str = "") -> None:
@@ -134,7 +134,7 @@ _REASON_SLUGS: dict[str, str] = {
 
 
 def store_fault(error: StoreError) -> ApiError:
-    """Return a fault of the store as one of a call."""
+    """Convert a ``StoreError`` to an ApiError."""
     slug = _STORE_SLUGS.get(type(error), "failed")
     if isinstance(error, StoreWriteFailed | StoreReadFailed):
         slug = _REASON_SLUGS.get(error.reason, slug)
@@ -143,7 +143,7 @@ def store_fault(error: StoreError) -> ApiError:
 
 @contextmanager
 def store_faults() -> Iterator[None]:
-    """Turn faults of the store into those of a call."""
+    """Re-raise a ``StoreError`` as an ApiError."""
     try:
         yield
     except StoreError as error:
@@ -151,24 +151,24 @@ def store_faults() -> Iterator[None]:
 
 
 def no_file(path: Path, hint: str = "") -> ApiError:
-    """Return the fault of a file that is not there."""
+    """Return the error for a missing file."""
     return ApiError("not-found", N_("There is no file {path}.", path=path), hint)
 
 
 def cannot_read(path: Path, error: OSError, hint: str = "") -> ApiError:
-    """Return the fault of a file that cannot be read."""
+    """Return the error for a file that cannot be read."""
     words = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
     return ApiError("not-found" if isinstance(error, FileNotFoundError) else "failed", words, hint)
 
 
 def cannot_write(path: Path, error: OSError, slug: str = "failed") -> ApiError:
-    """Return the fault of a place that takes no files."""
+    """Return the error for a path that cannot be written."""
     words = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
     return ApiError(slug, words, N_("Choose another place, or free up disk space."))
 
 
 def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
-    """Rebuild the fault that a running peer sent as an error object."""
+    """Rebuild an ApiError from the error object that a running peer sent."""
     message, _, hint = words.partition("\n")
     try:
         said = orjson.loads(details or b"{}")
@@ -184,5 +184,5 @@ def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
 
 
 def stopped_fault() -> ApiError:
-    """Return the fault of a call whose peer has gone."""
+    """Return the error for a call whose peer has stopped."""
     return ApiError("unreachable", N_("The peer has stopped."), N_("Start it again."))

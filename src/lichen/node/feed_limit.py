@@ -1,8 +1,8 @@
-"""The limit per feed: of a feed whose messages have reached it, no more is fetched.
+"""The size limit per feed: a feed that has reached it is not fetched any further.
 
-Nothing is deleted, and what is here is still passed on. Exempt are the own feed, followed people,
-members of groups, and whoever has a tie that says so. A feed is measured after it has grown, so
-messages that are already on their way are still stored.
+Nothing is deleted, and stored messages are still served. The own feed, followed feeds, group
+members and feeds with an exempting tie are not limited. A feed is measured after it has grown, so
+messages in transit are still stored.
 """
 
 import asyncio
@@ -27,18 +27,18 @@ from lichen.words import N_
 
 SETTING = "feed_limit"
 STOPPED = "feeds_at_limit"
-"""The setting with which the next run stops these feeds before any peer connects."""
+"""The setting that lists the stopped feeds, so that the next run stops them before connecting."""
 BYTES_DEFAULT = 200_000_000
 """Some 250,000 messages of the usual size: seventy a day for ten years."""
 BYTES_MIN, BYTES_MAX = 1_000_000, 10**13
 MESSAGE_BYTES_MAX = 3 * 8192
 """8,192 UTF-16 units as UTF-8. A feed that cannot have reached the limit is not measured."""
 PAUSE_S = 0.05
-"""Between two looks while messages come in."""
+"""The pause between two checks while messages arrive."""
 TIES_S = 5.0
-"""The shortest time for which it is remembered whether a tie exempts a feed."""
+"""The minimum time for which the exemption of a feed by a tie is cached."""
 REST_FACTOR = 20
-"""It is remembered so many times as long as asking the apps took."""
+"""It is cached this many times as long as asking the apps took."""
 
 
 class _Size(msgspec.Struct, frozen=True, array_like=True):
@@ -49,7 +49,7 @@ class _Size(msgspec.Struct, frozen=True, array_like=True):
 
 
 class FeedLimit:
-    """Measures feeds, and tells the core which ones to stop."""
+    """Measures feeds, and reports to the core which ones to stop."""
 
     def __init__(self, context: Context, ties_of: TiesOf) -> None:
         self.ties_of = ties_of
@@ -66,7 +66,7 @@ class FeedLimit:
             if size.sequence == self._seen.get(feed)
         }
         self._large = set(self._stopped)
-        """The feeds at the limit, also those that are exempt by a tie."""
+        """The feeds at the limit, including those that a tie exempts."""
         self._tied: dict[FeedId, tuple[bool, float]] = {}
         self._lock = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
@@ -82,21 +82,21 @@ class FeedLimit:
         return [feed for feed in self._stopped if self._is_subject(feed)]
 
     async def change(self, bytes_max: object) -> None:
-        """Set the limit, or (0) none, and apply it to all feeds. Raises ApiError."""
+        """Set the limit, 0 for none, and apply it to all feeds. Raises ApiError."""
         if type(bytes_max) is not int or (bytes_max and not BYTES_MIN <= bytes_max <= BYTES_MAX):
             raise ApiError("usage", N_("The limit is between 1 MB and 10 TB, or 0 for none."))
         self._context.store.local.set_setting(SETTING, bytes_max)
         await self.look(is_thorough=True)
 
     async def sizes(self, feeds: Iterable[FeedId]) -> dict[FeedId, int]:
-        """Return the bytes of the messages of some feeds. Only what is new of each is read."""
+        """Return the size of each feed in bytes. Only messages not yet measured are read."""
         if self._cuts != self._log.cuts:
             self._cuts, self._sizes = self._log.cuts, {}
         known = self._sizes
         return await asyncio.to_thread(lambda: {feed: self._size(feed, known) for feed in feeds})
 
     async def look(self, *, is_thorough: bool = False) -> None:
-        """Apply the limit to the feeds that have grown; ``is_thorough``: anew to all."""
+        """Apply the limit to the feeds that have grown, or with ``is_thorough`` to all."""
         async with self._lock:
             clock, bytes_max = self._log.clock(), self.bytes_max or inf
             if is_thorough:
@@ -119,14 +119,14 @@ class FeedLimit:
             self._seen = clock
 
     async def start(self) -> None:
-        """Stop what was stopped in the last run and is not exempt by now, and watch the log."""
+        """Stop the feeds that the last run stopped, unless exempt by now, and watch the log."""
         if self._stopped:
             self._stop(self._stopped)
             await self._look_safely()
         self._task = asyncio.create_task(self._watch())
 
     async def close(self) -> None:
-        """Stop watching, after a look at what came last."""
+        """Stop watching, after a last check."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
@@ -155,7 +155,7 @@ class FeedLimit:
         return size.size
 
     def _is_subject(self, feed: FeedId) -> bool:
-        """Tell whether the limit concerns a feed, unless a tie exempts it."""
+        """Return whether the limit applies to a feed, disregarding ties."""
         core, own = self._context.shell.core, self._context.keyring.id
         is_chosen = feed == own or core.graph.value(own, feed) in (FOLLOW, BLOCK)
         return not (is_chosen or core.is_member(feed))
@@ -171,10 +171,10 @@ class FeedLimit:
     def _stop(self, feeds: dict[FeedId, _Size]) -> None:
         context, before = self._context, self._stopped
         self._stopped = feeds
-        if feeds or before:  # also if it is the same: a failed audit ends a pause
+        if feeds or before:  # even if unchanged: a failed audit resumes a feed
             context.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
         if feeds != before:
-            with saving():  # on a full disk, listing and removing feeds must not fail for this
+            with saving():  # a full disk must not prevent listing and removing feeds
                 context.store.local.set_setting(STOPPED, to_json(feeds) or None)
         for feed in feeds.keys() - before.keys():
             context.hub.tell("limited", feed=feed)

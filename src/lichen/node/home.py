@@ -1,4 +1,4 @@
-"""The place of a peer on disk, and what may be set about a run of it.
+"""The data directory of a peer, its secret file, and the settings of a run.
 
 One directory holds everything: the secret, the log and its views, the lock and the local socket.
 """
@@ -39,19 +39,21 @@ HOPS_MAX = 8
 HOPS_DEFAULT = 2
 BLOB_LIMIT_DEFAULT = 5
 BLOB_LIMIT_MAX = 128
-"""In MiB. A blob is held in memory whole while it is added, opened or shown."""
-# The address of a Unix socket has room for 108 bytes on Linux, 104 elsewhere.
+"""In MiB. A whole blob is held in memory while it is added, decrypted or shown."""
+# The path of a Unix socket can have 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
 _SCRATCH = ".new"
 _NO_PERMISSIONS = {errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EROFS}
 _NO_LINKS = {errno.EPERM, *_NO_PERMISSIONS}
 BEING_MADE = "identity-being-made"
-"""The setting that names an identity from before its secret is written until the log is bound to
-it: nobody else can have published with it."""
+"""The setting that names a new identity until the log is bound to it.
+
+It is saved before the secret, and proves that nobody else can have published with that key.
+"""
 
 
 class Settings(msgspec.Struct, frozen=True):
-    """What a person set for this run; None: as the data directory remembers, else the default."""
+    """The settings of one run. None means the saved value, or else the default."""
 
     port: int = PORT_DEFAULT
     host: str = ""
@@ -60,31 +62,31 @@ class Settings(msgspec.Struct, frozen=True):
     hmac_key: bytes | None = None
     hops: int | None = None
     verify: Literal["chain", "all"] = "chain"
-    """Which signatures are checked on receipt: those that cannot wait for the audit, or all."""
+    """Which signatures are verified on receipt: those that cannot wait for the audit, or all."""
     has_lan: bool = False
-    """Open the sockets of the local network; only a peer that a person starts does."""
+    """Open the sockets for the local network. Only set for a peer that the user starts."""
     lan: str | None = None
-    """``announce``, ``listen`` or ``off``; remembered."""
+    """``announce``, ``listen`` or ``off``; saved."""
     ws_port: int | None = None
-    """Port for peers that come with a web socket; None: there is none."""
+    """The port for WebSocket connections; None for none."""
     proxy: str | None = None
-    """The address of a SOCKS5 proxy, ``tor`` or ``off``; remembered."""
+    """The address of a SOCKS5 proxy, ``tor`` or ``off``; saved."""
     allows_loopback: bool = msgspec.field(
         default_factory=lambda: os.environ.get("LICHEN_ALLOW_LOOPBACK") == "1"
     )
     """Invites and ``pub`` messages may lead to this machine; for tests."""
     is_metered: bool | None = None
-    """Dial fewer neighbours; remembered."""
+    """Dial fewer neighbours; saved."""
     has_pubs: bool = False
-    """Read ``pub`` messages for addresses; only a peer that a person starts does."""
+    """Read addresses from ``pub`` messages. Only set for a peer that the user starts."""
     uses_pubs: bool | None = None
-    """Dial those addresses; remembered."""
+    """Dial those addresses; saved."""
     ssb_folder: str | None = None
     """The folder in which programs find this peer as their ssb-server."""
     tell_strangers: bool | None = None
-    """Tell every peer of wanted and held files and of members of groups; remembered."""
+    """Disclose wanted and stored blobs and group members to every peer; saved."""
     blob_limit: int = BLOB_LIMIT_DEFAULT
-    """Blobs of so many MiB or more are neither added nor fetched."""
+    """Blobs of this many MiB or more are neither added nor fetched."""
 
 
 class Home(msgspec.Struct, frozen=True):
@@ -99,10 +101,10 @@ class Home(msgspec.Struct, frozen=True):
 
     @property
     def socket(self) -> Path:
-        """Return the path of the local socket, which is elsewhere if it cannot be inside.
+        """Return the path of the local socket, inside the directory if possible.
 
-        That is so where the path is too long, and on disks without permissions (FAT), which hold no
-        sockets. The other place depends on nothing that a program started by cron or su would miss.
+        It is in /tmp if that path is too long, or on a file system without permissions (FAT), which
+        cannot hold sockets. No environment variable is used, since cron or su may not set it.
         """
         inside = self.directory / "run" / "lichen.socket"
         if len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX and keeps_permissions(self.directory):
@@ -112,16 +114,16 @@ class Home(msgspec.Struct, frozen=True):
 
 
 def find_home(flag: str | None = None) -> Home:
-    """Return the data directory: the flag, else ``LICHEN_HOME``, else the platform's place."""
+    """Return the data directory: the flag, else ``LICHEN_HOME``, else the platform's default."""
     chosen = flag or os.environ.get("LICHEN_HOME")
     path = Path(chosen).expanduser() if chosen else platformdirs.user_data_path("lichen")
     return Home(path.absolute())
 
 
 def make_private_directory(path: Path) -> None:
-    """Create a directory that only its owner can enter, or prove that it is one.
+    """Ensure that a directory exists and only its owner can enter it.
 
-    Raises ApiError when it belongs to somebody else.
+    Raises ApiError if it belongs to another user.
     """
     try:
         make_folder(path)
@@ -145,10 +147,9 @@ def make_private_directory(path: Path) -> None:
 
 
 def keeps_permissions(path: Path) -> bool:
-    """Tell whether a disk can close a file or folder to others; FAT and exFAT cannot.
+    """Return whether the file system of a path supports permissions; FAT and exFAT do not.
 
-    Where others may open it now, that is tried, and taken back: what to do about it is not decided
-    here.
+    If others have access, this tries ``chmod`` and then restores the mode.
     """
     try:
         mode = stat.S_IMODE(path.stat().st_mode)
@@ -163,7 +164,7 @@ def keeps_permissions(path: Path) -> bool:
 
 
 def load_identity(home: Home) -> Identity | None:
-    """Read the secret file. None: there is none yet. Raises ApiError if it cannot be trusted."""
+    """Read the secret file; return None if there is none. Raises ApiError if it is unusable."""
     try:
         mode = home.secret.stat().st_mode
         data = home.secret.read_bytes()
@@ -199,7 +200,7 @@ def load_identity(home: Home) -> Identity | None:
 
 
 def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
-    """Return whose directory this is, bind the log to it, and tell whether it was made just now.
+    """Load or create the identity and bind the log to it; also return whether it is new.
 
     Raises ApiError or ``StoreError``.
     """
@@ -207,12 +208,12 @@ def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
     identity, is_new = load_identity(home), False
     if identity is None:
         _refuse_lost_secret(home, store)
-        # In this order a sudden end leaves no doubt whose the directory is.
+        # In this order, a crash leaves no doubt about the directory's owner.
         identity, is_new = generate_identity(os.urandom(32)), True
         store.local.set_setting(BEING_MADE, identity.id, is_durable=True).result()
         write_secret(home, identity)
     elif store.own() is None and store.local.setting(BEING_MADE) != identity.id:
-        # A key from elsewhere: its newest messages may not be here.
+        # An imported key: its newest messages may be missing here.
         store.local.save_guard(is_guarded=True).result()
     store.bind_own(identity.id)
     if store.local.setting(BEING_MADE) is not None:
@@ -235,7 +236,7 @@ def _refuse_lost_secret(home: Home, store: "Store") -> None:
 
 
 def write_secret(home: Home, identity: Identity) -> None:
-    """Write the secret file with mode 0400, whole or not at all; never over an existing one."""
+    """Write the secret file atomically with mode 0400, never replacing an existing one."""
     from lichen.store.keeping.files import refuse_unfinished_restore  # noqa: PLC0415 (slow)
 
     with store_faults():
@@ -247,7 +248,7 @@ def write_secret(home: Home, identity: Identity) -> None:
     with new_file(scratch, 0o400) as file:
         file.write(encode_secret_file(identity).encode())
     try:
-        # A link fails where a rename would replace a file that appeared in between.
+        # Unlike a rename, a link fails if the file has appeared meanwhile.
         os.link(scratch, home.secret)
     except FileExistsError as error:
         raise _secret_exists(home) from error
@@ -263,7 +264,7 @@ def write_secret(home: Home, identity: Identity) -> None:
 
 
 def set_identity_aside(home: Home, own: FeedId) -> Path:
-    """Make room for another identity, and return where the secret of this one is kept.
+    """Rename the secret so that another identity can be used, and return its new path.
 
     Only for an identity that has published nothing. Raises ApiError.
     """
@@ -279,7 +280,7 @@ def set_identity_aside(home: Home, own: FeedId) -> Path:
 
 
 def remove_scratch(home: Home) -> None:
-    """Remove what a sudden end of the process that wrote the secret left beside it."""
+    """Remove the temporary files of a process that crashed while writing the secret."""
     for scratch in home.directory.glob(f"secret.*{_SCRATCH}"):
         writer = scratch.name.split(".")[1]
         import psutil  # noqa: PLC0415 (slow, and only after a crash)

@@ -1,7 +1,7 @@
-"""Who listens to the peer's own news: the terminal, local programs, live streams.
+"""Notifications about a running peer, for the terminal, local programs and live streams.
 
-A slow listener never slows the peer: its oldest unread notices are dropped. Of an ingested batch it
-hears single messages while it is calm, counts in a flood, and every refusal and fork in words.
+A slow listener never slows the peer: its oldest unread notices are dropped. A small ingested batch
+gives a notice per message, a large one only a count. Every rejection and fork gives a notice.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ TEXT_CHARACTERS_MAX = 280
 
 
 class Notice(msgspec.Struct, frozen=True):
-    """One piece of news, for people. ``at``: seconds of the wall clock."""
+    """One notification for the user. ``at`` is a Unix time in seconds."""
 
     at: float
     topic: str
@@ -38,13 +38,13 @@ class Notice(msgspec.Struct, frozen=True):
     text: str = ""
     detail: str = ""
     audited: bool = True
-    """Its signature is checked, if this is about a message."""
+    """For a message, whether its signature has been verified."""
     phrase: dict[str, object] | None = None
-    """The detail as ``parse_phrase`` reads it, where it is a text of ours for people."""
+    """The detail in the form that ``parse_phrase`` reads, if it is translatable."""
 
 
 class Hub:
-    """Hands each notice to every listener."""
+    """Delivers each notice to every listener."""
 
     __slots__ = ("_callbacks", "_grown", "_queues")
 
@@ -54,19 +54,19 @@ class Hub:
         self._grown = asyncio.Event()
 
     def listen(self, callback: Callable[[Notice], None]) -> None:
-        """Call back at once for every notice from now on."""
+        """Register a callback that is called synchronously for every later notice."""
         self._callbacks.append(callback)
 
     @property
     def has_listeners(self) -> bool:
-        """Return whether anybody would hear a notice."""
+        """Return whether there is any listener."""
         return bool(self._callbacks or self._queues)
 
     def tell(self, topic: str, **members: object) -> None:
-        """Make a notice now and hand it round."""
+        """Create a notice and deliver it."""
         detail = members.get("detail")
         if isinstance(detail, Phrase):
-            # A notice crosses to programs: what it says is plain text, and how it came about.
+            # Notices are sent to programs as JSON: plain text, plus the phrase for translation.
             members |= {"detail": str(detail), "phrase": detail.to_json()}
         notice = msgspec.convert({"at": time.time(), "topic": topic, **members}, Notice)
         for callback in self._callbacks:
@@ -76,7 +76,7 @@ class Hub:
             event.set()
 
     async def until(self, is_so: Callable[[], bool]) -> None:
-        """Return once something is true; it is checked at every notice."""
+        """Wait until a condition holds, checking it at every notice."""
         async with aclosing(self.notices()) as notices:
             while not is_so():
                 await anext(notices)
@@ -96,17 +96,17 @@ class Hub:
             del self._queues[id(waiting)]
 
     def log_grew(self) -> None:
-        """Wake everybody who waits for new messages."""
+        """Wake all tasks that wait for new messages."""
         self._grown.set()
         self._grown = asyncio.Event()
 
     def growth(self) -> asyncio.Event:
-        """Return the event that the next growth of the log sets. Take it before reading the log."""
+        """Return an event that is set when the log next grows. Get it before reading the log."""
         return self._grown
 
 
 def tell_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | None) -> None:
-    """Tell listeners what was new, refused or forked in a batch from ``peer``."""
+    """Notify listeners of the new messages, rejections and forks in a batch from ``peer``."""
     if not hub.has_listeners:
         return
     accepted = sum(grown.last - grown.first + 1 for grown in result.progress)
@@ -151,7 +151,7 @@ def _tell_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked: 
 
 
 def content_of(stored: Stored) -> JsonValue:
-    """Return the content of a stored message: an object, or the text of a private one."""
+    """Return the content of a stored message: an object, or the ciphertext of a private one."""
     try:
         value = msgspec.json.decode(stored.data)
     except msgspec.DecodeError:

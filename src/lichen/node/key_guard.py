@@ -1,7 +1,7 @@
-"""Refuses to publish the key of a private file or message, unless the person insists.
+"""Refuses to publish the key of a private file or message, unless the user allows it.
 
-Insisting is a step of its own (``allow``), so it works the same for every command, page and
-program. It holds for one publication, and is a setting because each command may be a new process.
+``allow`` is a separate step, so it works the same for every command, page and program. It covers
+one publication, and is stored as a setting because each command may be a new process.
 """
 
 import time
@@ -20,14 +20,14 @@ from lichen.store.local import Local
 from lichen.words import N_
 
 ALLOWED_S = 600
-"""Time to repeat what was refused; longer than a post can be held."""
+"""How long the permission lasts; longer than a post can be delayed."""
 _SETTING = "private-link-allowed-at"
 
 Content = JsonValue | Sequel[JsonValue]
 
 
-class KeyRefused(ApiError):  # noqa: N818 (it says what is the matter)
-    """A public content has a key in it. The key is not quoted: errors may be logged."""
+class KeyRefused(ApiError):  # noqa: N818 (named like the errors of the store)
+    """Public content contains a private key. The key is not quoted, as errors may be logged."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -44,7 +44,7 @@ class KeyRefused(ApiError):  # noqa: N818 (it says what is the matter)
 
 
 class KeyGuard:
-    """The guard of one peer."""
+    """Checks the public contents of one peer for the keys of private files and messages."""
 
     def __init__(self, local: Local) -> None:
         self._local = local
@@ -52,16 +52,16 @@ class KeyGuard:
 
     @property
     def is_allowed(self) -> bool:
-        """Tell whether the person has insisted a moment ago."""
+        """Return whether the user has allowed such a publication within ``ALLOWED_S``."""
         at = self._local.setting(_SETTING)
         return isinstance(at, int) and 0 <= time.time() - at <= ALLOWED_S
 
     def allow(self, is_allowed: bool = True) -> None:
-        """Let the next publication with a key pass, or take that back."""
+        """Allow the next publication that contains a key, or withdraw the permission."""
         self._local.set_setting(_SETTING, int(time.time()) if is_allowed else None)
 
     def check(self, contents: Iterable[JsonValue]) -> bool:
-        """Tell whether contents reveal a key; raise ``KeyRefused`` if that is not allowed."""
+        """Return whether contents reveal a key; raise ``KeyRefused`` if that is not allowed."""
         if not any(map(reveals_key, contents)):
             return False
         if not self.is_allowed:
@@ -70,9 +70,9 @@ class KeyGuard:
 
     @contextmanager
     def publishing(self, contents: Sequence[Content]) -> Iterator[list[Content]]:
-        """Yield contents to sign; a key among them uses the permission up. Raises ``KeyRefused``.
+        """Yield the contents to sign; a key in them uses up the permission. Raises ``KeyRefused``.
 
-        A sequel is made in the writer's thread, where only ``ContentError`` refuses a batch.
+        A sequel runs in the writer's thread, where only ``ContentError`` rejects a batch.
         """
         has_key = self.check(each for each in contents if not callable(each))
         is_allowed = self.is_allowed

@@ -1,7 +1,7 @@
 """The only owner of keys: nothing else of the running peer holds a secret.
 
-It signs own messages and announcements, opens private ones, and gives handshakes what they need.
-Its repr shows the public id only.
+It signs own messages and announcements, decrypts private messages, and sets up handshakes. Its repr
+shows only the public id.
 """
 
 import os
@@ -37,26 +37,26 @@ class Keyring:
 
     @property
     def identity(self) -> Identity:
-        """Return the signer, for the one place that writes own messages: the store's writer."""
+        """Return the signer. Only the store's writer, which signs own messages, may use it."""
         return self._identity
 
     def unseal(self, text: str, author: FeedId, previous: MsgId | None) -> Unsealed | None:
-        """Open private text, the content of a message; None if it is for others. From any thread.
+        """Decrypt the content of a message; return None if it is for others. Thread-safe.
 
         ``author`` and ``previous`` are those of the message.
         """
         return self._opener.open(f'"{text}"'.encode("utf-8", "replace"), author, previous)
 
     def add_group(self, group: Group) -> None:
-        """Open what is written to a private group from now on."""
+        """Add the key of a private group."""
         self._opener.add_group(group)
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
-        """Return the keys to people, the owner too, for a letter. Raises ``BoxError``."""
+        """Return the recipient keys of these feeds, the owner's allowed. Raises ``BoxError``."""
         return self._opener.slots(feeds)
 
     def open_connection(self, remote: FeedId | None) -> Connection:
-        """Return a connection about to shake hands: as client with ``remote``, else as server."""
+        """Return a new connection: a client to ``remote``, or a server if that is None."""
         return Connection(
             identity=self._identity,
             network_key=self._network_key,
@@ -78,9 +78,9 @@ class Keyring:
         return encode_signature(self._identity.sign(claim))
 
     def sign_announcement(self, address: str) -> bytes:
-        """Return what tells the local network that we listen at an address."""
+        """Return the signed announcement of an address for the local network."""
         return encode_signed(address, self._identity, self._network_key)
 
     def read_announcement(self, data: bytes) -> Announcement | None:
-        """Read an announcement of a peer of this network; None if it is none."""
+        """Parse a signed announcement; return None if it is invalid or of another network."""
         return parse_signed(data, self._network_key)

@@ -1,4 +1,4 @@
-"""The program's own log. structlog is imported for the first entry, and most runs have none."""
+"""The process log. structlog is imported for the first entry, and most runs have none."""
 
 import json
 import sys
@@ -14,7 +14,7 @@ class _Log:
         self.reset()
 
     def reset(self) -> None:
-        """Leave every entry to structlog, as the embedding program has configured it."""
+        """Pass every entry to structlog, as the embedding program has configured it."""
         self._is_verbose = True
         self._is_embedded = False
         self._prepare: Callable[[], None] = lambda: None
@@ -57,7 +57,7 @@ class _Log:
 
 
 def _traceback(exc_info: object) -> str:
-    """Return the traceback for an entry, without texts: they may quote a private message."""
+    """Return a traceback without exception messages, which may quote private text."""
     fault = exc_info if isinstance(exc_info, BaseException) else sys.exception()
     return "" if fault is None else "\n".join(traceback_of(fault))
 

@@ -1,6 +1,6 @@
-"""Other programs, run by an app with limits on their memory, time and output.
+"""Runs external programs with limits on their memory, time and output.
 
-A file made to harm whoever reads it ends such a process, not the peer.
+A malicious file then ends such a process, and not the peer.
 """
 
 import asyncio
@@ -16,19 +16,20 @@ MEMORY_BYTES_MAX = 1 << 30
 CPU_S_MAX = 30
 OUTPUT_BYTES_MAX = 64 << 20
 WAITS_PER_CPU_S = 3
-"""How many times as long as it may compute a process may take, on a busy machine."""
+"""The wall-clock limit as a multiple of the CPU limit, to allow for a busy machine."""
 _ERROR_BYTES_MAX = 64 * 1024
 _READ_BYTES = 1 << 16
 _LIMIT_CODES = (-signal.SIGXCPU, -signal.SIGKILL)
-"""How the system ends what computes too long; any other signal is a fault of the program."""
-# Some systems know not every limit; the others hold all the same.
+"""How the system ends a process at its CPU limit; any other signal is a crash."""
+# Some systems do not support every limit; the others still apply.
 _LIMITED = 'ulimit -c 0; ulimit -v "$1" 2>/dev/null; ulimit -t "$2"; shift 2; exec "$@"'
 
 
 class Ended(msgspec.Struct, frozen=True):
-    """What came of a process.
+    """The exit code, standard output and standard error of a process.
 
-    ``code``: its exit code, less than 0 for the signal of a crash; None if a limit ended it.
+    ``code`` is negative for the signal of a crash, and None if a limit ended the process;
+    ``output`` is then empty.
     """
 
     code: int | None
@@ -45,9 +46,11 @@ async def run_limited(
     cpu_s: int = CPU_S_MAX,
     output_bytes: int = OUTPUT_BYTES_MAX,
 ) -> Ended:
-    """Run a program with ``data`` as its standard input, and return what it wrote.
+    """Run a program with ``data`` as its standard input, and return its result.
 
-    Its session is its own: what it started ends with it, also when the caller is cancelled.
+    It is killed if it exceeds ``cpu_s``, three times that in wall-clock time, or ``output_bytes``,
+    and also if the caller is cancelled. Its child processes are killed with it. ``memory_bytes``
+    limits its address space, and ``folder`` is its working directory.
     """
     start = asyncio.create_subprocess_exec(
         "/bin/sh",
@@ -62,7 +65,7 @@ async def run_limited(
     starting = asyncio.ensure_future(start)
     try:
         running = _Running(await asyncio.shield(starting))
-    except asyncio.CancelledError:  # asyncio would end the process, but not what it has started
+    except asyncio.CancelledError:  # asyncio would kill the process, but not its children
         running = _Running(await starting)
         running.end()
         await running.talk(b"", 0)
@@ -80,20 +83,20 @@ async def run_limited(
 
 
 class _Running:
-    """A process, and all that it starts."""
+    """A process and its descendants."""
 
     def __init__(self, process: asyncio.subprocess.Process) -> None:
         self._process = process
         self._is_ended = False
 
     def end(self) -> None:
-        """End it for a limit; what is read from it then comes to an end."""
+        """Kill the process group, which also closes its pipes."""
         self._is_ended = True
         with suppress(ProcessLookupError):
             os.killpg(self._process.pid, signal.SIGKILL)
 
     async def talk(self, data: bytes, output_bytes: int) -> Ended:
-        """Give it its input and take what it writes, up to its end."""
+        """Write the input, read the output and wait for the exit."""
         output, errors, _ = await asyncio.gather(
             self._read(self._process.stdout, output_bytes, self.end),
             self._read(self._process.stderr, _ERROR_BYTES_MAX),
@@ -109,7 +112,7 @@ class _Running:
         bytes_max: int,
         on_more: Callable[[], None] | None = None,
     ) -> bytes:
-        """Read to the end; what is more than ``bytes_max`` is dropped."""
+        """Read to the end, dropping everything beyond ``bytes_max``."""
         assert pipe is not None, "it was asked for"
         pieces: list[bytes] = []
         size = 0

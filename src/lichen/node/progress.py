@@ -1,6 +1,6 @@
-"""How fast a peer catches up: how many messages it has, how many it lacks, at what pace they come.
+"""Estimates the progress of catching up: messages stored, messages missing, and the rate.
 
-What is lacking is what connected peers say they have of the feeds that are wanted here.
+Missing messages are those of wanted feeds that connected peers claim to have.
 """
 
 import time
@@ -12,13 +12,13 @@ import msgspec
 SAMPLES_MAX = 20
 SAMPLE_S = 0.5
 RATE_S_MIN = 1.0
-"""A pace is told once it was measured over so long."""
+"""A rate is reported only once it was measured for this long."""
 BEHIND_MIN = 50
-"""Fewer messages than this come before anybody could read that they are coming."""
+"""Fewer messages than this arrive before anybody could read a progress report."""
 
 
 class CatchingUp(msgspec.Struct, frozen=True):
-    """``rate``: messages a second; ``left_s``: seconds left at that pace, None if not known yet."""
+    """``rate``: messages per second; ``left_s``: seconds left at that rate, None if unknown."""
 
     have: int
     behind: int
@@ -27,7 +27,7 @@ class CatchingUp(msgspec.Struct, frozen=True):
 
 
 class Pace:
-    """Measures how fast the log grows, from how often it is asked."""
+    """Measures how fast the log grows, sampling it whenever it is called."""
 
     __slots__ = ("_clock_s", "_samples")
 
@@ -36,7 +36,7 @@ class Pace:
         self._samples: deque[tuple[float, int]] = deque(maxlen=SAMPLES_MAX)
 
     def measure(self, have: int, behind: int) -> CatchingUp | None:
-        """Return how far catching up is; None when there is next to nothing to catch up."""
+        """Return the backlog, or None if it is negligible."""
         if behind < BEHIND_MIN:
             self._samples.clear()
             return None

@@ -1,6 +1,6 @@
-"""A peer for questions alone, on a data directory that somebody else holds, or nobody can write.
+"""A read-only peer, for a data directory that another process has locked or nobody can write.
 
-It has no network, answers as any other does, and changes nothing: see ``store/beside.py``.
+It has no network, and answers queries like any other peer: see ``store/beside.py``.
 """
 
 import os
@@ -23,9 +23,9 @@ from lichen.words import N_
 
 
 class ReadOnlyService(Service):
-    """A peer that answers and changes nothing.
+    """A peer that answers queries and changes nothing.
 
-    Not ``is_writable``: nobody can write to the directory, which is trouble to be told.
+    If not ``is_writable``, nobody can write to the directory, and the status reports that.
     """
 
     def __init__(
@@ -41,7 +41,7 @@ class ReadOnlyService(Service):
         self._is_writable = is_writable
 
     async def open(self, *, is_online: bool = False) -> None:
-        """Open the directory for questions. Raises ApiError in words."""
+        """Open the directory for reading. Raises ApiError."""
         os.umask(0o077)
         with store_faults(), ExitStack() as opened:
             self.store = self.context.store = opened.enter_context(closing(self._open_store()))

@@ -1,4 +1,4 @@
-"""Asking a connected peer whether it holds blobs and own messages. Its word is not checked."""
+"""Asks a connected peer whether it has blobs and own messages. The answer is not verified."""
 
 from collections.abc import Sequence
 
@@ -7,11 +7,11 @@ from lichen.node.net.relays import RefusalError
 from lichen.node.shell import Shell
 
 BLOBS_ASKED_MAX = 100
-"""Blobs in one question: the peer starts to fetch those that it lacks."""
+"""Blobs per request: the peer starts to fetch those that it lacks."""
 
 
 async def has_copy(shell: Shell, feed: FeedId, blobs: Sequence[str], sequence: int) -> bool:
-    """Tell whether a peer confirms these blobs, and the own feed up to a message."""
+    """Return whether a peer confirms these blobs, and the own feed up to a sequence."""
     for start in range(0, len(blobs), BLOBS_ASKED_MAX):
         some = blobs[start : start + BLOBS_ASKED_MAX]
         try:

@@ -1,7 +1,7 @@
-"""A running peer: the data directory opened, the core fed, the doors open, and all of it closed.
+"""``Service`` opens a data directory, starts the core and the listeners, and closes them again.
 
-``Service`` without ``listen`` is the same peer without a network: the command line uses it on a
-data directory that no other process holds.
+Without ``listen`` it is the same peer without a network. Commands use it that way on a data
+directory that no other process has locked.
 """
 
 import asyncio
@@ -72,7 +72,7 @@ from lichen.store.views.sources import ViewsFile
 from lichen.words import N_, Phrase
 
 WRITE_RETRY_S = 5.0
-"""How often is tried whether a disk that refused to write has room again."""
+"""How often a failed write to the disk is retried."""
 
 
 class LocalApi(msgspec.Struct, frozen=True):
@@ -133,11 +133,11 @@ class Service:
 
     @cached_property
     def key_guard(self) -> KeyGuard:
-        """Return what refuses to publish the key of a private file."""
+        """Return the guard against publishing the key of a private file."""
         return KeyGuard(self.store.local)
 
     def peer_for(self, app: str) -> Peer:
-        """Return this peer as an app gets it, always the same."""
+        """Return an app's ``Peer``, which is created once."""
         if app not in self._peers:
             its = [each for each in self.apps if each.name == app]
             views = [view.name for each in its for view in each.views]
@@ -153,8 +153,8 @@ class Service:
     async def open(self, *, is_online: bool = False) -> None:
         """Open the data directory and start the core; ``is_online`` lets it dial.
 
-        Raises ApiError in words: locked by another process, wrong network key, damaged secret,
-        unreadable or newer data.
+        Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
+        network key or a damaged secret.
         """
         make_private_directory(self.home.directory)
         with store_faults(), ExitStack() as opened:
@@ -168,7 +168,7 @@ class Service:
             opened.pop_all()
 
     async def listen(self) -> None:
-        """Open the doors: the network's port and the local socket. Raises ApiError."""
+        """Open the network listeners and the local socket. Raises ApiError."""
         self.listeners = Listeners(self.context, partial(self._api.session, self))
         self.context.is_listening = True
         self._blob_sharing = BlobSharing(self.context, self.blob_quota)
@@ -183,7 +183,7 @@ class Service:
             await self._lan.set_mode(chosen_mode(self.context))
 
     async def close(self) -> None:
-        """Close doors and connections, finish what is being written, leave a clean mark."""
+        """Close listeners and connections, finish pending writes, and record a clean shutdown."""
         self._news.close()
         await self.candidates.close()
         if self._watch is not None:
@@ -210,7 +210,7 @@ class Service:
         self._stopped.set()
 
     def step_aside(self) -> None:
-        """Stop, and be opened anew once nobody heals the data directory any more."""
+        """Stop, and ask the daemon to reopen the peer once the data directory is repaired."""
         self.is_stepping_aside = True
         self.hub.tell("aside")
         self.stop()
@@ -222,13 +222,13 @@ class Service:
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
 
-        Raises ApiError: a content is refused, or publishing waits for the own feed.
+        Raises ApiError if a content is refused, or publishing is paused or guarded.
         """
         with self.key_guard.publishing(contents) as checked:
             return await self.publish_sealed(await self.groups.seal(checked))
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
-        """Do the same with JSON texts, and with letters, whose keys are given."""
+        """Like ``publish``, for JSON texts and for letters whose keys are given."""
         if pause := self.store.pause:
             raise store_fault(pause)
         if self.shell.is_guarded:
@@ -254,7 +254,7 @@ class Service:
         except StoreError as error:
             fault = store_fault(error)
             if fault.slug == "limit":
-                # Unlike messages of others and drafts, this does not wait for room.
+                # Unlike received messages and drafts, this write is not retried.
                 fault.hint = N_("Free up disk space, then publish it again.")
             raise fault from error
         if messages:
@@ -265,7 +265,7 @@ class Service:
         return messages
 
     def _own_progress(self, messages: list[Message]) -> IngestResult:
-        """Return what publishing came to, in the words of an ingest."""
+        """Describe published messages as the result of an ingest."""
         first, last = messages[0], messages[-1]
         grown = Grown(first.author, first.sequence, last.sequence, last.key)
         contacts = self.store.contacts_of(messages)
@@ -280,27 +280,27 @@ class Service:
 
     @property
     def lan(self) -> LanStatus:
-        """Return what is done on the local network, now and in later runs."""
+        """Return the state of discovery on the local network."""
         return status_of(self.context, self._lan)
 
     def catching_up(self) -> CatchingUp | None:
-        """Return how far behind the connected peers this one is; None when it is not."""
+        """Return how far this peer is behind the connected ones, or None if it is not."""
         behind = self.shell.core.snapshot().messages_behind
         return self._pace.measure(self.store.log.last_no, behind)
 
     def auditing(self) -> CatchingUp | None:
-        """Return how far the audit of signatures is; None when next to nothing waits for it."""
+        """Return the progress of the signature audit, or None if its backlog is negligible."""
         behind = self.store.log.unaudited_count()
         return self._audit_pace.measure(self.store.log.count() - behind, behind)
 
     async def set_lan(self, mode: str) -> None:
-        """Change what is done on the local network, one of ``lan.MODES``; it is remembered."""
+        """Set and save the mode for the local network, one of ``lan.MODES``."""
         self.store.local.set_setting(SETTING, mode)
         if self._lan is not None:
             await self._lan.set_mode(mode)
 
     def private_path(self, opened: Opened) -> str | None:
-        """Return the path of the first app's page that shows a private message. For a thread."""
+        """Return the path of the first app's page that shows a private message. Blocks."""
         paths = (
             app.private_path(self.peer_for(app.name), opened)
             for app in self.apps
@@ -309,7 +309,7 @@ class Service:
         return next(filter(None, paths), None)
 
     async def _ties_of(self, feed: FeedId) -> list[Tie]:
-        """Ask all apps, as far as their views are folded. An app that fails is left out."""
+        """Collect the ties from all apps, as far as they are folded, skipping apps that fail."""
         found: list[Tie] = []
         for app in self.apps:
             if app.ties is None:
@@ -334,7 +334,7 @@ class Service:
         try:
             bound = read_binding(self.home.directory)
         except Unreadable:
-            bound = None  # opening the store says why, or that another process is just making it
+            bound = None  # opening the store raises the error, or finds another process creating it
         if bound is None and has_javascript_log(self.home.directory):
             from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
 
@@ -373,7 +373,7 @@ class Service:
         return store
 
     def _hear_change(self, event: events.Event) -> None:
-        """Tell the core what happened to this machine; the time of our start stays right."""
+        """Pass a change of clock or network to the core, and keep ``started_at`` correct."""
         if isinstance(event, events.ClockSet):
             now = read_clocks()
             self.started_at = now.wall - (now.boot - self._clocks.boot)
@@ -400,7 +400,7 @@ class Service:
             await self.feed_limit.start()
 
     async def _start_core(self, is_online: bool) -> None:
-        rng = random.Random(os.urandom(16))  # noqa: S311 (chance for back-off, not for keys)
+        rng = random.Random(os.urandom(16))  # noqa: S311 (for back-off, not for keys)
         with opening(self.home.directory / LOG_FILE):
             contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
         guard = self.store.local.guard()

@@ -1,8 +1,8 @@
-"""The shell around the core: it tells it what happens and performs what it wants.
+"""The shell around the core: it delivers events to the core and performs its effects.
 
-There is one inbox. An event is handled to its end before the next one, effects are performed in
-the order given, and everything that the sockets got to send is flushed once the inbox is empty.
-No protocol is decided here: retry, back-off, time-outs and the choice of peers are the core's.
+There is one inbox. Each event is handled completely before the next, effects are performed in
+order, and sockets are flushed once the inbox is empty. Protocol decisions, such as retries,
+back-off, timeouts and the choice of peers, belong to the core.
 """
 
 import asyncio
@@ -47,11 +47,11 @@ __all__ = ["OWN_AT_ONCE", "Outgoing", "Remote", "Shell"]
 
 
 OWN_AT_ONCE = 10
-"""New own messages that are opened at once, as few as a person writes: a thread adds a delay."""
+"""Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
 
 
 class Shell:
-    """Joins one core, one store and many sockets."""
+    """Connects the core to the store and the sockets."""
 
     def __init__(self, store: Store, keyring: Keyring, core: Node, hub: Hub) -> None:
         self.store = store
@@ -62,7 +62,7 @@ class Shell:
         self.guests: Guests | None = None
         self.transports = list(TRANSPORTS)
         self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
-        """Gives other transports for an address that only a message has named."""
+        """Returns the transports for an address known only from a message, else None."""
         self.is_guarded = True
         self.handshakes = Handshakes()
         self.links_max = limits.CONNECTIONS_MAX
@@ -90,7 +90,7 @@ class Shell:
         self.on_own_contacts: Callable[[], None] = lambda: None
 
     def deliver(self, event: Event) -> None:
-        """Tell the core; perform what it answers. Safe to call from within an effect."""
+        """Deliver an event to the core and perform its effects. Safe to call within an effect."""
         if self._is_stopped:
             return
         self._inbox.append(event)
@@ -114,7 +114,7 @@ class Shell:
     def ingested(
         self, result: IngestResult, connection: ConnectionId | None, *, is_public: bool = False
     ) -> None:
-        """Tell core and listeners what a batch came to; ``is_public``: it has nothing to open."""
+        """Report an ingest to core and listeners; ``is_public``: it has nothing to decrypt."""
         if self._is_stopped:
             return
         self.deliver(
@@ -141,12 +141,12 @@ class Shell:
             self.on_own_contacts()
         if result.progress:
             self.hub.log_grew()
-        # Live streams, just woken, come first; telling people reads the messages once more.
+        # Let the live streams run first; notifying reads the messages again.
         peer = self._peer_of(connection)
         self._loop.call_soon(tell_ingested, self.hub, self.store, result, peer)
 
     def _look_for_secrets(self, first: int, last: int) -> None:
-        """Open new own messages, for those that say in secret whom the owner blocks."""
+        """Decrypt new own messages to find private follows and blocks."""
         contacts = secret_contacts(self.keyring, self.store.log, first, last)
         if last - first < OWN_AT_ONCE:
             self._learn(partial(list, contacts))
@@ -157,7 +157,7 @@ class Shell:
         )
 
     def _learn(self, read: Callable[[], list[Contact]]) -> None:
-        """Tell the core of contacts that are in no view."""
+        """Report contacts that are in no view to the core."""
         try:
             contacts = read()
         except StoreError as error:
@@ -168,20 +168,20 @@ class Shell:
             self.on_own_contacts()
 
     def audited(self, news: AuditNews) -> None:
-        """Tell the core what became of messages whose signatures were left for later."""
+        """Report a result of the signature audit to the core."""
         if isinstance(news, Audited):
             self.deliver(events.Audited(news.feeds))
         else:
             self.deliver(events.AuditFailed(news.feed, news.sequence, news.source))
 
     def lift_guard(self) -> None:
-        """Allow publishing on a person's word."""
+        """Lift the publishing guard at the user's request."""
         self.deliver(events.GuardLifted())
 
     async def connected(self, peer: FeedId) -> None:
-        """Return once a peer is connected and known to be there; ``ConnectionError`` if it is not.
+        """Wait until a peer is connected and responsive. Raises ``ConnectionError``.
 
-        The core has been told before that a person asks for this peer.
+        The caller must first have asked the core to connect to this peer.
         """
         if not self.core.is_reached(peer):
             waiter: asyncio.Future[None] = self._loop.create_future()
@@ -194,7 +194,7 @@ class Shell:
         return self._remotes[connection].link
 
     def send_now(self, connection: ConnectionId, command: Command) -> None:
-        """Send on a relayed call, behind what the core has sent."""
+        """Send on a relayed call, after what the core has sent."""
         if connection in self._remotes:
             self._sending.send(connection, command)
             self.link_of(connection).flush()
@@ -210,7 +210,7 @@ class Shell:
 
     @property
     def is_crowded(self) -> bool:
-        """Return whether a new stranger has to be turned away."""
+        """Return whether the limit of connections is reached."""
         return self.link_count >= self.links_max
 
     @property
@@ -221,7 +221,7 @@ class Shell:
         )
 
     async def stop(self) -> None:
-        """Close every connection, with goodbye, and wait for what is under way."""
+        """Close every connection with a goodbye, and wait for pending work."""
         if self.guests is not None:
             await self.guests.close()
         self._dialling.stop()
@@ -239,10 +239,10 @@ class Shell:
         self._readers.shutdown(wait=True)
         self.blobs.close()
 
-    # What links report (LinkOwner)
+    # LinkOwner
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Ask the core whether this peer may connect; one's own programs always may."""
+        """Ask the core whether this peer may connect; programs with the own key always may."""
         if peer == self.keyring.id:
             link.allow_calls(limits.LOCAL_CALLS_MAX)
             return True
@@ -252,7 +252,7 @@ class Shell:
         return self.core.may_connect(peer) and self.relays.admits(link, peer)
 
     def ready(self, link: Link) -> None:
-        """Introduce a peer to the core, or one's own program to the local API."""
+        """Pass a peer to the core, or a program with the own key to the local API."""
         assert link.peer is not None, "a handshake ends with a peer"
         self.handshakes.complete(link)
         if link.peer == self.keyring.id:
@@ -279,17 +279,17 @@ class Shell:
             )
         )
         self.deliver(events.ReceiptRecalled(connection, self.copies.recall(link.peer)))
-        if link.is_client and self.restricted(link.address) is None:  # a person gave the address
+        if link.is_client and self.restricted(link.address) is None:  # the user gave the address
             self.deliver(events.IntroductionWanted(link.peer))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
-        """Pass on what a peer said."""
+        """Pass a peer's event to the core."""
         connection = self._connections.get(link)
         if connection is not None:
             self.deliver(events.FromPeer(connection, event))
 
     def drained(self, link: Link) -> None:
-        """Tell the core that a pipe has room."""
+        """Notify the core that a send queue has drained."""
         connection = self._connections.get(link)
         if connection is not None:
             self.deliver(events.Drained(connection, link.queued_bytes))
@@ -308,7 +308,7 @@ class Shell:
         if self._all_lost is not None and not self.link_count:
             self._all_lost.set()
 
-    # What the core wants
+    # Effects
 
     def _perform(self, effect: Effect) -> None:
         match effect:
@@ -381,7 +381,7 @@ class Shell:
 
     def _dial_failed(self, address: str, peer: FeedId, reason: str) -> None:
         self.deliver(events.DialFailed(address, reason))
-        if not self._dialling.is_under_way(peer):  # at another address, perhaps since just now
+        if not self._dialling.is_under_way(peer):  # at another address
             self._settle(peer, reason)
 
     def _settle(self, peer: FeedId, reason: str | None) -> None:

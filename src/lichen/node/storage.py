@@ -1,4 +1,4 @@
-"""What feeds take on disk, and how a feed is removed and its space given back."""
+"""Disk usage by feed, removal of feeds, and compaction."""
 
 import asyncio
 from collections.abc import Iterator
@@ -23,9 +23,9 @@ from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import N_
 
 FOLD_S_MAX = 10.0
-"""How long a preview waits for the views; then it says that it may lack something."""
+"""How long a preview waits for the views before it is marked as incomplete."""
 COMPACT_SHARE = 0.05
-"""A removal compacts if so much of the log is unused: the work is that of the whole file."""
+"""A removal compacts if this share of the log is unused: compaction rewrites the whole file."""
 
 _LINKS = "SELECT target, received_no FROM json_each(?) CROSS JOIN links ON target = value"
 _PRIVATE_LINKS = """
@@ -34,7 +34,7 @@ SELECT target, received_no FROM json_each(?) CROSS JOIN private_files ON target 
 
 
 class FeedSize(msgspec.Struct, frozen=True, rename="camel"):
-    """What the messages of a feed take. ``is_limited``: the limit per feed stops it."""
+    """The size of a feed. ``is_limited``: the limit per feed has stopped it."""
 
     id: FeedId
     messages: int
@@ -44,7 +44,7 @@ class FeedSize(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Removal(msgspec.Struct, frozen=True, rename="camel"):
-    """What goes with a feed. Not ``is_complete``: views are behind, so more may be affected."""
+    """What removing a feed affects; there may be more unless ``is_complete``."""
 
     feed: FeedSize
     files: int
@@ -54,7 +54,7 @@ class Removal(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Space(msgspec.Struct, frozen=True, rename="camel"):
-    """What log and views took before and after; ``unused_bytes`` are still free within the log."""
+    """The size of log and views before and after; ``unused_bytes`` remain free inside the log."""
 
     bytes_before: int
     bytes_after: int
@@ -62,7 +62,7 @@ class Space(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Storage:
-    """The space that feeds take; ``peer.storage`` gives it."""
+    """The disk usage of feeds and their removal, as ``peer.storage``."""
 
     __slots__ = ("_context", "limit")
 
@@ -71,7 +71,7 @@ class Storage:
         self.limit = limit
 
     def disk_bytes(self) -> int:
-        """Return what log and views take."""
+        """Return the size of log and views on disk."""
         return disk_bytes(self._context.home.directory)
 
     def unused_bytes(self) -> int:
@@ -85,7 +85,7 @@ class Storage:
         return self._described(dict(nlargest(count, sizes.items(), key=lambda each: each[::-1])))
 
     async def preview(self, feed: FeedId) -> Removal:
-        """Return what ``remove`` would take away, and what would lack messages then."""
+        """Return what ``remove`` would delete, and which ties would then lack messages."""
         is_complete = await self._is_folded()
         (size,) = self._described(await self.limit.sizes([feed]))
         files = await self._files_of(feed) if is_complete else {}
@@ -95,7 +95,7 @@ class Storage:
     async def remove(self, feed: FeedId) -> Space:
         """Delete a feed that is not replicated, and the files that only it links."""
         self.refuse_wanted(feed)
-        # Without all links, a file that others need could go. The quota for files sees to it then.
+        # With links missing, a file that others need could be deleted. Leave it to the quota then.
         files = await self._files_of(feed) if await self._is_folded() else {}
         for blob in files:
             await self._context.shell.blobs.remove(blob)
@@ -104,12 +104,12 @@ class Storage:
     def refuse_wanted(self, feed: FeedId) -> None:
         """Raise ApiError if a feed is replicated."""
         context = self._context
-        context.shell.deliver(events.HopsChanged(context.hops_max))  # a block of just now counts
+        context.shell.deliver(events.HopsChanged(context.hops_max))  # apply a recent block
         if feed in context.shell.core.wanted():
             raise ApiError("refused", N_("Peers would send this feed again. Block it first."))
 
     async def cut(self, feed: FeedId, sequence: int) -> Space:
-        """Delete a feed's messages from one on, and compact if that is worth it and possible."""
+        """Delete a feed's messages from a sequence on, and compact if worthwhile and possible."""
         store, before = self._context.store, self.disk_bytes()
         size = await asyncio.to_thread(store.log.size, feed, sequence, store.log.received(feed))
         try:
@@ -118,16 +118,16 @@ class Storage:
             fault = store_fault(error.given_up())
             words = N_("The messages could not be removed: {reason}.", reason=error.reason)
             raise ApiError(fault.slug, words, fault.hint) from error
-        self._context.hub.log_grew()  # open pages look again
+        self._context.hub.log_grew()  # refresh open pages
         await self.limit.look()
         total, unused = store.log.file_bytes()
         if max(size, unused) >= COMPACT_SHARE * total:
-            with suppress(ApiError):  # the feed is gone all the same; the answer has the rest
+            with suppress(ApiError):  # the feed is gone anyway; the result shows unused space
                 await self.compact()
         return Space(before, self.disk_bytes(), self.unused_bytes())
 
     async def compact(self) -> Space:
-        """Give unused space back to the disk. Raises ApiError."""
+        """Return unused space to the file system. Raises ApiError."""
         before = self.disk_bytes()
         with store_faults():
             await asyncio.wrap_future(self._context.store.compact())
@@ -155,7 +155,7 @@ class Storage:
         ]
 
     async def _files_of(self, feed: FeedId) -> dict[BlobId, int]:
-        """Return the sizes of the files that only one feed links, and that nobody has kept."""
+        """Return the sizes of the files that only this feed links, and that are not protected."""
         context, store = self._context, self._context.store
         held = held_blobs(context)
         sizes = {

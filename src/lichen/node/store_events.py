@@ -1,4 +1,4 @@
-"""What the threads of the store report, passed on in the event loop to core and listeners."""
+"""Forwards events from the store's threads to the core and the hub, in the event loop."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,7 +14,7 @@ from lichen.words import phrase_of
 
 
 class StoreEvents:
-    """Hears the store of one peer, and tries a disk that refused to write every ``retry_s``."""
+    """Handles the events of one store, and retries failed writes every ``retry_s``."""
 
     def __init__(self, context: Context, memberships: Memberships, retry_s: float) -> None:
         self._context = context
@@ -23,7 +23,7 @@ class StoreEvents:
         self._loop = asyncio.get_running_loop()
         self._is_closing = False
         self._retrying: asyncio.TimerHandle | None = None
-        # What the threads of the store call.
+        # The callbacks for the store's threads.
         soon: Callable[..., Any] = self._loop.call_soon_threadsafe
         self.hear_private_rows = partial(soon, self._look_at_groups)
         self.hear_audit = partial(soon, self._tell_audit)
@@ -31,7 +31,7 @@ class StoreEvents:
         self.hear_trouble = partial(soon, self._tell_trouble)
 
     def close(self) -> None:
-        """Begin no more work on the store: the peer is closing."""
+        """Start no more work on the store, because the peer is closing."""
         self._is_closing = True
 
     def _look_at_groups(self) -> None:
@@ -46,7 +46,7 @@ class StoreEvents:
         self._context.hub.tell("damaged", detail=phrase_of(reason))
 
     def _tell_trouble(self, trouble: Trouble | None) -> None:
-        """Tell once that nothing can be written, and once that it works again; try meanwhile."""
+        """Notify once when writing fails and once when it works again; retry in between."""
         if trouble is None:
             self._context.hub.tell("store-works")
             return
@@ -55,7 +55,7 @@ class StoreEvents:
             self._retrying = self._loop.call_later(self._retry_s, self._try_writing)
 
     def _try_writing(self) -> None:
-        """Write what waits for room on the disk; the core asks for messages again by itself."""
+        """Retry unsaved local changes; the core requests messages again by itself."""
         self._retrying = None
         if self._is_closing:
             return

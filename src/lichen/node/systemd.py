@@ -1,4 +1,4 @@
-"""Telling systemd that the peer is ready and that its event loop runs, as in sd_notify(3)."""
+"""Reports readiness and watchdog pings to systemd, as in sd_notify(3)."""
 
 import asyncio
 import os
@@ -7,7 +7,7 @@ from contextlib import suppress
 
 
 def notify_ready() -> None:
-    """Report the start, and serve the watchdog while the loop runs; nothing without systemd."""
+    """Report readiness, and ping the watchdog while the loop runs. A no-op without systemd."""
     # Removed, so that neither a child process nor a second call reports.
     address = os.environ.pop("NOTIFY_SOCKET", "")
     watchdog_us = os.environ.pop("WATCHDOG_USEC", "")

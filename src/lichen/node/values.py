@@ -27,12 +27,12 @@ def _plain_text(value: object) -> str:
 
 
 def phrase_json(text: str) -> JsonValue:
-    """Return how a text was made, for a program that speaks another language; None: as it is."""
+    """Return a phrase as JSON, so that a client can translate it; None for a plain text."""
     return to_json(text.to_json()) if isinstance(text, Phrase) else None
 
 
 async def finish(work: Coroutine[None, None, Got]) -> Got:
-    """Return what comes of some work; it goes on to its end even if the caller is cancelled."""
+    """Await a coroutine, which runs to completion even if the caller is cancelled."""
     task = asyncio.get_running_loop().create_task(work)
     task.add_done_callback(_take_note)
     return await asyncio.shield(task)
@@ -40,7 +40,7 @@ async def finish(work: Coroutine[None, None, Got]) -> Got:
 
 def _take_note(task: asyncio.Task[Got]) -> None:
     if not task.cancelled():
-        task.exception()  # told to whoever waits; if nobody does, it is not an oversight
+        task.exception()  # mark the exception as retrieved
 
 
 def pause_json(pause: PublishPaused | None) -> JsonValue:

@@ -13,12 +13,12 @@ if TYPE_CHECKING:
 
 
 END_S_MAX = 5.0
-"""An app gets so long to end its work, and again as long once it is cancelled."""
+"""How long an app may take to end its work, and again after it is cancelled."""
 
 
 @asynccontextmanager
 async def at_work(service: "Service") -> AsyncIterator[None]:
-    """Run the work of each app until the block ends; one that fails stops nothing else."""
+    """Run each app's background work during the block. A failure affects only that app."""
     is_over = asyncio.Event()
     tasks = {
         asyncio.create_task(_work(app.name, app.work, service, is_over))
@@ -39,7 +39,7 @@ async def at_work(service: "Service") -> AsyncIterator[None]:
 
 
 async def _work(name: str, work: Work, service: "Service", is_over: asyncio.Event) -> None:
-    # In a task of its own: a group of tasks that fails cancels the task that opened it.
+    # Runs in its own task, because a failing task group cancels the task that opened it.
     try:
         async with work(service.peer_for(name)):
             await is_over.wait()

@@ -1,4 +1,4 @@
-"""Pictures of messages reach another peer: public ones, and those for one person only."""
+"""Public and private pictures in messages reach another peer."""
 
 import asyncio
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Files in what people write: links, keys, names, limits, and what lies about itself."""
+"""Attachments: links, keys, names, limits, and files with a false type."""
 
 import asyncio
 from collections.abc import Callable

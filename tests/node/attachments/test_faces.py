@@ -1,4 +1,4 @@
-"""Pictures lose everything but what they show, and no file can do harm by being looked at."""
+"""Profile pictures lose their metadata, and malicious files do no harm."""
 
 import asyncio
 import zlib
@@ -43,7 +43,7 @@ def halves(width: int = 80, height: int = 60) -> Image.Image:
 
 
 def with_everything(kind: str) -> bytes:
-    """Return a picture that tells where and with what it was taken, in every way there is."""
+    """Return a picture with every kind of location and camera metadata."""
     exif = Image.Exif()
     exif[ExifTags.Base.Make] = SECRET.decode()
     exif[ExifTags.Base.ImageDescription] = SECRET.decode()
@@ -119,7 +119,7 @@ def test_only_the_first_of_moving_pictures() -> None:
 
 
 def png_bomb(width: int, height: int) -> bytes:
-    """Return a small PNG that says it is enormous."""
+    """Return a small PNG that claims to be enormous."""
 
     def chunk(name: bytes, data: bytes) -> bytes:
         checked = zlib.crc32(name + data).to_bytes(4, "big")
@@ -181,6 +181,6 @@ def test_damaged_pictures_are_refused_in_words_or_shown(
         data[place % len(data)] = value
     try:
         made = shrink(bytes(data))
-    except Exception:  # noqa: BLE001 (whatever it is, it ends the process that looks at it)
+    except Exception:  # noqa: BLE001 (any error only ends the scaler's process)
         return
     assert opened(made).width <= pictures.SIDE_PIXELS_MAX

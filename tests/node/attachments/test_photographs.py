@@ -1,4 +1,4 @@
-"""What telephones take: large, in wide colours, turned, of several pictures, or in HEIC."""
+"""Photographs from phones: large, wide-gamut, rotated, multi-picture, or HEIC."""
 
 import asyncio
 import struct
@@ -20,7 +20,7 @@ P3_D50 = {
     b"bXYZ": (0.15710, 0.06657, 0.78407),
     b"wtpt": (0.96420, 1.0, 0.82491),
 }
-"""The primaries of Display P3, adapted to the white of profiles."""
+"""The primaries of Display P3, adapted to the ICC white point."""
 SRGB_CURVE = (2.4, 1 / 1.055, 0.055 / 1.055, 1 / 12.92, 0.04045)
 ORIENTATION = 0x0112
 
@@ -34,7 +34,7 @@ def fixed(*values: float) -> bytes:
 
 
 def display_p3() -> bytes:
-    """Return the colour profile that telephones embed (ICC.1, version 4)."""
+    """Return the colour profile that phones embed (ICC.1, version 4)."""
     curve = b"para\0\0\0\0" + struct.pack(">HH", 3, 0) + fixed(*SRGB_CURVE)
     text = b"mluc\0\0\0\0" + struct.pack(">II2s2sII", 1, 12, b"en", b"US", 4, 28) + b"\0P\x003"
     tags = {name: b"XYZ \0\0\0\0" + fixed(*values) for name, values in P3_D50.items()}
@@ -84,7 +84,7 @@ def test_wide_colours_with_gaps() -> None:
 
 
 def test_two_hundred_megapixels_are_made_small() -> None:
-    """The largest that telephones take, with a profile, turned upside down."""
+    """The largest size that phones produce, with a profile, upside down."""
     image = Image.new("L", (16_320, 12_240), 200)
     image.paste(50, (0, 0, 16_320, 6_120))
     exif = Image.Exif()
@@ -110,7 +110,7 @@ def test_memory_is_bounded_by_what_has_to_be_unpacked(monkeypatch: pytest.Monkey
 
 
 def test_the_first_of_several_pictures_in_one_file() -> None:
-    """Telephones put a second one behind the first, for depth or brightness."""
+    """Phones append a second picture for depth or brightness."""
     first, second = Image.new("RGB", (60, 40), "red"), Image.new("RGB", (30, 20), "blue")
     data = saved(first, "MPO", save_all=True, append_images=[second])
     assert near(opened(shrink(data)).getpixel((20, 20)), (255, 0, 0))

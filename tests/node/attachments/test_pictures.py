@@ -1,4 +1,4 @@
-"""Pictures of messages stay what they are: transparent, moving, sharp; and none does harm."""
+"""Pictures in messages keep transparency, animation and sharpness, and do no harm."""
 
 import asyncio
 import zlib
@@ -28,7 +28,7 @@ def opened(data: bytes) -> Image.Image:
 
 
 def frames(count: int, mode: str = "RGB", side: int = 60) -> list[Image.Image]:
-    """Return pictures of a ball that moves over an empty ground."""
+    """Return the frames of a ball that moves over an empty background."""
     made = []
     for number in range(count):
         image = Image.new(mode, (side, side), (0, 0, 0, 0) if mode == "RGBA" else "white")
@@ -148,7 +148,7 @@ def test_a_long_film_is_made_smaller_until_it_fits(monkeypatch: pytest.MonkeyPat
 
 
 def bomb(side: int) -> bytes:
-    """Return a PNG of some kilobytes that says that it is immense."""
+    """Return a PNG of a few kilobytes that claims to be enormous."""
 
     def chunk(name: bytes, body: bytes) -> bytes:
         check = zlib.crc32(name + body).to_bytes(4, "big")

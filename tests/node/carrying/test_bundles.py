@@ -1,4 +1,4 @@
-"""Bundles between two data directories: what is packed, what is taken, and broken files."""
+"""Bundles between two data directories: what is written, what is imported, and broken files."""
 
 import asyncio
 import gzip

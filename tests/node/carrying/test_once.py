@@ -1,4 +1,4 @@
-"""One exchange between real peers: when it ends, and what it says."""
+"""One-shot sync between real peers: when it ends, and what it reports."""
 
 import asyncio
 from typing import Any

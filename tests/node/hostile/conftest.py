@@ -1,8 +1,7 @@
-"""A running peer under attack, and an honest one that goes on talking with it.
+"""A running peer under attack, and an honest one that keeps replicating with it.
 
-The peer that is attacked is a process of its own. Every test ends with the same questions: does it
-live, has it nothing to complain about, did its memory stay, and does the honest peer still hear
-what it writes, and it what the honest peer writes?
+The attacked peer is a separate process. Every test ends with the same checks: it is alive, has
+logged no error, has not grown in memory, and still exchanges messages with the honest peer.
 """
 
 import asyncio
@@ -44,7 +43,7 @@ seeds = random.Random(os.urandom(8))
 
 
 class Attacker:
-    """A scripted peer: it can speak correctly, and stop doing so at any point."""
+    """A scripted peer that can break the protocol at any point."""
 
     def __init__(
         self,
@@ -68,7 +67,7 @@ class Attacker:
         )
 
     async def shake_hands(self) -> "Attacker":
-        """Say correctly who we are."""
+        """Perform a correct handshake."""
         while not self.connection.is_ready:
             await self.write(self.connection.data_to_send())
             await self.receive()
@@ -85,7 +84,7 @@ class Attacker:
             self.is_cut = True
 
     async def perform(self, *commands: Any) -> None:
-        """Do what the protocol allows."""
+        """Send valid commands."""
         for command in commands:
             self.connection.perform(command)
         await self.write(self.connection.data_to_send())
@@ -101,7 +100,7 @@ class Attacker:
         await self.perform(SendItems(call, BodyType.JSON, items))
 
     async def receive(self) -> list[WireEvent]:
-        """Read what has come."""
+        """Read the available events."""
         try:
             data = await asyncio.wait_for(self.reader.read(READ_BYTES), WAIT_S_MAX)
         except ConnectionError:
@@ -151,12 +150,12 @@ class Attacker:
         await self.until(lambda: any(note % 2 == 0 for note in self.notes(feed)))
 
     def notes(self, feed: str) -> list[int]:
-        """Return what the victim has noted of a feed."""
+        """Return the victim's EBT notes for a feed."""
         clocks = [item for item in self.heard() if "author" not in item]
         return [clock[feed] for clock in clocks if feed in clock]
 
     def hang_up(self) -> None:
-        """Go without a word."""
+        """Disconnect without a goodbye."""
         self.writer.transport.abort()
 
 
@@ -177,7 +176,7 @@ class Siege:
     async def attack(
         self, *, identity: Identity | None = None, network_key: bytes | None = None
     ) -> Attacker:
-        """Connect a new attacker, without a word yet."""
+        """Connect a new attacker, before any handshake."""
         host, port = self.victim.address.removeprefix("net:").split("~")[0].split(":")
         reader, writer = await asyncio.open_connection(host, int(port), limit=READ_BYTES)
         attacker = Attacker(
@@ -217,7 +216,7 @@ class Siege:
         return await self.calls.call("status")
 
     async def peer(self, attacker: Attacker) -> Any:
-        """Return what the victim says of an attacker."""
+        """Return the victim's status entry for an attacker."""
         peers = await self.calls.call("conn.peers")
         return next((each for each in peers if each["peer"] == attacker.identity.id), None)
 
@@ -238,7 +237,7 @@ class Siege:
             raise AssertionError(f"{reason} is not among {await self.reasons()}") from None
 
     async def exchange(self, count: int = 1) -> None:
-        """Let both honest sides write, and hear each other."""
+        """Let both honest sides publish, and wait until each has the other's messages."""
         own, other = self.honest.keyring.id, self.victim.id
         for _ in range(count):
             made = await self.calls.call("publish", {"type": "post", "text": "from inside"})
@@ -248,7 +247,7 @@ class Siege:
             await self.has(own, message.sequence)
 
     async def begin(self) -> None:
-        """Make friends, and note how things are."""
+        """Let both follow each other, and record the initial state."""
         await self.follow(self.honest.keyring.id)
         contact = {"type": "contact", "contact": self.victim.id, "following": True}
         await self.honest.publish([contact])
@@ -258,7 +257,7 @@ class Siege:
         self._calm_bytes = self._memory.memory_info().rss
 
     async def watch(self) -> None:
-        """Look at the victim's memory all the time, and keep the honest peers talking."""
+        """Sample the victim's memory, and keep the honest peers exchanging messages."""
         while True:
             self.growth_bytes = max(
                 self.growth_bytes, self._memory.memory_info().rss - self._calm_bytes
@@ -266,7 +265,7 @@ class Siege:
             await asyncio.sleep(0.02)
 
     async def end(self) -> None:
-        """Ask what every test asks."""
+        """Run the checks that end every test."""
         await self.exchange(3)
         status = await self.status()
         honest = self.honest.keyring.id
@@ -279,7 +278,7 @@ class Siege:
 
 @pytest.fixture(scope="session")
 def archive(author: Callable[[int], Any]) -> Any:
-    """Return somebody who has written much: 22 MB."""
+    """Return an author with a feed of 22 MB."""
     archive = author(999_999)
     archive.write(3000, {"type": "post", "text": "x" * 7000})
     return archive
@@ -289,9 +288,9 @@ def archive(author: Callable[[int], Any]) -> Any:
 def victim(
     process: Callable[..., Any], archive: Any, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Any]:
-    """Start the peer that is attacked, once for all tests. It has much to give: the archive.
+    """Start the attacked peer once for all tests, and fill it with the archive.
 
-    So its caches are full, and what grows from here on is what attackers make it hold.
+    Its caches are then full, so any further growth is caused by attackers.
     """
     folder = tmp_path_factory.mktemp("victim")
     file = folder / "archive.jsonl"
@@ -320,7 +319,7 @@ def victim(
 def siege(
     victim: Any, open_peer: Callable[..., Any], until: Callable[..., Any]
 ) -> Callable[..., Any]:
-    """Begin an attack; when it is over, see what is left."""
+    """Set up an attack, and run the final checks afterwards."""
 
     @asynccontextmanager
     async def begin() -> AsyncIterator[Siege]:

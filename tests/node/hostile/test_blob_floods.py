@@ -1,4 +1,4 @@
-"""Peers that ask for pictures and do not read, want without end, or send more than there is."""
+"""Peers that request blobs without reading, send endless wants, or send too many bytes."""
 
 import asyncio
 import json

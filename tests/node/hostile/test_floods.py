@@ -1,4 +1,4 @@
-"""Peers that ask without end, and do not read what they asked for."""
+"""Peers that send endless requests and do not read the answers."""
 
 import asyncio
 import json

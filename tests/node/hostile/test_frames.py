@@ -1,4 +1,4 @@
-"""Boxes and frames that are cut, too long, out of order, or lie about themselves."""
+"""Boxes and frames that are truncated, too long, out of order, or have false headers."""
 
 import asyncio
 import struct
@@ -89,7 +89,7 @@ def answer_count(attacker: Any) -> int:
 
 
 def test_longest_frame_comes_in_drops(siege: BeginSiege) -> None:
-    """Its bytes are held, but once; then it is only an item of no call."""
+    """Its bytes are buffered only once; then it is dropped as an item of no call."""
 
     async def run() -> None:
         async with siege() as under:

@@ -1,4 +1,4 @@
-"""Garbage, silence and lies before anything was agreed; and one key on many connections."""
+"""Garbage, silence and lies during the handshake, and one key on many connections."""
 
 import asyncio
 import os

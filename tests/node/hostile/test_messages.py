@@ -12,7 +12,7 @@ MakeAuthor = Callable[[int], Any]
 
 
 def spoil_signature(data: bytes) -> bytes:
-    """Return a message whose signature is well-formed and fits nothing."""
+    """Return a message with a well-formed but invalid signature."""
     value = json.loads(data)
     value["signature"] = "A" * 86 + "==.sig.ed25519"
     return json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode()

@@ -23,7 +23,7 @@ def clock_of_strangers(count: int, value: str = "2") -> bytes:
 
 
 async def still_notes(under: Any, attacker: Any, author: Any) -> None:
-    """See that the session goes on: a feed that the victim wants is asked for and taken."""
+    """Check that the session continues: a wanted feed is requested and stored."""
     author.write(3)
     await under.follow(author.id)
     await attacker.offer(author.id, 3)

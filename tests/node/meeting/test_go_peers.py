@@ -21,7 +21,7 @@ from lichen.wire.packets import END, STREAM, pack_header
 
 IDENTITY = generate_identity(b"g" * 32)
 Serve = Callable[[CallReceived], tuple[int, object]]
-"""Gives the flags and the body of the one frame that answers a call."""
+"""Returns the flags and the body of the one frame that answers a call."""
 
 
 def scuttlego(call: CallReceived) -> tuple[int, object]:

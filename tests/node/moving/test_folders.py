@@ -1,4 +1,4 @@
-"""Moving from the folder of a JavaScript peer: resuming, the own feed, blobs, settings, serving."""
+"""Migration from a JavaScript peer's folder: resuming, the own feed, blobs, settings, serving."""
 
 import asyncio
 import hashlib
@@ -142,7 +142,7 @@ def test_what_the_old_server_published_later_is_read_first_unless_it_is_a_fork(
             (note,) = (await old.imported(service))["notes"]
             assert note["words"].startswith("From message 4 on")
             assert not service.store.log.forked()
-            old.log.unlink()  # it starts anew, gets the feed from a peer, and publishes
+            old.log.unlink()  # it starts over, gets the feed from a peer, and publishes
             for stored in service.store.log.run(ME.id, 1, 5, 10_000):
                 old.append(stored.data)
                 old.state = FeedState(stored.sequence, stored.key)

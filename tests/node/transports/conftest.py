@@ -1,4 +1,4 @@
-"""A resolver, a proxy and certificates of the tests' own. Nothing but 127.0.0.1 can be dialled."""
+"""A fake resolver, a proxy and certificates. Nothing but 127.0.0.1 can be dialled."""
 
 import asyncio
 import socket
@@ -20,7 +20,7 @@ Reader, Writer = asyncio.StreamReader, asyncio.StreamWriter
 
 
 class World:
-    """Answers for names, notes what is looked up and dialled, and runs servers."""
+    """Resolves names, records lookups and dials, and runs servers."""
 
     def __init__(self) -> None:
         self.names = {"room.example": [HERE], "other.example": [HERE]}
@@ -71,7 +71,7 @@ class World:
         await asyncio.gather(pour(reader, far_writer), pour(far_reader, writer))
 
     async def socks(self, reader: Reader, writer: Writer) -> None:
-        """Be a proxy for which every host is this one. Its only user is ada, with "p@ss"."""
+        """Act as a proxy that maps every host to this one. Its only user is ada, with "p@ss"."""
 
         async def counted() -> bytes:
             return await reader.readexactly((await reader.readexactly(1))[0])

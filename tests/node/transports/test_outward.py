@@ -1,4 +1,4 @@
-"""Requests to web servers: what is sent, what is refused, and how failures are told."""
+"""Requests to web servers: what is sent, what is refused, and how failures are reported."""
 
 import asyncio
 import re

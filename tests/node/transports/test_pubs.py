@@ -29,7 +29,7 @@ def announce(host: str, key: str, port: int = 8008) -> Any:
 
 @asynccontextmanager
 async def dialling(folder: Path, **settings: Any) -> AsyncIterator[Service]:
-    """Open a peer that dials as a person's does, and does not listen."""
+    """Open a peer that dials like a user's, and does not listen."""
     service = Service(Home(folder), Settings(**{"has_pubs": True} | settings), (), LOCAL_API)
     await service.open(is_online=True)
     try:
@@ -39,7 +39,7 @@ async def dialling(folder: Path, **settings: Any) -> AsyncIterator[Service]:
 
 
 async def offered(service: Service, *authors: Any) -> list[str]:
-    """Take in what people wrote; return the hosts that are offered then."""
+    """Ingest the authors' messages, and return the hosts that are offered then."""
     for each in authors:
         stored = service.store.ingest(each.after(0), verifies_all=True)
         service.shell.ingested(await asyncio.wrap_future(stored), None)

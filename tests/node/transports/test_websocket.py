@@ -1,4 +1,4 @@
-"""Web sockets between two peers, behind TLS, and with programs that speak something else."""
+"""WebSockets between two peers, behind TLS, and with clients of other protocols."""
 
 import asyncio
 from functools import partial

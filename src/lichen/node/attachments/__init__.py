@@ -1,4 +1,4 @@
-"""Files that people add to what they write: made ready, linked, read back.
+"""Attachments: files that are prepared, stored as blobs and linked from a message.
 
-Apps use ``attaching``; ``docs/apps.md`` shows how.
+Apps use ``files``; ``docs/apps.md`` shows how.
 """

@@ -1,11 +1,11 @@
-"""Files in what people write: kept as blobs, linked in the Markdown of the text, read back from it.
+"""Attachments: stores files as blobs, links them in Markdown, and finds the links again.
 
-The text says all: ``![what it shows](&ID.sha256)`` is a picture, ``![audio:name](…)`` and
-``![video:name](…)`` are played, ``[name](…)`` is to be saved, as other clients write it. So drafts,
-previews and messages need nothing beside the text. In a message for few, the link holds the key of
-a boxed blob: a random one, for one made from the file would tell who else has it.
+The text alone describes them, as in other clients: ``![description](&ID.sha256)`` is a picture,
+``![audio:name](…)`` and ``![video:name](…)`` are played, and ``[name](…)`` is a download. In a
+private message the blob is encrypted and the link contains its key. The key is random, because one
+derived from the file would reveal who else has it.
 
-Nobody hears of a file before the message is published (``share_files``).
+Other peers learn of a file only when ``share_files`` is called after publishing.
 """
 
 import asyncio
@@ -40,25 +40,25 @@ from lichen.text.reading import Link, links_in
 from lichen.words import N_
 
 FIELD = "files"
-"""The field of a form for files. Of several files the next ones are ``files 2``, ``files 3``, …"""
+"""The name of a form's file field. Further files are ``files 2``, ``files 3``, …"""
 DESCRIBES = "describe "
-"""How the field begins that says what a picture shows; its link follows."""
+"""The prefix of the form field with a picture's description; the picture's link follows."""
 NAME_CHARACTERS_MAX = 100
 NAME_END_CHARACTERS = 20
-"""The end of a name that stays when it is shortened, so that programs still know the file."""
+"""How much of its end a shortened name keeps, so that the extension survives."""
 FILE_BYTES_MAX = 128 << 20
-"""Photographs of 200 megapixels; more is not read of a file."""
+"""The most that is read of a file: enough for a photograph of 200 megapixels."""
 DESCRIPTION_CHARACTERS_MAX = 500
 _PLAYED = ("audio", "video")
 _SPECIAL = re.compile(r"([\\\[\]`*<]|~(?=~)|(?<=~)~|(?<![^\W_])_|_(?![^\W_]))")
-"""What would end a label or be a sign in it. An underscore within a word is neither."""
+"""Characters that would end a label or be markup in it. An underscore inside a word is safe."""
 _ENTITY = re.compile(r"&(?=#?\w+;)")
-"""Is written as ``&amp;``, because other clients know no backslash before ``&``."""
+"""Escaped as ``&amp;``, because other clients do not accept a backslash before ``&``."""
 _UNDESCRIBED = re.compile(rf"!\[\]\((&{KEY_PATTERN}\.sha256(?:\?unbox=[^)\s]+)?)\)")
 
 
 class Facts(msgspec.Struct, frozen=True):
-    """What is known of a file that is here: its media type by its bytes, and its size."""
+    """The media type of a stored file, detected from its bytes, and its size."""
 
     type: str
     size: int
@@ -67,19 +67,20 @@ class Facts(msgspec.Struct, frozen=True):
 
 
 class Attached(msgspec.Struct, frozen=True):
-    """A file that was added. ``link`` opens it; of a private one it holds the key."""
+    """A stored attachment. The ``link`` of a private one contains its key."""
 
     link: str
     name: str
     type: str
     size: int
     has_location: bool = False
-    """It is a recording that says where it was made, which the sender has to be told."""
+    """Whether it is a recording with location data. Warn the sender if so."""
 
     def markdown(self, description: str = "") -> str:
-        """Return what stands for the file in a text; of a picture the description is shown.
+        """Return the Markdown that links the file.
 
-        Other files are saved by their label, so that ends with their name.
+        A picture's label is its description. Other labels end with the file name, because browsers
+        save the file under its label.
         """
         kind = self.type.partition("/")[0]
         if kind == "image":
@@ -90,20 +91,20 @@ class Attached(msgspec.Struct, frozen=True):
 
 
 class Written(msgspec.Struct, frozen=True):
-    """The text of a form with links to the files that came with it."""
+    """The text of a form, with links to the files that were uploaded with it."""
 
     text: str
     has_new: bool
-    """Files came: the person has not seen yet how they look, nor described them."""
+    """Whether files were uploaded, which the user has not previewed or described yet."""
     located: tuple[str, ...] = ()
-    """The links of those that say where they were recorded."""
+    """The links of the uploaded recordings that contain location data."""
 
 
 async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
-    """Keep a file for a message that is being written. Raises ApiError.
+    """Store an uploaded file for a message that is not published yet. Raises ApiError.
 
-    A picture is made small, and nothing is left of where and with what it was taken. A scan
-    of several pages becomes a PDF. Other files stay as they are.
+    A picture is scaled down and loses its metadata, such as location and camera. A scan of several
+    pages becomes a PDF. Other files are stored unchanged. ``is_private`` encrypts the blob.
     """
     data, name = upload.data, shown_name(upload.name)
     if not data:
@@ -135,15 +136,15 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
 
 
 async def attach_path(peer: Peer, path: Path, *, is_private: bool) -> Attached:
-    """Do the same with a file of this machine. Raises ApiError, also if it cannot be read."""
+    """Like ``attach``, for a local file. Raises ApiError, also if it cannot be read."""
     data = await read_file(path, FILE_BYTES_MAX)
     return await attach(peer, Upload(path.name, data), is_private=is_private)
 
 
 async def attach_files(visit: Visit, *, is_private: bool) -> Written:
-    """Return the text of a form with links to its files, and with the descriptions in its fields.
+    """Store the uploads of a form, and return its text with their links and descriptions.
 
-    Raises ApiError; the text is as it was then.
+    Raises ApiError if a file is refused.
     """
     text = await text_in(visit)
     files = [upload for name, upload in visit.uploads.items() if name.partition(" ")[0] == FIELD]
@@ -155,21 +156,21 @@ async def attach_files(visit: Visit, *, is_private: bool) -> Written:
 
 
 async def text_in(visit: Visit) -> str:
-    """Return the text of a form with its descriptions, and with emoji if it has that field."""
+    """Return a form's text with picture descriptions, and emoji if it has an ``emoji`` field."""
     text = describe(visit.form.get("text", ""), visit.form)
     if "emoji" in visit.form and ":" in text:
         text = await asyncio.to_thread(with_emoji, text)
-    # Behind the last file there is room to write on.
+    # Drop the blank lines that the form adds after the last link.
     return text.rstrip() if text.rstrip().endswith(")") else text
 
 
 def with_links(text: str, links: Sequence[str]) -> str:
-    """Return a text with links to files below it, each a paragraph."""
+    """Append links to a text, each as a paragraph."""
     return "\n\n".join(filter(None, [text.rstrip(), *links])) if links else text
 
 
 def describe(text: str, form: Mapping[str, str]) -> str:
-    """Return a text whose pictures without a description have those of the form's fields."""
+    """Fill in the missing picture descriptions of a text from the fields of a form."""
     for field, said in form.items():
         link = field.removeprefix(DESCRIBES)
         label = label_of(said, DESCRIPTION_CHARACTERS_MAX)
@@ -179,12 +180,12 @@ def describe(text: str, form: Mapping[str, str]) -> str:
 
 
 def undescribed(text: str) -> list[str]:
-    """Return the links of pictures of which a text does not say what they show."""
+    """Return the links of the pictures in a text that have no description."""
     return list(dict.fromkeys(_UNDESCRIBED.findall(text)))
 
 
 def label_of(text: str, characters_max: int = NAME_CHARACTERS_MAX) -> str:
-    """Return a name or description as one line that Markdown shows as it is."""
+    """Return a name or description as one line, escaped for Markdown."""
     return _escaped(clean_line(text, characters_max))
 
 
@@ -193,13 +194,13 @@ def _escaped(line: str) -> str:
 
 
 def file_links(text: str) -> Iterator[Link]:
-    """Yield the links of a text that lead to files."""
-    if "&" in text or "ssb:" in text:  # most texts have none, and need not be parsed for it
+    """Yield the links to blobs in a text."""
+    if "&" in text or "ssb:" in text:  # skip parsing for most texts
         yield from (link for link in links_in(text) if link.target.kind == "blob")
 
 
 def file_mentions(blobs: PeerBlobs, text: str) -> list[JsonValue]:
-    """Return what the ``mentions`` of a message say of the files that its text links."""
+    """Return the entries of a message's ``mentions`` for the files that its text links."""
     found: dict[tuple[str, str], JsonValue] = {}
     for link in file_links(text):
         blob, unbox = BlobId(link.target.to), link.target.unbox
@@ -218,15 +219,15 @@ def file_mentions(blobs: PeerBlobs, text: str) -> list[JsonValue]:
 
 
 def share_files(blobs: PeerBlobs, text: str) -> None:
-    """Have other peers fetch the files that a text links; call it once that is published."""
+    """Push the files that a text links to other peers. Call it after publishing the text."""
     for blob in dict.fromkeys(BlobId(link.target.to) for link in file_links(text)):
         blobs.share(blob)
 
 
 def facts_of(blobs: PeerBlobs, blob: BlobId, unbox: str = "") -> Facts | None:
-    """Return what a file is, None if it is not here. ``unbox``: the key of a boxed one, in base64.
+    """Return the type and size of a stored file, or None if it is missing.
 
-    For any thread. What cannot be opened is a file like others.
+    ``unbox`` is the base64 key of an encrypted blob; a wrong one gives a generic type. Thread-safe.
     """
     size = blobs.size(blob)
     if size is None:
@@ -244,7 +245,7 @@ def facts_of(blobs: PeerBlobs, blob: BlobId, unbox: str = "") -> Facts | None:
 
 
 def open_file(data: bytes, blob: BlobId, unbox: str) -> bytes | None:
-    """Return the file in a boxed blob, None if the key does not open it."""
+    """Decrypt a blob with the key ``unbox``; return None if the key is wrong."""
     link = parse_unbox_link(f"{blob}?unbox={unbox}")
     return None if link is None else unbox_blob(data, link.key)
 
@@ -256,7 +257,7 @@ def _blob_in(link: str) -> BlobId | None:
 
 
 def shown_name(name: str) -> str:
-    """Return the name of a file as one line, without the folders that some browsers send.
+    """Return a file name as one line, without the folders that some browsers send.
 
     A long one is shortened in the middle.
     """

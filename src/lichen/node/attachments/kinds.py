@@ -1,7 +1,7 @@
-"""What a file is, by its bytes. Its name and what others say of it count for nothing.
+"""Detects the type of a file from its bytes, never from its name or a claimed type.
 
-Only pictures, sound and films have a kind of their own: browsers show and play them. All else is
-to be saved. SVG is no picture here, for it can hold script.
+Browsers show pictures, audio and video; everything else is a download. SVG is not treated as a
+picture, because it can contain scripts.
 """
 
 import struct
@@ -12,13 +12,13 @@ from lichen.node.attachments.recordings import MATROSKA, is_sound_only
 OTHER = "application/octet-stream"
 PDF = "application/pdf"
 FIRST_BYTES = 4096
-"""So many bytes tell what a file is, except whether a container holds sound or a film."""
+"""Enough to detect a file's type, except whether a container holds audio or video."""
 TALL_RATIO_MIN = 2.5
-"""Height by width from which a picture is read by scrolling, as a screenshot of a whole page is."""
+"""The height-to-width ratio above which a picture is scrolled, like a full-page screenshot."""
 TALL_PIXELS_MIN = 640
-"""A page shows a lower picture at its own size."""
+"""A picture below this height is shown at its own size."""
 RARELY_PLAYED = frozenset({"audio/amr", "audio/3gpp", "audio/aiff", "audio/x-caf"})
-"""Sound that only some browsers play."""
+"""Audio types that only some browsers play."""
 
 _MARKS = (
     (b"\x89PNG\r\n\x1a\n", 0, "image/png"),
@@ -39,16 +39,16 @@ _FRAMES = {
     **dict.fromkeys(b"\xfb\xfa\xf3\xf2\xe3\xe2", "audio/mpeg"),
     **dict.fromkeys(b"\xf0\xf1\xf8\xf9", "audio/aac"),
 }
-"""The second byte of sound without a tag before it: MP3 of MPEG 1, 2 and 2.5, and AAC in ADTS."""
+"""The second byte of untagged audio: MP3 of MPEG 1, 2 and 2.5, and AAC in ADTS."""
 _BRANDS = {
     b"avif": "image/avif",
     b"avis": "image/avif",
     b"M4A ": "audio/mp4",
     b"M4B ": "audio/mp4",
 }
-"""Kinds of files that begin with ``ftyp``; others are told by their tracks."""
+"""Media types by ``ftyp`` brand. Other brands are classified by their tracks."""
 HEIF_BRANDS = frozenset({b"heic", b"heix", b"heim", b"heis", b"hevc", b"hevx", b"mif1", b"msf1"})
-"""The brands of HEIC, which telephones make and browsers do not show."""
+"""The brands of HEIC, which phones produce and browsers do not show."""
 _UNSHOWN = (
     (b"\xff\x0a", "JPEG XL"),
     (b"\0\0\0\x0cJXL ", "JPEG XL"),
@@ -60,7 +60,7 @@ _JPEG_FRAMES = frozenset(b"\xc0\xc1\xc2")
 
 
 def media_type(data: bytes) -> str:
-    """Return the media type of a file that begins so."""
+    """Return the media type of a file from its first bytes."""
     for mark, place, kind in _MARKS:
         if data[place : place + len(mark)] == mark:
             return kind
@@ -85,7 +85,7 @@ def _type_of_boxes(data: bytes) -> str:
 
 
 def is_tall(data: bytes) -> bool:
-    """Tell whether a PNG or JPEG that begins so is too tall to be shown at once."""
+    """Return whether a PNG or JPEG is too tall to be shown at once, from its first bytes."""
     width = height = 0
     with suppress(struct.error):
         if data.startswith(b"\x89PNG"):
@@ -96,7 +96,7 @@ def is_tall(data: bytes) -> bool:
 
 
 def _jpeg_frame(data: bytes) -> int:
-    """Return where the header of the frame is. Raises ``struct.error`` if it is not there."""
+    """Return the offset of the frame header. Raises ``struct.error`` if there is none."""
     start = 2
     while (segment := struct.unpack_from(">xBH", data, start))[0] not in _JPEG_FRAMES:
         start += 2 + segment[1]
@@ -104,19 +104,19 @@ def _jpeg_frame(data: bytes) -> int:
 
 
 def is_picture(data: bytes) -> bool:
-    """Tell whether a file is a picture that can be made ready to be shown."""
-    # BMP and TIFF are read here, too, though few browsers show them. Texts begin with BM as well.
+    """Return whether a file is a picture that the scaler can read."""
+    # BMP and TIFF count, although few browsers show them. A text can begin with BM, too.
     is_bmp = data[:2] == b"BM" and data[6:10] == bytes(4)
     return media_type(data).startswith("image/") or is_bmp or data.startswith(_TIFF)
 
 
 def unshown_format(data: bytes) -> str:
-    """Return the format of a picture that can be neither read here nor shown; empty for others."""
+    """Return the name of a picture format that neither Pillow nor browsers read, else ""."""
     if data[4:8] == b"ftyp" and data[8:12] in HEIF_BRANDS:
         return "HEIC"
     return next((name for mark, name in _UNSHOWN if data.startswith(mark)), "")
 
 
 def is_shown(kind: str) -> bool:
-    """Tell whether a browser shows or plays files of a type in a page."""
+    """Return whether browsers show or play a media type inline."""
     return kind.partition("/")[0] in {"image", "audio", "video"}

@@ -1,7 +1,7 @@
-"""Pictures that a person chooses, made ready to be public: small, upright, without where and when.
+"""Prepares pictures for publishing: scaled down, rotated upright and without metadata.
 
-A photograph carries the place it was taken at and the camera. Everything but the pixels is left
-behind, for what is published cannot be taken back. The work is done by a process of its own.
+A photograph records its location and camera, and publishing cannot be undone, so only the pixels
+are kept. The work runs in a separate process.
 """
 
 import sys
@@ -18,12 +18,12 @@ COMMAND = (sys.executable, "-m", "lichen.node.attachments.scaler")
 
 
 async def prepare_face(data: bytes) -> bytes:
-    """Return a picture as a small square one. Raises ApiError when it cannot be read."""
+    """Return a picture as a small square. Raises ApiError if it cannot be read."""
     return await _prepare(data, "face")
 
 
 async def prepare_picture(data: bytes) -> bytes:
-    """Return a picture small enough for a message. Raises ApiError when it cannot be read."""
+    """Return a picture scaled down for a message. Raises ApiError if it cannot be read."""
     made = await prepare_pages(data)
     if media_type(made) == PDF:
         raise ApiError(
@@ -35,14 +35,14 @@ async def prepare_picture(data: bytes) -> bytes:
 
 
 async def prepare_pages(data: bytes) -> bytes:
-    """Do the same, but return a scan of several pages as a PDF."""
+    """Like ``prepare_picture``, but return a scan of several pages as a PDF."""
     return await _prepare(data, "picture")
 
 
 async def _prepare(data: bytes, way: str) -> bytes:
     refuse_unshown(data)
     made = await run_limited((*COMMAND, way), data=data)
-    # What ends it for a limit is a picture that takes too much memory or time.
+    # A process that hit a limit had a picture that takes too much memory or time.
     if made.code in {None, TOO_LARGE}:
         raise ApiError("usage", N_("This picture is too large."), N_("Make it smaller first."))
     if made.code != 0:
@@ -55,9 +55,9 @@ async def _prepare(data: bytes, way: str) -> bytes:
 
 
 def refuse_unshown(data: bytes) -> None:
-    """Refuse a picture in a format that browsers do not show, and say what to do. Raises ApiError.
+    """Raise ApiError for a picture in a format that browsers do not show.
 
-    It is no file like others: what it says of place and time would be passed on.
+    Attaching it as an ordinary file would publish its location and time.
     """
     name = unshown_format(data)
     if name == "HEIC":

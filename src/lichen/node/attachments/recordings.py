@@ -1,13 +1,13 @@
-"""What sound and films say of themselves: which tracks they have, and whether they name a place.
+"""Inspects audio and video containers for their tracks and for location data.
 
-MP4, QuickTime and 3GP are boxes, each with its size and name (ISO/IEC 14496-12). The box ``moov``
-describes the recording, and is often the last one. Matroska names its codecs near its beginning.
+MP4, QuickTime and 3GP consist of boxes, each with a size and a name (ISO/IEC 14496-12). The box
+``moov`` describes the recording and often comes last. Matroska lists its codecs near the start.
 """
 
 import re
 
 BOXES_MAX = 1000
-"""Outer boxes that are looked at; ``moov`` is among the first few, or follows the recording."""
+"""Top-level boxes to inspect; ``moov`` is among the first few, or follows the samples."""
 MATROSKA = b"\x1aE\xdf\xa3"
 
 _FIRST_BOXES = frozenset({b"ftyp", b"moov", b"mdat", b"wide"})
@@ -24,12 +24,12 @@ _PLACE_IN_MATROSKA = re.compile(rb"\x45\xa3.{1,8}[A-Z_.]{0,30}LOCATION", re.DOTA
 
 
 def is_container(data: bytes) -> bool:
-    """Tell whether a file that begins so has to be read whole for the other functions here."""
+    """Return whether a file is a container, whose inspection needs all of its bytes."""
     return data[4:8] in _FIRST_BOXES or data.startswith(MATROSKA)
 
 
 def is_sound_only(data: bytes) -> bool:
-    """Tell whether a container has a track of sound, and none of pictures."""
+    """Return whether a container has an audio track and no video track."""
     if data.startswith(MATROSKA):
         found = _CODEC.findall(data, 0, 4096)
     else:
@@ -38,18 +38,18 @@ def is_sound_only(data: bytes) -> bool:
 
 
 def has_location(data: bytes) -> bool:
-    """Tell whether a recording says where it was made."""
+    """Return whether a recording contains location data."""
     if data.startswith(MATROSKA):
         return _PLACE_IN_MATROSKA.search(data) is not None
     return is_container(data) and _PLACE_IN_BOXES.search(_description(data)) is not None
 
 
 def _description(data: bytes) -> bytes:
-    """Return the boxes that describe a recording. Its samples could spell any name by chance."""
+    """Return the metadata boxes of a recording. Its samples could match any pattern by chance."""
     found, start = [], 0
     for _ in range(BOXES_MAX):
         size = int.from_bytes(data[start : start + 4])
-        if size == 1:  # it follows the name, in 64 bits
+        if size == 1:  # a 64-bit size follows the name
             size = int.from_bytes(data[start + 8 : start + 16])
         end = start + size if size >= 8 else len(data)
         if data[start + 4 : start + 8] in _DESCRIBING:

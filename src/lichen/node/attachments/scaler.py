@@ -1,9 +1,9 @@
-"""Makes pictures small and upright, with colours that every screen shows alike (sRGB).
+"""Scales pictures down, rotates them upright and converts them to sRGB.
 
-``python -m lichen.node.attachments.scaler KIND`` reads a picture from standard input and writes
-the small one to standard output: with ``face`` a square one, with ``picture`` all of it, moving if
-it moves, and as a PDF if it has several pages. It is a process of its own with little memory and
-time: a file made to harm whoever looks at it ends this process, not the peer.
+``python -m lichen.node.attachments.scaler KIND`` reads a picture from standard input and writes the
+result to standard output. ``face`` crops it to a square. ``picture`` keeps all of it, including
+animation, and turns several pages into a PDF. The process has limited memory and time, so a
+malicious file ends it and not the peer.
 """
 
 import sys
@@ -17,39 +17,39 @@ if TYPE_CHECKING:
     from PIL import Image
 
 SIDE_PIXELS_MAX: Final = 512
-"""Both sides of a face; four times what is shown."""
+"""The side of a profile picture: four times its displayed size."""
 PICTURE_PIXELS_MAX: Final = 1600
 """The longer side of a picture; twice the width of a page."""
 WIDE_RATIO_MIN: Final = 4
-"""Width by height beyond which a picture is long. Of a long one the shorter side is limited."""
+"""The width-to-height ratio above which a picture is long: its shorter side is then limited."""
 LONG_AREA_MAX: Final = 25_000_000
-"""Pixels of a long picture, which a browser has to hold at once."""
+"""The pixels of a long picture, which a browser has to hold in memory at once."""
 LONG_PIXELS_MAX: Final = 32_000
-"""Its longer side; browsers refuse much more."""
+"""The longer side of a long picture; browsers refuse much more."""
 WEBP_PIXELS_MAX: Final = 16_383
 """The longest side that the format allows."""
 PAGE_INCHES: Final = 8.27
 """The width of A4, for the pages of a PDF."""
 MOVING_PIXELS_MAX: Final = 1000
-"""The longer side of one that moves."""
+"""The longer side of an animation."""
 MOVING_UNPACKED_MAX: Final = 100_000_000
-"""Pixels of all its frames together, which are held at once, 4 bytes for each."""
+"""The pixels of all frames together, which are in memory at once at 4 bytes each."""
 PIXELS_MAX: Final = 300_000_000
-"""Of a photograph that can be unpacked at a smaller size; telephones take up to 200 million."""
+"""For a photograph that can be decoded at a reduced size; phones produce up to 200 million."""
 UNPACKED_PIXELS_MAX: Final = 110_000_000
-"""Of a picture that has to be unpacked whole, which takes 4 bytes for each."""
+"""For a picture that must be decoded at full size, at 4 bytes a pixel."""
 DRAWN_BYTES_MAX: Final = 600_000
-"""A drawing stays exact up to this size; a larger one is packed like a photograph."""
+"""A drawing stays lossless up to this size; a larger one is compressed like a photograph."""
 BYTES_MAX: Final = 5_000_000
-"""Of what is returned: more does not fit into a blob."""
+"""The size of the result: more does not fit into a blob."""
 QUALITY: Final = 85
 KINDS: Final = ("PNG", "JPEG", "GIF", "WEBP", "AVIF")
 MORE_KINDS: Final = (*KINDS, "BMP", "TIFF")
 MOVING_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
 FRAME_MS: Final = 100
-"""How long a frame is shown that says nothing of it, as browsers do."""
+"""The duration of a frame that specifies none, as in browsers."""
 TOO_LARGE: Final = 3
-"""The exit code for a picture beyond these limits; any other but 0 is for one that is none."""
+"""The exit code for a picture beyond these limits. Any other failure means it is unreadable."""
 _ORIENTATION, _SUBFILE = 0x0112, 0x00FE
 _NO_PAGE = 0b101
 
@@ -59,13 +59,13 @@ class PictureTooLargeError(Exception):
 
 
 def shrink(data: bytes) -> bytes:
-    """Return a picture as a small square one, without anything but its pixels.
+    """Return a picture as a small square, without metadata.
 
-    Raises ``PictureTooLargeError``, or what Pillow does with a file that it cannot read.
+    Raises ``PictureTooLargeError``, or Pillow's errors for an unreadable file.
     """
     from PIL import Image, ImageOps  # noqa: PLC0415 (slow, and rarely needed)
 
-    Image.MAX_IMAGE_PIXELS = None  # the limits are ours
+    Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
     with Image.open(BytesIO(data), formats=KINDS) as opened:
         image = _unpack(opened, SIDE_PIXELS_MAX)
         side = min(*opened.size, SIDE_PIXELS_MAX)
@@ -74,13 +74,13 @@ def shrink(data: bytes) -> bytes:
 
 
 def shrink_whole(data: bytes) -> bytes:
-    """Return a picture with all that it shows, small enough for a message, and nothing else.
+    """Return a whole picture scaled down for a message, without metadata.
 
     Raises as ``shrink`` does.
     """
     from PIL import Image  # noqa: PLC0415 (slow, and rarely needed)
 
-    Image.MAX_IMAGE_PIXELS = None  # the limits are ours
+    Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
     with Image.open(BytesIO(data), formats=MORE_KINDS) as opened:
         if opened.format in MOVING_KINDS and getattr(opened, "n_frames", 1) > 1:
             return _shrink_moving(opened)
@@ -94,7 +94,7 @@ def shrink_whole(data: bytes) -> bytes:
 
 
 def _made_small(opened: "Image.Image") -> "Image.Image":
-    """Return the current frame scaled and plain. A long picture stays wide enough to be read."""
+    """Return the current frame scaled and stripped. A long picture stays wide enough to read."""
     image = _unpack(opened, PICTURE_PIXELS_MAX)
     short, long = sorted(image.size)
     is_tall = (image.height == long) != _is_turned(opened)
@@ -107,8 +107,8 @@ def _made_small(opened: "Image.Image") -> "Image.Image":
 
 
 def _is_turned(opened: "Image.Image") -> bool:
-    """Tell whether a picture is stored lying on its side."""
-    with suppress(Exception):  # a picture can be shown without what is beside it
+    """Return whether a picture is stored rotated by a quarter turn."""
+    with suppress(Exception):  # damaged metadata does not matter
         return opened.getexif().get(_ORIENTATION) in {5, 6, 7, 8}
     return False
 
@@ -131,7 +131,7 @@ def _pack(small: "Image.Image", *, is_drawn: bool) -> bytes:
 
 
 def _pages_of(opened: "Image.Image") -> list[int]:
-    """Return which frames of a TIFF are pages, and neither previews nor masks; go to the first."""
+    """Return the frames of a TIFF that are pages, not previews or masks, and seek to the first."""
     from PIL import ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
 
     frames = ImageSequence.Iterator(opened)
@@ -141,7 +141,7 @@ def _pages_of(opened: "Image.Image") -> list[int]:
 
 
 def _as_pdf(opened: "Image.Image", pages: list[int]) -> bytes:
-    """Return the pages of a scan as one file; only one of them is in memory at a time."""
+    """Return the pages of a scan as a PDF, holding one page in memory at a time."""
     out = BytesIO()
     for number in pages:
         opened.seek(number)
@@ -168,7 +168,7 @@ def _as_page(opened: "Image.Image") -> "Image.Image":
 
 
 def _shrink_moving(opened: "Image.Image") -> bytes:
-    """Return a moving picture with all its frames."""
+    """Return an animation with all its frames scaled down."""
     from PIL import ImageOps, ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
 
     frames_count: int = getattr(opened, "n_frames", 1)
@@ -182,11 +182,11 @@ def _shrink_moving(opened: "Image.Image") -> bytes:
     frames, durations = [], []
     for frame in ImageSequence.Iterator(opened):
         small = ImageOps.contain(frame.convert("RGBA"), (side, side))
-        # WebP says it only of a frame that was unpacked.
+        # WebP reports the duration only of a decoded frame.
         durations.append(int(frame.info.get("duration") or FRAME_MS))
         small.info.clear()
         frames.append(small)
-    # Without a word on it a GIF is played once; 0 means for ever in all formats.
+    # A GIF without a loop count plays once; 0 means forever in all formats.
     times = opened.info.get("loop", 1 if opened.format == "GIF" else 0)
     while True:
         made = _save(
@@ -200,9 +200,9 @@ def _shrink_moving(opened: "Image.Image") -> bytes:
 
 
 def _unpack(opened: "Image.Image", side: int) -> "Image.Image":
-    """Unpack a picture, if it takes no more memory than it may, in a mode that can be scaled."""
+    """Decode a picture into a mode that can be scaled, if it fits the memory limits."""
     pixels = opened.width * opened.height
-    # A photograph unpacks at an eighth of its size, unless it came in several passes.
+    # A JPEG can be decoded at an eighth of its size, unless it is progressive.
     opened.draft(None, (2 * side, 2 * side))
     unpacked = pixels if "progressive" in opened.info else opened.width * opened.height
     if pixels > PIXELS_MAX or unpacked > UNPACKED_PIXELS_MAX:
@@ -217,13 +217,13 @@ def _unpack(opened: "Image.Image", side: int) -> "Image.Image":
 
 
 def _made_plain(image: "Image.Image", opened: "Image.Image") -> "Image.Image":
-    """Return a scaled picture upright, in the colours that are meant, with nothing beside it."""
+    """Return a scaled picture upright, in sRGB and without metadata."""
     from PIL import ImageOps  # noqa: PLC0415 (slow, and rarely needed)
 
-    with suppress(Exception):  # a picture can be shown without what is beside it
+    with suppress(Exception):  # damaged metadata does not matter
         image = ImageOps.exif_transpose(image)
     image = _in_srgb(image, opened.info.get("icc_profile"))
-    # What is beside the pixels (comments, colour profiles) would be written again.
+    # Pillow would write comments and colour profiles again.
     image.info.clear()
     return image
 
@@ -237,12 +237,12 @@ def _save(image: "Image.Image", kind: str, **options: object) -> bytes:
 
 
 def _in_srgb(image: "Image.Image", profile: bytes | None) -> "Image.Image":
-    """Return a picture in the colours that are meant where no profile says which."""
+    """Convert a picture to sRGB, which is assumed for pictures without a profile."""
     mode = "RGBA" if image.mode == "RGBA" else "RGB"
     if profile:
         from PIL import ImageCms  # noqa: PLC0415 (slow, and rarely needed)
 
-        with suppress(ImageCms.PyCMSError, OSError):  # damaged, or of another kind of picture
+        with suppress(ImageCms.PyCMSError, OSError):  # a damaged or unsuitable profile
             converted = ImageCms.profileToProfile(
                 image,
                 ImageCms.ImageCmsProfile(BytesIO(profile)),

@@ -1,1 +1,1 @@
-"""Ways to meet that begin with a link: invites, friend links, rooms and their aliases."""
+"""Invites, friend links, rooms and their aliases."""

@@ -1,4 +1,4 @@
-"""Why an invite or a room did not work, each as a sentence with the next step."""
+"""Errors of invites and rooms, each with a hint."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -11,10 +11,10 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 QUOTED_CHARACTERS_MAX = 200
-"""Of what a remote server says: one sentence."""
+"""How much of a remote server's error is quoted: about one sentence."""
 
 NOT_ACCEPTED = "handshake-not-accepted"
-"""Why a dial failed: the other side hung up when it saw our key."""
+"""The reason of a failed dial when the server hung up on seeing our key."""
 
 ASK_FOR_NEW = N_("Ask for a new invite.")
 TRY_LATER = N_("Check your network connection, or try again later.")
@@ -48,24 +48,24 @@ _FLAWS = {
 
 
 def flaw_fault(flaw: Flaw) -> ApiError:
-    """Return the fault of a text that cannot be used."""
+    """Return the error for a text that is not a usable invite."""
     return ApiError(*_FLAWS[flaw])
 
 
 def quoted(text: object) -> str:
-    """Return words of a remote peer as one harmless line, without what we add ourselves."""
+    """Return a remote peer's text as one safe line, without the hint that we add ourselves."""
     return clean_line(str(text), QUOTED_CHARACTERS_MAX).removesuffix(f" {ASK_FOR_NEW}").rstrip(".")
 
 
 def unreachable(error: OSError, hint: str) -> ApiError:
-    """Return the fault of a dial or a call that got no answer."""
+    """Return the error for a dial or a call that got no answer."""
     reason = explain_failure(str(error))
     return ApiError("unreachable", N_("The connection failed: {reason}.", reason=reason), hint)
 
 
 @contextmanager
 def asking_room(hint: str) -> Iterator[None]:
-    """Turn what a call to a room raises into ApiError; ``hint`` is for a refusal."""
+    """Re-raise the errors of a call to a room as ApiError; ``hint`` is used for a refusal."""
     try:
         yield
     except RefusalError as error:

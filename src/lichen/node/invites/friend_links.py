@@ -1,7 +1,7 @@
-"""The friend links that this peer gave out: each lets one person be followed, for a limited time.
+"""The friend links that this peer has issued. Each gets one person followed, until it expires.
 
-They are a setting in ``local.db``. A link is marked as used, durably, before the follow is
-published, so a crash cannot make it work for a second person.
+They are a setting in ``local.db``. A link is durably marked as used before the follow is published,
+so a crash cannot make it work for a second person.
 """
 
 import asyncio
@@ -26,20 +26,20 @@ DAY_S = 86_400
 LINK_CHARACTERS_MAX = 2_900
 """What the largest QR code holds."""
 OPEN_LINKS_MAX = 500
-"""Links that wait to be used: all are saved together."""
+"""Unused links; all are saved in one setting."""
 CLOSED_LINKS_MAX = 100
-"""Other links that are remembered, to tell a late guest why the link does not work."""
+"""Closed links that are retained, so that a late guest learns why the link does not work."""
 REFUSALS = {
     "used": "invite has been used",
     "revoked": "invite was revoked",
     "failed": "cannot publish now",
     "expired": "invite has expired",
 }
-"""What a guest is told; the last is the text of ssb-invite."""
+"""The errors sent to a guest; the last is the text of ssb-invite."""
 
 
 class GivenLink(msgspec.Struct, frozen=True):
-    """One link, by the key of its seed. Times are seconds of the wall clock."""
+    """An issued link, identified by the key of its seed. Times are Unix times in seconds."""
 
     id: FeedId
     link: str
@@ -56,7 +56,7 @@ class GivenLink(msgspec.Struct, frozen=True):
         """Return ``open``, ``used``, ``revoked`` or ``expired``."""
         if not self.link:
             return "used" if self.used_by else "revoked"
-        # A link that was made under a clock far ahead must not stay open for years.
+        # A link created while the clock was far ahead must not stay open for years.
         return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
 
     def after_use(self, feed: FeedId) -> "GivenLink":
@@ -67,7 +67,7 @@ class GivenLink(msgspec.Struct, frozen=True):
 
 
 class FriendLinks:
-    """Makes friend links, and follows those who use them (``guests.Host``)."""
+    """Issues friend links, and follows those who use them (``guests.Host``)."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -86,7 +86,7 @@ class FriendLinks:
         note: str,
         days: int,
     ) -> GivenLink:
-        """Make a link that leads to this peer at an address."""
+        """Create a link that leads to this peer at an address."""
         own, seed = PeerAddress(address, self._context.keyring.id), os.urandom(32)
         text = encode_friend_link(FriendLink(own, seed, room, room_invite, name, note))
         if len(text) > LINK_CHARACTERS_MAX:
@@ -94,7 +94,7 @@ class FriendLinks:
         return await self.add(seed, text, note, days)
 
     async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> GivenLink:
-        """Expect guests with the key of a seed, which they get in a text."""
+        """Register an invite; ``text`` is the link or code that contains its seed."""
         now_s = time.time()
         closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
         if len(self.given) - len(closed) >= OPEN_LINKS_MAX:
@@ -115,7 +115,7 @@ class FriendLinks:
         return given
 
     def find(self, beginning: str) -> GivenLink:
-        """Return a link by the beginning of its id."""
+        """Return a link by a prefix of its id."""
         beginning = f"@{beginning.removeprefix('@').removesuffix('…')}"
         found = [each for each in self.given.values() if each.id.startswith(beginning)]
         if len(found) != 1:
@@ -124,15 +124,15 @@ class FriendLinks:
         return found[0]
 
     async def revoke(self, given: GivenLink) -> GivenLink:
-        """Make a link useless."""
+        """Revoke a link."""
         return await self._keep(msgspec.structs.replace(given, link=""))
 
     def expects(self, key: FeedId) -> bool:
-        """Tell whether a key is that of a link."""
+        """Return whether a key belongs to a link."""
         return key in self.given
 
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
-        """Follow whoever uses a link first. They may ask again, as the answer can get lost."""
+        """Follow the first user of a link. They may call again, since the answer can get lost."""
         context = self._context
         async with context.lock(SETTING):
             given, relation = self.find(key), context.relation(feed)
@@ -147,7 +147,7 @@ class FriendLinks:
                 await self._keep(given if is_again else given.after_use(feed))
                 if relation != FOLLOWS:
                     await context.publish([follow])
-            except (ApiError, StoreError) as error:  # their texts are for the owner
+            except (ApiError, StoreError) as error:  # their texts are only for the owner
                 raise ApiError("failed", REFUSALS["failed"]) from error
         return b"true"
 

@@ -1,4 +1,4 @@
-"""Being a guest: dial with the key of an invite, call ``invite.use`` once, and hang up."""
+"""Redeems an invite: dials with its key, calls ``invite.use`` once, and hangs up."""
 
 import asyncio
 
@@ -30,7 +30,7 @@ _REFUSED = {
 
 
 class _Guest(LinkOwner):
-    """Owns the one link. ``heard`` gets the answer, or why there is none."""
+    """The owner of the guest's link. ``results`` receives the answer, or the failure reason."""
 
     def __init__(self, own: FeedId) -> None:
         self._args = orjson.dumps([{"feed": own}])
@@ -56,7 +56,7 @@ class _Guest(LinkOwner):
 
 
 async def redeem(context: Context, host: PeerAddress, seed: bytes, offline_hint: str) -> None:
-    """Have a pub or a friend follow us. Raises ApiError."""
+    """Ask a pub or a friend to follow us. Raises ApiError."""
     guest, keyring = _Guest(context.keyring.id), context.keyring.for_invite(seed)
     dialling = Dialling(keyring, guest, Handshakes(), guest.failed, context.shell.transports)
     dialling.begin(host.address, host.peer)

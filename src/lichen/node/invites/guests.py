@@ -1,6 +1,6 @@
-"""Guests: connections made with the key of an invite. They may call ``invite.use``, nothing else.
+"""Serves guests: connections made with the key of an invite, which may only call ``invite.use``.
 
-Rules: ssb-invite. A guest never reaches the core, so it learns no feed and no clock.
+The protocol is that of ssb-invite. A guest never reaches the core, so it learns no feed or clock.
 """
 
 import asyncio
@@ -20,16 +20,16 @@ _MANIFEST = b'{"manifest":"sync","invite":{"use":"async"}}'
 
 
 class Host(Protocol):
-    """Who gave out invites."""
+    """The issuer of invites."""
 
     def expects(self, key: FeedId) -> bool:
-        """Tell whether a key is that of an invite, even a used or expired one."""
+        """Return whether a key belongs to an invite, even a used or expired one."""
         ...
 
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
-        """Follow a feed for an invite; return the answer as JSON text.
+        """Follow a feed for an invite, and return the answer as JSON.
 
-        Raises ApiError; the guest is sent its message.
+        Raises ApiError, whose message is sent to the guest.
         """
         ...
 
@@ -43,11 +43,11 @@ class Guests(LinkOwner):
         self._uses: dict[Link, asyncio.Task[None]] = {}
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Let a guest in unless too many are here with the same invite."""
+        """Admit a guest unless too many are connected with the same invite."""
         return sum(each.peer == peer for each in self._links) < limits.GUESTS_PER_INVITE_MAX
 
     def ready(self, link: Link) -> None:
-        """Take over a link for a short while."""
+        """Take over a link, and close it after ``GUEST_S_MAX``."""
         link.owner = self
         loop = asyncio.get_running_loop()
         self._links[link] = loop.call_later(limits.GUEST_S_MAX, link.close, "idle")
@@ -82,7 +82,7 @@ class Guests(LinkOwner):
         self._links.pop(link).cancel()
 
     async def close(self) -> None:
-        """Close all links, and finish the uses that have begun."""
+        """Close all links, and wait for the uses in progress."""
         for link in list(self._links):
             link.abort("stopping")
         await asyncio.gather(*self._uses.values())

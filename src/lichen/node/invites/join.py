@@ -1,4 +1,4 @@
-"""Using whatever a person was given: one function for each kind in ``feed.invites``."""
+"""Acts on an invite, with one function for each kind in ``feed.invites``."""
 
 from collections.abc import Mapping
 from contextlib import suppress
@@ -34,7 +34,7 @@ KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in")
 
 
 class Joined(msgspec.Struct, frozen=True):
-    """What came of an invite; ``name`` is that of a room, or the one in a friend link."""
+    """The result of an invite; ``name`` is that of a room, or the one in a friend link."""
 
     kind: str
     peer: FeedId
@@ -42,7 +42,7 @@ class Joined(msgspec.Struct, frozen=True):
 
 
 def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> Joined | None:
-    """Return the invite that was just used, by the query of a page and the names of rooms."""
+    """Return the result of the invite just used, from a page's query and the names of rooms."""
     kind, peer = query.get("joined", ""), query.get("peer")
     if kind not in KINDS or not is_feed_id(peer):
         return None
@@ -50,7 +50,7 @@ def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> Joined |
 
 
 def outcome(kind: str, name: str) -> str:
-    """Say what came of an invite, by one of ``KINDS``."""
+    """Describe the result of an invite; ``kind`` is one of ``KINDS``."""
     return {
         "friend": N_("You and {name} now follow each other.", name=name),
         "pub": N_("You have joined the pub {name}. You follow each other.", name=name),
@@ -74,7 +74,7 @@ def read_invite(text: str) -> Invite:
 
 
 async def join(service: "Service", invite: Invite) -> Joined:
-    """Do what an invite is for. Raises ApiError."""
+    """Accept an invite of any kind. Raises ApiError."""
     require_running(service.context)
     match invite:
         case invites.FriendLink():
@@ -107,7 +107,7 @@ async def _befriend(service: "Service", link: invites.FriendLink) -> Joined:
         try:
             await _join_room_of(service, link.room, link.room_invite)
         except ApiError as error:
-            room_fault = error  # the friend may be in reach without the room
+            room_fault = error  # the friend may be reachable without the room
     hint = N_("Your friend's Lichen must be running. Use the link again when it is.")
     try:
         await redeem(service.context, friend, link.seed, hint)
@@ -144,11 +144,11 @@ async def _join_pub(service: "Service", invite: invites.PubInvite) -> Joined:
 async def _follow_back(
     service: "Service", host: PeerAddress, contents: list[JsonValue], joined: Joined
 ) -> Joined:
-    """Follow whoever has just followed us, and stay connected."""
+    """Follow the peer that has just followed us, and stay connected."""
     try:
         async with service.lock("join"):
             if service.peer_for("").relation(host.peer) != FOLLOWS:
-                if service.shell.is_guarded:  # this very peer may bring the own feed back
+                if service.shell.is_guarded:  # this peer may be the one that restores our feed
                     return msgspec.structs.replace(joined, kind="followed")
                 await service.publish(contents)
         return joined
@@ -167,7 +167,7 @@ async def _claim(service: "Service", invite: invites.RoomInvite) -> Joined:
     try:
         return await _join_room(service, room, websites.origin_of(invite.post_to))
     except NoRoomError:
-        # Pubs give such invites, too. Following is public, so it is left to the person.
+        # Pubs issue such invites, too. A follow is public, so the user decides on it.
         service.shell.deliver(events.PeerDismissed(room.peer))
         return await _connect(service, room)
 
@@ -207,7 +207,7 @@ async def _is_room(service: "Service", peer: FeedId) -> bool:
 
 
 async def _check_pasted(service: "Service", target: PeerAddress) -> None:
-    """Refuse an invite that hides a private address. One that shows it, as numbers, is local."""
+    """Refuse a host name that resolves to a private address. A literal local IP is allowed."""
     check_peer(service.context, target.peer)
     for part in target.address.split(";"):
         if room_of(part) is None and local_address(part, target.peer) is None:

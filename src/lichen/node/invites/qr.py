@@ -1,4 +1,4 @@
-"""A link as a QR code, for pages and terminals. Dark on light in every theme, for scanners."""
+"""QR codes for pages and terminals. They are dark on light in every theme, for scanners."""
 
 import segno
 
@@ -7,7 +7,7 @@ _BLACK_ON_WHITE = "\x1b[30;107m{}\x1b[0m"
 
 
 def qr_svg(text: str) -> str:
-    """Return an SVG document that scales to its place."""
+    """Return a QR code as a scalable SVG document."""
     code = segno.make_qr(text, error="l")
     inline = code.svg_inline(omitsize=True, light="#fff", svgclass=None, lineclass=None)
     return inline.replace("<svg", '<svg xmlns="http://www.w3.org/2000/svg"', 1)

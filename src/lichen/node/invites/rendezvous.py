@@ -1,4 +1,4 @@
-"""Where a friend can meet this peer: choosing the place for a friend link, or finding a room."""
+"""Chooses the room or address for a friend link, and finds rooms that friends use."""
 
 import asyncio
 from contextlib import suppress
@@ -29,18 +29,18 @@ if TYPE_CHECKING:
 DAYS_MAX = 365
 NAME_CHARACTERS_MAX = 60
 TEXT_BYTES_MAX = 600
-"""Name and note together, in UTF-8: escaped, they take up most of the largest QR code."""
+"""Name and note together, in UTF-8. Escaped, they fill most of the largest QR code."""
 ALIAS_MESSAGES_MAX = 1_000
-"""The latest ``room/alias`` messages, in which rooms of friends are looked for."""
+"""How many of the latest ``room/alias`` messages are searched for the rooms of friends."""
 _ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
 """A room with one of these is open, admits guests, or gives us invites."""
 
 
 class LinkOptions(msgspec.Struct, frozen=True):
-    """What a person chooses for a friend link."""
+    """The user's choices for a friend link."""
 
     name: str | None = None
-    """None: the name of the own profile."""
+    """None means the name in the owner's profile."""
     note: str = ""
     days: int = 7
     room: str = ""
@@ -57,7 +57,7 @@ class FriendsAlias(msgspec.Struct, frozen=True):
 
 
 async def invite_friend(service: "Service", options: LinkOptions) -> GivenLink:
-    """Make a friend link. Raises ApiError."""
+    """Create a friend link. Raises ApiError."""
     require_running(service.context)
     own, name = service.keyring.id, options.name
     if name is None:
@@ -78,7 +78,7 @@ async def invite_friend(service: "Service", options: LinkOptions) -> GivenLink:
 
 
 def check_link(service: "Service", days: int, text: str) -> None:
-    """Raise ApiError if no link can be made now, or not with this lifetime and text."""
+    """Raise ApiError if the lifetime or text is invalid, or the owner cannot publish."""
     if not 1 <= days <= DAYS_MAX:
         raise ApiError("usage", N_("A link lasts from 1 to {most} days.", most=DAYS_MAX))
     if len(text.encode()) > TEXT_BYTES_MAX:

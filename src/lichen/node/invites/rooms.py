@@ -1,4 +1,4 @@
-"""The rooms that the person has joined, and what they can ask of one: aliases, invites, sign-in.
+"""The rooms that the user has joined, and their services: aliases, invites, sign-in.
 
 The list is a setting in ``local.db``. Staying connected is left to the core.
 """
@@ -33,7 +33,7 @@ from lichen.words import N_
 
 SETTING = "rooms"
 NAME_CHARACTERS_MAX = 80
-"""Of the name that a room gives itself."""
+"""The limit for the name that a room reports."""
 SIGN_IN_S_MAX = 120.0
 """A sign-in link is valid this long, as in ssb-http-auth-client."""
 _MEMBERS_ONLY = N_("Only members can do this, and not in every room. Ask its operator.")
@@ -44,7 +44,7 @@ class NoRoomError(ApiError):
 
 
 class JoinedRoom(msgspec.Struct, frozen=True):
-    """One room. ``website`` is empty unless it was joined by a link."""
+    """A joined room. ``website`` is empty unless it was joined by a link."""
 
     id: FeedId
     address: str
@@ -76,7 +76,7 @@ class Rooms:
             self._notify_core()
 
     def find(self, text: str) -> JoinedRoom:
-        """Return a room by name, host or the beginning of its id; by no text, the only one."""
+        """Return a room by name, host or id prefix. An empty text matches the only room."""
         found = [
             room
             for room in self.joined.values()
@@ -92,10 +92,10 @@ class Rooms:
         return found[0]
 
     async def join(self, room: PeerAddress, website: str = "") -> JoinedRoom:
-        """Remember a room and enter it. One that cannot be reached now is tried again later."""
+        """Save a room and enter it. An unreachable one is retried later."""
         is_new = room.peer not in self.joined
         known = self.joined.setdefault(room.peer, JoinedRoom(room.peer, room.address))
-        # Whoever gets a sign-in link can use it, so no other host may become the room's website.
+        # Anybody with a sign-in link can use it, so the website must be on the room's own host.
         is_its_own = urlsplit(website).hostname == known.host.lower()
         self._change(room.peer, website=website if is_its_own else known.website)
         try:
@@ -105,7 +105,7 @@ class Rooms:
                 self._forget(room.peer)
             raise
         except ApiError as error:
-            # With a website, an invite has just been used up: that room is kept in any case.
+            # With a website, an invite has just been used up, so the room stays saved.
             if is_new and not website and error.slug != "unreachable":
                 self._forget(room.peer)
                 self._context.shell.deliver(events.AddressForgotten(room.address))
@@ -114,7 +114,7 @@ class Rooms:
         return self._change(room.peer, name=clean_line(name, NAME_CHARACTERS_MAX))
 
     async def enter(self, room: JoinedRoom) -> None:
-        """Return once we are in a joined room."""
+        """Connect to a joined room, and wait until we are present in it."""
         await self._enter(PeerAddress(room.address, room.id))
 
     async def _enter(self, room: PeerAddress) -> None:
@@ -170,7 +170,7 @@ class Rooms:
         return link
 
     async def revoke_alias(self, room: JoinedRoom, alias: str) -> None:
-        """Give an alias up. Strangers are refused from now on, whatever the room answers."""
+        """Revoke an alias. Strangers are refused afterwards, whatever the room answers."""
         await self.enter(room)
         kept = {name: link for name, link in self.find(room.id).aliases.items() if name != alias}
         self._change(room.id, aliases=kept)
@@ -178,7 +178,7 @@ class Rooms:
             await self._relays.ask(room.id, ("room", "revokeAlias"), alias)
 
     async def new_invite(self, room: JoinedRoom) -> str:
-        """Return a link that makes somebody a member; empty if the room gives us none."""
+        """Return a new invite link of a room, or "" if it issues none to us."""
         features = self._context.shell.core.room(room.id).metadata.features or ()
         with suppress(ApiError), asking_room(""):
             if "createInvite" in features:
@@ -196,7 +196,7 @@ class Rooms:
         return f"{_website(room)}/login?{query}"
 
     def _solve(self, room: FeedId, args: bytes) -> str | None:
-        """Sign a room's challenge, once, if it names ours."""
+        """Sign a room's challenge, once, if the request contains our own challenge."""
         try:
             theirs, ours = msgspec.json.decode(args, type=tuple[str, str])
         except ValueError:
@@ -209,7 +209,7 @@ class Rooms:
         return self._context.keyring.sign_in(room, theirs, ours)
 
     async def sign_in(self, request: SignIn) -> None:
-        """Sign in the browser to which a room's website has shown a challenge."""
+        """Sign in the browser that got a challenge from a room's website."""
         await self._require(self.find(request.room), "httpAuth")
         challenges = request.challenge, _challenge()
         solution = self._context.keyring.sign_in(request.room, *challenges)
@@ -259,7 +259,7 @@ def _challenge() -> str:
 
 @contextmanager
 def _hyphens(alias: str) -> Iterator[None]:
-    """Explain the refusal of go-ssb-room, which takes no hyphens and does not say so."""
+    """Explain the error of go-ssb-room, which rejects hyphens without saying so."""
     try:
         yield
     except RefusalError as error:

@@ -1,7 +1,7 @@
-"""The website of a room: what a link stands for, claiming an invite, getting one.
+"""A client for the website of a room: resolves links, and claims and creates invites.
 
-Rules: the SSB HTTP Invites and Rooms 2 specifications. Answers are told apart by their fields, as
-go-ssb-room has other paths than the specifications and writes the status ``success``.
+It follows the SSB HTTP Invites and Rooms 2 specifications. Answers are recognised by their fields,
+because go-ssb-room uses other paths than the specifications and writes the status ``success``.
 """
 
 from urllib.parse import urljoin, urlsplit
@@ -25,17 +25,17 @@ from lichen.words import N_
 
 
 def origin_of(url: str) -> str:
-    """Return ``https://HOST[:PORT]`` of a link that was parsed."""
+    """Return ``https://HOST[:PORT]`` of a valid link."""
     return f"https://{urlsplit(url).netloc.lower().removesuffix(':443')}"
 
 
 def link_in(answer: JsonValue) -> str:
-    """Return an answer if it is an HTTPS link and nothing else, otherwise an empty text."""
+    """Return an answer if it is exactly an HTTPS link, otherwise ""."""
     return answer if isinstance(answer, str) and isinstance(parse_link(answer), WebLink) else ""
 
 
 async def look_up(http_client: HttpClient, url: str) -> RoomInvite | Alias:
-    """Ask what a link stands for. The home page of an open room stands for a new invite."""
+    """Resolve a link to an invite or alias. The home page of an open room gives a new invite."""
     parts = urlsplit(url)
     query = "&".join(filter(None, (parts.query, "encoding=json")))
     status, answer = await http_client.request_json(

@@ -1,1 +1,1 @@
-"""Moving from ssb-server or another JavaScript peer: its folder is read and its place taken."""
+"""Migration from ssb-server or another JavaScript peer."""

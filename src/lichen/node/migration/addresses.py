@@ -1,7 +1,7 @@
 """The address books of ssb-conn (``conn.json``) and ssb-gossip (``gossip.json``).
 
-Both also hold every address that a ``pub`` message has named. One of those that leads into a
-private network is taken only if the old server was connected to it.
+Both also list every address from a ``pub`` message. Such an address in a private network is
+imported only if the old server had connected to it.
 """
 
 import json
@@ -28,9 +28,9 @@ if TYPE_CHECKING:
 
 BOOKS = ("conn.json", "gossip.json")
 ADDRESSES_MAX = 200
-"""The best ones are taken: an old book has thousands, and most lead nowhere."""
+"""Only the best are imported: an old address book has thousands, most of them dead."""
 FAILURES_MAX = 10
-"""More failures are not held against an address."""
+"""The imported failure count is capped at this."""
 _TEMPORARY = ("local", "lan", "bt", "room-endpoint", "room-attendant")
 
 
@@ -94,7 +94,7 @@ def take_addresses(service: "Service", folder: Path, warn: Callable[[str], None]
 def _read_book(path: Path) -> Iterator[tuple[NetAddress, _Entry]]:
     data = path.read_bytes()
     text = data.decode(find_encoding(data[:64]), "replace").removeprefix(MARK)
-    # A book that was written over a longer one has the rest of that at its end.
+    # A file that overwrote a longer one has the remains of that at its end.
     book, _end = json.JSONDecoder().raw_decode(text.strip() or "[]")
     if isinstance(book, dict):
         book = [each | {"address": key} for key, each in book.items() if isinstance(each, dict)]

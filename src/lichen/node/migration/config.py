@@ -1,7 +1,7 @@
-"""The settings of ssb-config (npm), in Lichen's terms.
+"""Reads the settings of ssb-config (npm).
 
-A file is JSON with comments, or INI. One that cannot be understood is refused: without its network
-key or its host, the peer would appear where its owner does not want it.
+A file is JSON with comments, or INI. An unreadable one is refused: without its network key or host,
+the peer would appear where its owner does not want it.
 """
 
 import json
@@ -33,7 +33,7 @@ _ACCOUNT_FILES = (
     ".{}/config",
     ".{}rc",
 )
-"""From the home folder; later ones win."""
+"""Relative to the home folder; later files take precedence."""
 _EVERY_INTERFACE = ("::", "0.0.0.0")  # noqa: S104 (read, not chosen)
 
 
@@ -85,7 +85,7 @@ class Config(msgspec.Struct):
 
     @property
     def uses_pubs(self) -> bool:
-        """Tell whether the addresses in ``pub`` messages are dialled."""
+        """Return whether the addresses in ``pub`` messages are dialled."""
         return not isinstance(self.gossip, dict) or self.gossip.get("autoPopulate") is not False
 
     @property
@@ -116,13 +116,13 @@ class Config(msgspec.Struct):
 
     @property
     def uses_only_tor(self) -> bool:
-        """Tell whether the file names Tor, and not TCP, for outgoing connections."""
+        """Return whether the file names Tor, and not TCP, for outgoing connections."""
         outgoing = self.connections.outgoing
         return bool(outgoing.get("onion")) and not outgoing.get("net")
 
     @property
     def unused(self) -> list[str]:
-        """Return the names of members that a person would miss."""
+        """Return the names of settings that Lichen ignores and the user might miss."""
         listed = self.plugins if isinstance(self.plugins, dict) else {}
         plugins = [f"plugins.{name}" for name, is_on in listed.items() if is_on]
         return [*(["master"] if self.master else []), *plugins]
@@ -134,7 +134,7 @@ def served_folder() -> Path:
 
 
 def read_config(folder: Path) -> Config:
-    """Read the file in a folder, and the account's settings if they are for it. Raises ApiError."""
+    """Read a folder's config, plus the account's settings if they apply. Raises ApiError."""
     members, name, real = _read_members(folder / CONFIG_FILE), app_name(), folder.resolve()
     places = [usual_folder()]
     with suppress(ApiError):  # the settings of another folder may be wrong
@@ -184,7 +184,7 @@ def _read_members(path: Path) -> dict[str, Any]:
 
 
 def _checked(members: dict[str, Any], source: object) -> dict[str, Any]:
-    """Return members without the empty ones, if they have the right types."""
+    """Return the non-empty members. Raises ApiError if one has the wrong type."""
     members = _merge({}, members)
     try:
         msgspec.convert(members, Config, strict=False)
@@ -215,7 +215,7 @@ def _parse_ini(text: str) -> dict[str, Any]:
 
 
 def encode_config(host: str, port: int, binding: Binding) -> bytes:
-    """Return a file that leads programs to a server."""
+    """Return a config file that points programs to a server."""
     keys = {"shs": binding.network_key, "sign": binding.hmac_key}
     caps = {name: b64encode(key).decode() for name, key in keys.items() if key}
     members = {**({"host": host} if host else {}), "port": port, "caps": caps}

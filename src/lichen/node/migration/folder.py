@@ -1,7 +1,7 @@
-"""The folder of a JavaScript peer, usually ``~/.ssb``: where it is, and whether a server uses it.
+"""Finds the folder of a JavaScript peer, usually ``~/.ssb``, and locks out its server.
 
-Such a server has no lock of its own, but LevelDB locks each of its indexes. Whoever holds these
-locks knows that no server runs, and keeps one from starting.
+Such a server has no lock of its own, but LevelDB locks each of its indexes. Holding these locks
+proves that no server runs, and prevents one from starting.
 """
 
 import errno
@@ -16,13 +16,16 @@ from lichen.store.blobs import has_javascript_log
 from lichen.words import N_
 
 LOGS = ("flume/log.offset", "db2/log.bipf")
-"""In this order: ssb-db2 begins with a copy of the older log, and the copy can differ."""
+"""In reading order: ssb-db2 starts with a copy of the older log, and the copy can differ."""
 CONFIG_FILE = "config"
 _LOCKS = ("flume/*/LOCK", "db2/indexes/*/LOCK", "blobs_push/LOCK")
 
 _held: set[Path] = set()
-"""Such a lock belongs to the process and ends when any descriptor of its file is closed. So the
-files of these folders must not be opened again."""
+"""The locked folders.
+
+Closing any descriptor of a file releases the process's lock on it, so their lock files must not be
+opened again.
+"""
 
 
 def app_name() -> str:
@@ -43,8 +46,8 @@ def usual_folder() -> Path:
 
 
 def is_ssb_folder(folder: Path) -> bool:
-    """Tell whether JavaScript programs use a folder, or would."""
-    has_config = os.path.isfile(folder / CONFIG_FILE)  # noqa: PTH113 (False if it is closed to us)
+    """Return whether JavaScript programs use a folder, or would by default."""
+    has_config = os.path.isfile(folder / CONFIG_FILE)  # noqa: PTH113 (False if access is denied)
     is_usual = folder.name.startswith(".ssb") or folder == usual_folder()
     return has_config or is_usual or has_javascript_log(folder)
 
@@ -58,7 +61,7 @@ def log_stamps(folder: Path) -> dict[str, str]:
             status = path.stat()
             stamps[name] = f"{status.st_size} {status.st_mtime_ns}"
         except OSError as error:
-            # A log that is closed to us, or behind a broken link, is not absent: reading says why.
+            # An inaccessible log, or one behind a broken link, is not absent: reading it will fail.
             is_linked = any(map(_is_broken_link, (path, path.parent)))
             if is_linked or error.errno not in (errno.ENOENT, errno.ENOTDIR):
                 stamps[name] = ""
@@ -70,12 +73,12 @@ def _is_broken_link(path: Path) -> bool:
 
 
 def can_import(folder: Path) -> bool:
-    """Tell whether a folder has a secret or a log."""
+    """Return whether a folder has a secret or a log."""
     return any(map(os.path.exists, (folder / name for name in ("secret", *LOGS))))
 
 
 def in_use(folder: Path) -> ApiError:
-    """Return the fault of a folder that has a server already."""
+    """Return the error for a folder that already has a server."""
     return ApiError(
         "locked",
         N_("Another server is running on {path}.", path=folder),
@@ -85,7 +88,7 @@ def in_use(folder: Path) -> ApiError:
 
 @contextmanager
 def without_server(folder: Path) -> Iterator[None]:
-    """Keep JavaScript servers off a folder, without changing it. Raises ApiError if one runs."""
+    """Lock JavaScript servers out of a folder, without changing it. Raises ApiError if one runs."""
     real = folder.resolve()
     with ExitStack() as stack:
         if real not in _held:
@@ -96,6 +99,6 @@ def without_server(folder: Path) -> Iterator[None]:
                     file = stack.enter_context(path.open("rb", buffering=0))
                     fcntl.lockf(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
                 except OSError as error:
-                    if error.errno == errno.EAGAIN:  # else the disk has no locks
+                    if error.errno == errno.EAGAIN:  # otherwise the file system has no locks
                         raise in_use(folder) from error
         yield

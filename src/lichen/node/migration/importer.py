@@ -1,7 +1,7 @@
-"""Importing the folder of a JavaScript peer: settings, addresses, messages, blobs.
+"""Imports the folder of a JavaScript peer: settings, addresses, messages, blobs.
 
-The folder is only read. Every step can be repeated, so an import that was interrupted is finished
-by the next one. The secret is the caller's business: it is needed before a peer opens.
+The folder is only read. Every step is idempotent, so the next import finishes an interrupted one.
+The caller imports the secret, which is needed before a peer can open.
 """
 
 import asyncio
@@ -35,11 +35,11 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 BLOBS_AT_ONCE = 64
-"""Between two reports: a second at most, with blobs of the usual limit of 5 MB."""
+"""Blobs between two progress reports: at most a second at the usual limit of 5 MB."""
 
 
 class Move:
-    """One import of a folder, or of one log. ``onlyNew`` repeats nothing of an earlier one."""
+    """One import of a folder or a single log. ``onlyNew`` skips what an earlier one did."""
 
     def __init__(self, service: "Service", path: Path, options: Mapping[str, JsonValue]) -> None:
         self._service, self._path = service, path
@@ -50,7 +50,7 @@ class Move:
         self.report: Report = self._reading.report
 
     async def run(self) -> AsyncGenerator[None, None]:
-        """Do it; yields whenever the report has grown. Raises ApiError or ``StoreError``."""
+        """Import, yielding whenever the report changes. Raises ApiError or ``StoreError``."""
         async with self._service.lock(SETTING):
             with without_server(self._path):
                 is_folder = self._path.is_dir()
@@ -83,7 +83,7 @@ class Move:
         elif before.is_complete and before.is_read(service.context):
             return
         before.is_complete = False
-        service.store.chainer.start()  # it is then ready sooner for the log
+        service.store.chainer.start()  # early, so that it is ready for the log
         is_own = owner_of(self._path) == service.keyring.id
         if is_own:
             service.predecessors.known[before.folder] = before
@@ -99,7 +99,7 @@ class Move:
             await service.predecessors.save(is_durable=True)
 
     async def _take_settings(self, config: Config) -> None:
-        """Take over what was not chosen here."""
+        """Import the settings that the user has not set in Lichen."""
         service, local = self._service, self._service.store.local
         if config.friends.hops is not None and local.setting("hops") is None:
             service.set_hops(int(min(max(0, config.friends.hops), HOPS_MAX)))
@@ -119,7 +119,7 @@ class Move:
         new = [each for each in found if blobs.size(each[0]) is None]
         needed = blobs.total_bytes + sum(size for _, _, size in new)
         is_chosen = service.store.local.setting(blob_quota.QUOTA_SETTING) is not None
-        if needed > blob_quota.QUOTA_BYTES and not is_chosen:  # or they would go at the next start
+        if needed > blob_quota.QUOTA_BYTES and not is_chosen:  # or they would be evicted
             service.store.local.set_setting(
                 blob_quota.QUOTA_SETTING, needed + blob_quota.QUOTA_BYTES
             )

@@ -27,10 +27,10 @@ CODE_PAGE = N_(
 
 
 class Tally(msgspec.Struct):
-    """How far an import is, as it is told to the caller.
+    """The progress of an import, as reported to the caller.
 
-    ``unaudited``: messages in the log whose signatures are still to be checked. ``cut``: how often
-    since the beginning the audit had to end a feed before a wrong signature.
+    ``unaudited``: messages in the log whose signatures are not verified yet. ``cut``: how often
+    since the start the audit has truncated a feed at an invalid signature.
     """
 
     read: int = 0
@@ -45,21 +45,21 @@ class Tally(msgspec.Struct):
     paused: JsonValue = None
 
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
-        """Count a refusal, and tell the first ones; ``text`` is what stands in the line."""
+        """Count a rejected message; ``text`` is its line."""
         told: dict[str, JsonValue] = {"reason": _encoding_fault(text) or rejected.reason.value}
         if rejected.author is not None:
             told |= {"author": rejected.author, "sequence": rejected.sequence}
         self.tell(told, line)
 
     def tell(self, told: dict[str, JsonValue], line: int = 0) -> None:
-        """Count a refusal in the words given."""
+        """Count a rejection, and list it if it is among the first."""
         self.refused += 1
         if len(self.rejected) < REJECTED_TOLD_MAX:
             self.rejected.append(told | {"line": line} if line else told)
 
 
 def _encoding_fault(text: bytes) -> str | None:
-    """Return what is wrong with the encoding of a text, None for nothing."""
+    """Return the encoding problem of a text, or None."""
     try:
         text.decode()
     except UnicodeDecodeError:
@@ -68,7 +68,7 @@ def _encoding_fault(text: bytes) -> str | None:
 
 
 class _Sent(msgspec.Struct):
-    """A batch that is being decided; ``last_no`` is where the log ended before it."""
+    """A batch that is being ingested; ``last_no`` is the end of the log before it."""
 
     task: asyncio.Task[IngestResult]
     batch: Batch
@@ -78,9 +78,9 @@ class _Sent(msgspec.Struct):
 async def ingest_batches(
     context: Context, batches: AsyncIterator[Batch], tally: Tally, verifies_all: bool
 ) -> AsyncIterator[Batch]:
-    """Have batches decided, and yield each one when the tally has grown by it.
+    """Ingest batches, and yield each one once it is counted.
 
-    What was read before a fault (``READ_FAULTS``) is decided before it is raised.
+    Batches read before one of ``READ_ERRORS`` are ingested before it is raised.
     """
     loop = asyncio.get_running_loop()
     waiting: list[_Sent] = []
@@ -105,9 +105,9 @@ async def ingest_batches(
 async def chain_blocks(
     context: Context, blocks: Iterator[Block], tally: Tally
 ) -> AsyncIterator[Batch]:
-    """Read blocks and yield what stands in them, chained, in batches.
+    """Read blocks, and yield their messages, chained, in batches.
 
-    What was read before a fault (``READ_FAULTS``) is yielded before it is raised.
+    Messages read before one of ``READ_ERRORS`` are yielded before it is raised.
     """
     loop = asyncio.get_running_loop()
     under_way: deque[tuple[Block, asyncio.Future[Chained]]] = deque()
@@ -149,7 +149,7 @@ def _chain_block(context: Context, block: Block) -> asyncio.Future[Chained]:
 
 
 async def _ingest(context: Context, batch: Batch, verifies_all: bool) -> IngestResult:
-    """Have a batch decided and the core told of it."""
+    """Ingest a batch and report the result to the core."""
     future = context.store.ingest(batch.messages, verifies_all=verifies_all)
     result = await asyncio.wrap_future(future)
     context.shell.ingested(result, None)

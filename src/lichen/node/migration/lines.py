@@ -1,7 +1,7 @@
-"""A file with a log in it: opened, cut into blocks of lines, and these into batches of messages.
+"""Reads an exported log: cuts the file into blocks of lines, and these into batches.
 
-What other programs save is brought to this form as it is read: UTF-16, a byte order mark, objects
-that span lines, one list of all. JSON lines go through untouched.
+Other layouts are converted while reading: UTF-16, a byte order mark, objects that span lines, and a
+single list of all messages. JSON lines pass through unchanged.
 """
 
 import codecs
@@ -25,14 +25,14 @@ from lichen.store.checking.work import Chained
 READ_FAULTS = (OSError, EOFError, zlib.error)
 GZIP_MAGIC = b"\x1f\x8b"
 BLOCK_BYTES = 1 << 20
-"""Read at once, at most: some thousand lines, which are then taken apart in one go."""
+"""The most that is read and parsed at once: a few thousand lines."""
 
 Parse = Callable[[bytes], RawMessage | Rejected]
 Refuse = Callable[[Rejected, int, bytes], None]
 
 
 class Block(msgspec.Struct):
-    """Lines of a file. ``numbers`` says where in it each one begins, if it was not one a line."""
+    """Lines of a file. ``numbers`` has their original line numbers, unless they are consecutive."""
 
     lines: bytes
     numbers: Sequence[int] = ()
@@ -41,10 +41,10 @@ class Block(msgspec.Struct):
 
 
 class Batch(msgspec.Struct):
-    """Messages of a file, and the lines they stand in.
+    """Messages of a file, with their line numbers.
 
-    ``claimed``: by place in the batch, the ids that the file gives messages, where these are not
-    known to be theirs. ``read`` counts also the lines that are no messages.
+    ``claimed``: the unverified ids that the file gives, by index in the batch. ``read`` also counts
+    the lines that are not messages.
     """
 
     messages: list[Candidate] = []
@@ -53,9 +53,9 @@ class Batch(msgspec.Struct):
     read: int = 0
 
     def add(self, block: Block, chained: Chained, before: int, parse: Parse, refuse: Refuse) -> int:
-        """Add what stands in a block, ``before`` which the file has so many lines; return how many.
+        """Add the messages of a block that follows ``before`` lines; return its line count.
 
-        ``refuse`` is told of the lines that are no messages.
+        ``refuse`` is called for each line that is not a message.
         """
         found = chained.found()
         numbers = block.numbers or range(before + 1, before + len(found) + 1)
@@ -95,9 +95,9 @@ def open_lines(path: Path) -> BufferedIOBase:
 
 
 def read_blocks(file: BufferedIOBase) -> Iterator[Block]:
-    """Read a file in blocks of whole lines; of a line longer than any, only its beginning.
+    """Read a file in blocks of whole lines, truncating lines that are too long for a message.
 
-    What was read before a fault (``READ_FAULTS``) is yielded before it is raised.
+    Blocks read before one of ``READ_ERRORS`` are yielded before it is raised.
     """
     pieces = _gather(_read_text(file))
     first = next(pieces, b"")
@@ -105,7 +105,7 @@ def read_blocks(file: BufferedIOBase) -> Iterator[Block]:
 
 
 def _read_text(file: BufferedIOBase) -> Iterator[bytes]:
-    """Read a file as UTF-8 without a byte order mark, whatever it is saved as."""
+    """Read a file in any Unicode encoding as UTF-8 without a byte order mark."""
     first = b""
     while len(first) < SAMPLE_BYTES and (piece := file.read1(BLOCK_BYTES)):
         first += piece
@@ -115,7 +115,7 @@ def _read_text(file: BufferedIOBase) -> Iterator[bytes]:
         while piece := file.read1(BLOCK_BYTES):
             yield piece
         return
-    # Half a character is left to the line it stands in, which then is no message.
+    # A lone surrogate is passed through, so that only its line is rejected.
     decode = codecs.getincrementaldecoder(encoding)("surrogatepass").decode
     yield decode(first).removeprefix(MARK).encode(UTF_8, "surrogatepass")
     while piece := file.read1(BLOCK_BYTES):
@@ -123,7 +123,7 @@ def _read_text(file: BufferedIOBase) -> Iterator[bytes]:
 
 
 def _gather(pieces: Iterator[bytes]) -> Iterator[bytes]:
-    """Join pieces to some of ``BLOCK_BYTES`` at least, but the last."""
+    """Join pieces until each but the last has at least ``BLOCK_BYTES``."""
     gathered = b""
     try:
         for piece in pieces:

@@ -1,9 +1,9 @@
-"""The logs of JavaScript peers as blocks of messages. Reading goes on after damage.
+"""Reads the logs of JavaScript peers as blocks of messages, skipping damaged parts.
 
-``log.offset`` (flumelog-offset): each record is its length, its JSON, its length again and the
-place of its end, the numbers in four bytes, big endian. ``log.bipf`` (async-append-only-log): pages
-of 64 KiB, in which each record follows its length in two bytes, little endian; length 0 ends a
-page. In both, a deleted record is all zeros.
+``log.offset`` (flumelog-offset): each record is its length, its JSON, its length again and its end
+offset, each number in four bytes, big endian. ``log.bipf`` (async-append-only-log): pages of 64
+KiB, in which each record follows its length in two bytes, little endian; length 0 ends a page. In
+both, a deleted record is all zeros.
 """
 
 import struct
@@ -21,19 +21,19 @@ _length = struct.Struct(">I").unpack_from
 
 
 class LogReader:
-    """Reads one log from ``start``, where a record ends. Lines are numbered by where they end."""
+    """Reads one log from the record boundary ``start``. A line's number is its end offset."""
 
     def __init__(self, file: BinaryIO, start: int = 0) -> None:
         self._file = file
         self._start = start
         self.unreadable: list[tuple[int, int]] = []
-        """Beginning and end of each stretch of bytes that holds no record."""
+        """The start and end of each byte range that holds no valid record."""
         self.skipped = 0
-        """Records that are no part of a classic feed."""
+        """The count of records that belong to no classic feed."""
         self.skipped_to: dict[str, int] = {}
-        """For each author of those the highest sequence."""
+        """The highest skipped sequence of each author."""
         self.times: dict[int, float] = {}
-        """The time of receipt of each line, 0 if it has none; the caller takes them out."""
+        """The receive time of each line, 0 if it has none. The caller removes the entries."""
 
     def blocks(self) -> Iterator[Block]:
         """Yield the messages. Raises OSError."""
@@ -50,7 +50,7 @@ class LogReader:
         while not is_last:
             piece = self._file.read(BLOCK_BYTES)
             data, is_last = data + piece, not piece
-            # A record that begins before this place is whole in the data, or never will be.
+            # A record that starts before this offset is complete in the data, or never will be.
             limit = len(data) - (0 if is_last else LINE_BYTES_MAX + _FRAME_BYTES)
             lines, ends, at, size = [], [], 0, len(data)
             while at < limit:

@@ -1,7 +1,7 @@
-"""The messages of an old log are brought in as those of any file, from where reading last ended.
+"""Imports the messages of an old log, resuming where the last import ended.
 
-A feed stops before its first invalid message. That is told once for the feed, and not at all if
-this log has the rest from elsewhere.
+A feed stops before its first invalid message. That is reported once per feed, and not at all if our
+log already has the rest.
 """
 
 import hashlib
@@ -21,13 +21,13 @@ from lichen.node.migration.logs import LogReader
 from lichen.node.migration.predecessor import Predecessor, Predecessors
 
 SAVED_EVERY_S = 2.0
-"""So much work is repeated after a crash. Each save has the writer turn to the views."""
+"""The most work that is repeated after a crash. Each save makes the writer fold the views."""
 MARK_BYTES = 1024
-"""So many bytes before a place tell whether a log was rewritten: they include a signature."""
+"""The bytes before an offset that are hashed to detect a rewritten log; they span a signature."""
 
 
 class Report(Tally, rename="camel", dict=True):
-    """How far the import of a folder is. ``step``: ``messages`` or ``blobs``."""
+    """The progress of a folder's import. ``step`` is ``messages`` or ``blobs``."""
 
     step: str = "messages"
     percent: int = 0
@@ -40,10 +40,10 @@ class Report(Tally, rename="camel", dict=True):
 
     def __post_init__(self) -> None:
         self.stops: dict[FeedId, tuple[Reason, int]] = {}
-        """For each feed its first fault, and the sequence of its last refused message."""
+        """For each feed, the first rejection's reason and the last rejected sequence."""
 
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
-        """Note a refusal; ``line`` is the place where its record ends."""
+        """Record a rejected message; ``line`` is the end offset of its record."""
         if rejected.author is None or not rejected.sequence:
             self.tell({"reason": rejected.reason.value}, line)
         else:
@@ -51,12 +51,12 @@ class Report(Tally, rename="camel", dict=True):
             self.stops[rejected.author] = (reason, max(last, rejected.sequence))
 
     def tell(self, told: dict[str, JsonValue], line: int = 0) -> None:
-        """Count a refusal in the words given."""
+        """Count a rejection, and list it with its offset."""
         super().tell(told | {"byte": line})
 
 
 class Reading:
-    """One import of logs. It is remembered in ``before``, and saved if that is the peer's."""
+    """One import of logs. Its position is stored in ``before``, and saved for the own folder."""
 
     def __init__(
         self, predecessors: Predecessors, before: Predecessor, verifies_all: bool = False
@@ -73,7 +73,7 @@ class Reading:
         return self._before is self._predecessors.known.get(self._before.folder)
 
     async def read_folder(self) -> AsyncIterator[None]:
-        """Read the logs of the folder; yields whenever the report has grown. Raises ApiError."""
+        """Read the folder's logs, yielding whenever the report changes. Raises ApiError."""
         before = self._before
         if not before.is_kept(self._context):
             before.read_to = {}
@@ -85,7 +85,7 @@ class Reading:
         await self.save()
 
     async def read(self, paths: list[Path]) -> AsyncIterator[None]:
-        """Do the same with some logs."""
+        """Like ``read_folder``, for the given logs."""
         for path in paths:
             try:
                 with path.open("rb") as file:
@@ -114,7 +114,7 @@ class Reading:
             self._keep_times(self._check_own(batch, reader), reader) async for batch in chained
         )
         async for batch in ingest_batches(context, batches, report, self._verifies_all):
-            if report.duplicates or report.stops:  # the log has not taken their times
+            if report.duplicates or report.stops:  # the log has not used their times
                 for each in batch.messages:
                     context.store.log.earlier_ms.pop((each.author, each.sequence), None)
             if batch.lines:
@@ -131,7 +131,7 @@ class Reading:
             report.unreadable.append({"file": file.name, "from": first, "to": end})
 
     def _keep_times(self, batch: Batch, reader: LogReader) -> Batch:
-        """Give the log the old times of receipt: the owner's programs continue after them."""
+        """Pass the old receive times to the log: the owner's programs resume from them."""
         times = [*map(reader.times.pop, batch.lines)]
         if self._is_own:
             names = [(each.author, each.sequence) for each in batch.messages]
@@ -139,9 +139,9 @@ class Reading:
         return batch
 
     def _check_own(self, batch: Batch, reader: LogReader) -> Batch:
-        """Note how far the own feed goes, and leave out what contradicts the one here.
+        """Record the length of the own feed, and drop messages that contradict our copy.
 
-        The other branch may never have reached a peer. Stored, it would end the feed for certain.
+        The other branch may never have reached a peer. Storing it would certainly fork the feed.
         """
         context, before, own = self._context, self._before, self._context.keyring.id
         places = [place for place, each in enumerate(batch.messages) if each.author == own]
@@ -162,7 +162,7 @@ class Reading:
         self.report.refused += len(dropped)
         for place in reversed(dropped):
             del batch.messages[place], batch.lines[place]
-        batch.claimed = {}  # a changed text fails its signature, and would be told twice
+        batch.claimed = {}  # a changed text fails its signature, and would be reported twice
         return batch
 
     def _compare(self, message: Candidate) -> None:
@@ -172,7 +172,7 @@ class Reading:
         if ours is None or isinstance(theirs, Rejected):
             return
         if ours.key == theirs.key and before.differs_from == message.sequence:
-            before.differs_from = 0  # that log was fetched anew
+            before.differs_from = 0  # that log was fetched again
         elif ours.key != theirs.key and context.format.is_signed(theirs.author, theirs.data):
             before.differs_from = message.sequence
 
@@ -181,7 +181,7 @@ class Reading:
         self._before.newest = next((each.key for each in log.before(log.last_no + 1, 1)), None)
 
     async def save(self) -> None:
-        """Write down how far the logs were read, so that the next import continues there."""
+        """Save how far the logs were read, so that the next import resumes there."""
         self._save_at = time.monotonic() + SAVED_EVERY_S
         if self._is_own:
             await self._predecessors.save()

@@ -1,7 +1,7 @@
-"""The programs that published with this key before, and what publishing has to wait for.
+"""Tracks the programs that published with this key before, to prevent a fork.
 
-Their logs may hold own messages that no peer has. So nothing is published while such a program
-runs, or before its log was read to the end; if the log has changed since, the rest is read first.
+Their logs may have own messages that no peer has. So nothing is published while such a program
+runs, or before its log has been read to the end. If the log has changed, the rest is read first.
 """
 
 import asyncio
@@ -35,30 +35,30 @@ class Predecessor(msgspec.Struct):
 
     folder: str
     read_to: dict[str, tuple[int, str]] = {}
-    """For each log the place where reading goes on, and a hash of the bytes before it."""
+    """For each log, the offset at which to resume and a hash of the bytes before it."""
     stamps: dict[str, str] = {}
-    """Of the logs when they were read to their end."""
+    """The ``log_stamps`` from when the logs were read to their end."""
     newest: MsgId | None = None
-    """Of our log at that time. If it is lost, so may be messages that were read."""
+    """The newest message of our log at that time. If it is lost, imported ones may be lost too."""
     own_sequence: int = 0
-    """Of the newest own message in the logs, valid or not."""
+    """The sequence of the newest own message in the logs, valid or not."""
     differs_from: int = 0
-    """The sequence from which the own feed there is not the one here; 0 if they agree."""
+    """The sequence from which the own feed there differs from ours; 0 if they agree."""
     is_complete: bool = False
-    """Blobs, addresses and settings were taken as well."""
+    """Blobs, addresses and settings were imported as well."""
     has_published: bool = False
 
     def is_read(self, context: Context) -> bool:
-        """Tell whether the logs have nothing new."""
+        """Return whether the logs have nothing new."""
         return self.stamps == log_stamps(Path(self.folder)) and self.is_kept(context)
 
     def is_kept(self, context: Context) -> bool:
-        """Tell whether our log still has what was read."""
+        """Return whether our log still has what was imported."""
         return self.newest is None or context.store.log.get(self.newest) is not None
 
 
 def owner_of(folder: Path) -> FeedId | None:
-    """Return whose secret is in a folder."""
+    """Return the feed id of the secret in a folder, or None."""
     with suppress(OSError, SecretError):
         return parse_secret_file((folder / "secret").read_bytes()).id
     return None
@@ -85,7 +85,7 @@ class Predecessors:
         self.known = {each.folder: each for each in found}
 
     async def save(self, *, is_durable: bool = False) -> None:
-        """Write them down; only a durable write is waited for. Raises ApiError."""
+        """Save the list, waiting only for a durable write. Raises ApiError."""
         known = to_json([*self.known.values()])
         written = self.context.store.local.set_setting(SETTING, known, is_durable=is_durable)
         if is_durable:
@@ -93,7 +93,7 @@ class Predecessors:
                 await asyncio.wrap_future(written)
 
     def fork_warning(self) -> Phrase | None:
-        """Return what a person must know before the first message; None afterwards."""
+        """Return the warning to show before the first message is published, else None."""
         for before in self.known.values():
             if not before.has_published and has_javascript_log(Path(before.folder)):
                 return never_again(before.folder)
@@ -107,7 +107,7 @@ class Predecessors:
                 await self.save()
 
     async def catch_up(self) -> None:
-        """Return when every own message of the old folders is here. Raises ApiError."""
+        """Import any own messages that only the old folders have. Raises ApiError."""
         for before in [*self.known.values()]:
             await self._catch_up(before)
         if words := self.fork_warning():

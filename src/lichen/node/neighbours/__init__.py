@@ -1,1 +1,1 @@
-"""What the core needs to choose neighbours, and its choices in words."""
+"""Candidates for the core's choice of neighbours, and explanations of that choice."""

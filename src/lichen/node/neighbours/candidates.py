@@ -1,4 +1,4 @@
-"""Tells the core whom it could dial: saved clocks, addresses of pubs, and the settings for it."""
+"""Supplies the core with peers to dial: saved clocks, addresses of pubs, and related settings."""
 
 import asyncio
 from collections.abc import Sequence
@@ -20,18 +20,18 @@ from lichen.store.views.queries import EVERYTHING, Page
 METERED, PUBS, FORGOTTEN, STRANGERS = "metered", "pubs", "pubs-forgotten", "tell_strangers"
 """Names of settings."""
 
-CLOCKS_MAX = 128  # saved clocks that are recalled, the latest
-EARLY_CLOCK_BYTES_MAX = 1 << 20  # of these, read before the first dial; the rest delays no start
-FORGOTTEN_MAX = 1000  # peers whose address a person has removed, the latest
+CLOCKS_MAX = 128  # the latest saved clocks that are loaded
+EARLY_CLOCK_BYTES_MAX = 1 << 20  # read before the first dial; the rest follows later
+FORGOTTEN_MAX = 1000  # the latest peers whose address the user has removed
 READ_MESSAGES = 200  # pub messages at a time, so that the event loop is not held up
-CALM_S = 5.0  # between two looks at a growing log: a new pub is not urgent
+CALM_S = 5.0  # between two scans of a growing log: a new pub is not urgent
 LOOK_S_MAX = 60.0  # hops, proxy and publishing guard change without a new message
 
 _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 
 
 class Candidates:
-    """The sources of candidates of one peer, beside address book, rooms and local network."""
+    """A peer's sources of candidates, apart from address book, rooms and local network."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -45,7 +45,7 @@ class Candidates:
 
     @property
     def is_metered(self) -> bool:
-        """Tell whether the person pays for data."""
+        """Return whether the connection is metered."""
         return self._local.setting(METERED) is True
 
     def set_metered(self, is_metered: bool) -> None:
@@ -55,22 +55,22 @@ class Candidates:
 
     @property
     def tells_strangers(self) -> bool:
-        """Tell whether every peer learns of wanted and held files and of members of groups."""
+        """Return whether wanted and stored blobs and group members are disclosed to all peers."""
         return self._local.setting(STRANGERS) is True
 
     def set_strangers(self, tells_strangers: bool) -> None:
-        """Tell that to every peer, or only to confidants, now and in later runs."""
+        """Disclose these to every peer, or only to confidants, now and in later runs."""
         self._local.set_setting(STRANGERS, tells_strangers)
         self._context.shell.deliver(events.DisclosureChanged(tells_all=tells_strangers))
 
     @property
     def may_use_pubs(self) -> bool:
-        """Tell whether this run is of a kind that reads ``pub`` messages."""
+        """Return whether this run reads ``pub`` messages at all."""
         return self._context.settings.has_pubs and not self._route.leads_nowhere
 
     @property
     def uses_pubs(self) -> bool:
-        """Tell whether the addresses in ``pub`` messages are dialled."""
+        """Return whether the addresses in ``pub`` messages are dialled."""
         return self.may_use_pubs and self._local.setting(PUBS) is not False
 
     def set_pubs(self, uses_pubs: bool) -> None:
@@ -83,7 +83,7 @@ class Candidates:
         self._offer()
 
     def forget(self, peer: FeedId) -> None:
-        """Let no message bring back a peer whose address a person has removed."""
+        """Ignore ``pub`` messages about a peer whose address the user has removed."""
         others = [each for each in self._forgotten() if each != peer]
         self._local.set_setting(FORGOTTEN, [*others[1 - FORGOTTEN_MAX :], peer])
         self._offer()
@@ -93,7 +93,7 @@ class Candidates:
         return [str(each) for each in saved] if isinstance(saved, list) else []
 
     def restricted(self, address: str) -> Sequence[Transport] | None:
-        """Return the transports for an address that only a message gave; None for any other."""
+        """Return the transports for an address known only from a message; None for any other."""
         if address in self.offered and address not in self._known_otherwise():
             return transports_over(self._route)
         return None
@@ -103,7 +103,7 @@ class Candidates:
         return {each.address for each in known if each.source != events.FROM_PUB}
 
     def prepare(self, is_online: bool) -> None:
-        """Tell the core what its first choice depends on, before it starts."""
+        """Give the core what it needs for its first choice, before it starts."""
         settings = self._context.settings
         for name, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
             if value is not None:
@@ -117,11 +117,11 @@ class Candidates:
             self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
 
     def start(self) -> None:
-        """Do the rest in the background."""
+        """Load the remaining clocks and watch for ``pub`` messages in the background."""
         self._task = asyncio.create_task(self._run())
 
     async def close(self) -> None:
-        """End the work in the background."""
+        """Stop the background task."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
@@ -139,7 +139,7 @@ class Candidates:
             await asyncio.sleep(CALM_S)
 
     def _recall_clocks(self, bytes_max: int) -> None:
-        """Recall further clocks. One that is void after a crash still tells what a peer carries."""
+        """Load more clocks. One that a crash invalidated still shows which feeds a peer has."""
         while self._clocks_left and bytes_max > 0:
             found = None
             with suppress(StoreError):  # the core then estimates
@@ -154,9 +154,9 @@ class Candidates:
                 self._context.shell.deliver(events.ClockRecalled(peer, _decode_clock(text)))
 
     async def look(self) -> bool:
-        """Read new ``pub`` messages and renew the offer; tell whether the whole log is read.
+        """Read new ``pub`` messages and update the offer; return whether the whole log is read.
 
-        It asks the index for no haste, and reads nothing whose signature is still to be checked.
+        It does not hurry the index, and reads nothing while signatures are unverified.
         """
         store = self._context.store
         end = next((last for first, last in store.views.folded("index") if first <= 1), 0)
@@ -175,7 +175,7 @@ class Candidates:
 
     def _offer(self) -> None:
         shell, best = self._context.shell, {}
-        # Two pubs that never had the own feed must not be the ones that open the publishing guard.
+        # Two pubs that never had the own feed must not be the ones that lift the publishing guard.
         if self.uses_pubs and not shell.is_guarded:
             unwanted = {self._context.keyring.id, *self._forgotten()}
             best = self._pubs.best(

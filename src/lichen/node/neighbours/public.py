@@ -1,7 +1,7 @@
-"""The route for addresses that somebody else has named: it leads to public hosts only.
+"""The route for addresses from untrusted sources, which leads only to public hosts.
 
-A name can lead elsewhere tomorrow. So it is judged at every dial, and the IP addresses that were
-judged are the ones dialled.
+A name can resolve differently later. So it is checked at every dial, and exactly the checked IP
+addresses are dialled.
 """
 
 from functools import lru_cache
@@ -13,16 +13,16 @@ from lichen.node.net.http import is_public, own_addresses
 from lichen.node.net.transports.route import Route, Socket
 
 NOT_PUBLIC = "not-public"
-"""Why nothing was dialled: the host is this machine or in a private network."""
+"""The failure reason for a host that is this machine or in a private network."""
 PORT_MIN = 1024  # lower ports, except those of the web, belong to other services such as mail
-HOSTS_KEPT_MAX = 4096  # verdicts on hosts in memory: many people name the same few pubs
+HOSTS_KEPT_MAX = 4096  # cached results: many people name the same few pubs
 
 _RESERVED = (".invalid", ".test", ".example", ".example.com", ".example.net", ".example.org")
 """Names of tests and examples (RFC 2606). Generated logs use them."""
 
 
 def is_loopback(host: str) -> bool:
-    """Tell whether a host is this machine by the way it is written."""
+    """Return whether a host is this machine, without resolving it."""
     return ip_address(host).is_loopback if is_ip(host) else host.lower() == "localhost"
 
 
@@ -32,12 +32,12 @@ def _may_try(host: str, *, is_confined: bool, allows_loopback: bool, has_proxy: 
         return allows_loopback
     if is_confined or "%" in host or f".{host.lower().rstrip('.')}".endswith(_RESERVED):
         return False
-    # A proxy looks names up itself and does not tell where they lead.
+    # A proxy resolves names itself and does not report the result.
     return (is_ip(host) or is_onion_host(host) == has_proxy) and is_public(host, set())
 
 
 class PublicRoute(Route):
-    """A peer's route without private hosts. If the peer listens on loopback only, without any."""
+    """A peer's route without private hosts, or without any if the peer listens only on loopback."""
 
     def __init__(self, route: Route, settings: Settings) -> None:
         super().__init__()
@@ -47,11 +47,11 @@ class PublicRoute(Route):
 
     @property
     def leads_nowhere(self) -> bool:
-        """Tell whether every host is refused."""
+        """Return whether every host is refused."""
         return self._is_confined and not self._allows_loopback
 
     def reaches(self, address: NetAddress) -> bool:
-        """Judge an address as it is written, without looking anything up."""
+        """Return whether an address is allowed, without resolving it."""
         return self._route.reaches(address) and self._admits(address.host, address.port)
 
     def _admits(self, host: str, port: int) -> bool:

@@ -9,8 +9,8 @@ from lichen.feed.message import FeedId
 from lichen.node.hub import content_of
 from lichen.store.log import Stored
 
-PER_AUTHOR_MAX = 8  # pubs of one author, the latest: nobody fills the list alone
-PER_PUB_MAX = 4  # addresses of one pub, as many as the core keeps
+PER_AUTHOR_MAX = 8  # the latest of each author, so that nobody fills the list alone
+PER_PUB_MAX = 4  # addresses of one pub, as many as the core retains
 OFFERED_MAX = 500  # addresses in all: most pubs in an old log are gone, and each costs dials
 
 
@@ -21,7 +21,7 @@ class Pubs:
         self._said: dict[FeedId, dict[FeedId, NetAddress]] = {}
 
     def add(self, messages: Iterable[Stored]) -> None:
-        """Take in ``pub`` messages in order of receipt. An invite is not an address."""
+        """Add ``pub`` messages in order of receipt. Invite codes are ignored."""
         for stored in messages:
             content = content_of(stored)
             place = pub_address_of(content) if isinstance(content, dict) else None

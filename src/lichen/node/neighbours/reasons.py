@@ -1,4 +1,4 @@
-"""The core's choices in words, the same for page and terminal."""
+"""Explains the core's choice of neighbours, for both pages and the terminal."""
 
 from collections.abc import Mapping
 
@@ -45,12 +45,12 @@ _MET = {
 
 
 def met_words(source: str) -> str:
-    """Return how a peer was met."""
+    """Describe where the address of a peer came from."""
     return _MET.get(source, N_("by address"))
 
 
 def carried_words(choice: Choice) -> list[str]:
-    """Return sentences on the feeds that a peer carries."""
+    """Return sentences about the feeds that a peer has."""
     count = choice.carries
     if choice.why in {"room", "blocked"} or (choice.is_estimate and not count):
         return []
@@ -74,7 +74,7 @@ def carried_words(choice: Choice) -> list[str]:
 
 
 def places_words(choices: Choices) -> str:
-    """Return how many of the places for dialled links are taken."""
+    """Describe how many of the slots for outgoing connections are in use."""
     return N_(
         "Outgoing connections: {count}. Lichen chooses up to {most}.",
         count=choices.dialled,
@@ -89,7 +89,7 @@ def advice_for(core: Node, choices: Choices) -> str:
 
 
 def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
-    """Return the one thing that would help this peer most, or that all is well."""
+    """Return the advice that would help this peer most, or a sentence that all is well."""
     links = [each for each in choices.links if each.why != "room"]
     if not links:
         return _advice_alone(choices, has_nearby=has_nearby)

@@ -1,1 +1,1 @@
-"""Sockets, and what flows through them: doors, links, the local network, runs, blobs."""
+"""Networking: listeners, links, dialling, the local network, and sending messages and blobs."""

@@ -1,8 +1,8 @@
-"""Room for blobs: what takes it, how much there may be, and what goes when it is full.
+"""The disk quota for blobs, and eviction when it is exceeded.
 
-Never thrown away are blobs that were added here or that own messages link, and pinned ones. Nor
-are those of private messages, if the owner wrote them, follows who did, or has opened the file.
-Of all others go first those of the people farthest away in the follow graph.
+Never evicted are pinned blobs, those added here, and those that own messages link. Nor are the
+files of a private message if the owner wrote it, follows its author, or has opened the file. Of the
+rest, those of the people farthest away in the follow graph go first.
 """
 
 import asyncio
@@ -30,23 +30,23 @@ QUOTA_BYTES = 5_000_000_000
 QUOTA_BYTES_MIN = 100_000_000
 QUOTA_BYTES_MAX = 10**13
 FREED_SHARE = 0.05
-"""So much of the quota is made free at a time, so that this is rarely done."""
+"""The share of the quota that each eviction frees, so that evictions are rare."""
 OTHERS_SHARE = 0.1
-"""So much of it is for files of others in any case."""
+"""The share of the quota that is always available for the files of others."""
 LINKS_LOOKED_AT_MAX = 20
-"""Messages that link one blob, of which the nearest author counts."""
+"""How many of the messages that link a blob are searched for the nearest author."""
 BEGUN_S_MAX = 90 * 86_400.0
-"""A file of a message that was not published within this time may go like others."""
+"""After this time, a file whose message was never published can be evicted."""
 _PAGE = 500
 
 Kind = Literal["own", "pinned", "private", "followed", "near", "others"]
 KINDS: tuple[Kind, ...] = ("own", "pinned", "private", "followed", "near", "others")
 NEVER: frozenset[Kind] = frozenset({"own", "pinned", "private"})
-"""What is never thrown away."""
+"""The kinds that are never evicted."""
 
 
 class BlobUse(msgspec.Struct, frozen=True):
-    """A blob that takes room, why it is here, and what is known when some have to go."""
+    """A stored blob, the reason why it is stored, and the data for choosing what to evict."""
 
     kind: Kind
     held: HeldBlob
@@ -59,7 +59,7 @@ def quota_of(context: Context) -> int:
 
 
 async def _is_folded(context: Context) -> bool:
-    """Wait until the views hold the whole log, but not for long; tell whether they do."""
+    """Wait briefly for the views to cover the whole log; return whether they do."""
     names = ["index", *([PrivateFilesView.name] if context.store.further else [])]
     try:
         for name in names:
@@ -88,7 +88,7 @@ class BlobQuota:
     async def evict(self) -> int:
         """Delete blobs if they exceed the quota, and return how many.
 
-        While messages are being indexed, it is not known whose the blobs are, and all stay.
+        Nothing is deleted while messages are being indexed, since the owners of blobs are unknown.
         """
         context = self._context
         async with context.lock("blob-quota"):
@@ -112,7 +112,7 @@ class BlobQuota:
     async def sort_earlier(self) -> bool:
         """Mark the private files that an earlier release left, and return whether that is done.
 
-        That release promised to keep them all, and marked own ones like public ones.
+        That release promised to retain them all, and marked own ones like public ones.
         """
         blobs = self._context.shell.blobs
         if not blobs.earlier:
@@ -162,7 +162,7 @@ class BlobQuota:
 
 
 def survey(context: Context) -> list[BlobUse]:
-    """Return what takes room. It looks at all blobs and their links: for a thread."""
+    """Classify all stored blobs. This reads all their links, so call it in a thread."""
     arrivals = context.store.blobs.arrivals()
     marks = {blob: link_mark(blob) for blob in arrivals}
     linking = _linking(context, list(marks.values()))
@@ -193,7 +193,7 @@ def survey(context: Context) -> list[BlobUse]:
 
 
 def _is_own(mark: str | None, arrived_s: float) -> bool:
-    """Tell whether a blob was added here, and is not left over from what was never published."""
+    """Return whether a blob was added here, and is not left over from an abandoned draft."""
     return mark in (ADDED, SENT) or (mark == BEGUN and time.time() < arrived_s + BEGUN_S_MAX)
 
 

@@ -1,7 +1,7 @@
-"""Tells the core which blobs are not only for confidants (``gossip/exchange/disclosure.py``).
+"""Reports to the core which blobs strangers may fetch (``gossip/exchange/disclosure.py``).
 
-These are the blobs that own messages name, those that programs added, and those that apps hold.
-The own feed is read for them at each start, so imported and restored messages count as well.
+These are the blobs that own messages name, that programs added, or that apps hold. The own feed is
+scanned at each start, so imported and restored messages count as well.
 """
 
 import asyncio
@@ -26,11 +26,11 @@ from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 
 START_S_MAX = 0.5
-"""How long listening waits for this: enough for most feeds. The rest follows in the background."""
+"""How long listening waits for the scan: enough for most feeds. The rest runs in the background."""
 
 
 class BlobSharing:
-    """What one peer gives to strangers, for as long as it listens."""
+    """Tracks the blobs that one peer serves to strangers, while it listens."""
 
     def __init__(self, context: Context, quota: BlobQuota) -> None:
         self._quota = quota
@@ -39,7 +39,7 @@ class BlobSharing:
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def start(self) -> None:
-        """Tell what is there, and from now on what is published."""
+        """Report the existing blobs, and then those of each new own message."""
         self._shell.on_own_messages = self._hear
         self._offer()
         self._begin(self._read(1, self._context.store.log.received(self._context.keyring.id)))
@@ -76,7 +76,7 @@ class BlobSharing:
     async def _offer_earlier(self) -> None:
         try:
             while not await self._quota.sort_earlier():
-                pass  # each try has waited for the views
+                pass  # each attempt waits for the views
         except StoreError as error:
             log.warning("earlier-blobs", reason=str(error))
         self._offer()
@@ -95,7 +95,7 @@ class BlobSharing:
             self._tell(named)
 
     def _read_run(self, first: int, last: int) -> tuple[int, events.BlobsNamed]:
-        """Return where to go on, and what the next own messages name."""
+        """Read a run of own messages; return the next sequence and the blobs that they name."""
         keyring, run = self._context.keyring, []
         try:
             run = self._context.store.log.run(keyring.id, first, last, limits.RUN_BYTES_MAX)

@@ -1,7 +1,7 @@
-"""Blobs of a running peer: what its apps and programs ask for, and what comes from other peers.
+"""The blobs of a running peer: access for apps and programs, and downloads from other peers.
 
-Files are touched in threads only. What a peer sends is written by one thread, in the order in
-which it came; the core bounds how much of it can wait there.
+Files are accessed only in threads. One thread writes incoming data in order of arrival; the core
+limits how much can be queued for it.
 """
 
 import asyncio
@@ -32,22 +32,22 @@ RAISE_LIMIT = N_(
 )
 
 MARK = "blob "
-"""How the settings begin that say why a blob is kept; its id follows."""
+"""The prefix of the settings that protect a blob from eviction; its id follows."""
 ADDED = "added"
 BEGUN = "begun"
 PINNED = "pinned"
 SENT = "sent"
 SORTED = "private-files-sorted"
-"""The setting that says that ``BlobQuota.sort_earlier`` is done."""
+"""The setting that records that ``BlobQuota.sort_earlier`` is done."""
 OPENED = "opened blob "
-"""How the settings begin that keep a file of a private message whoever sent it; its id follows."""
+"""The prefix of the settings that mark a private file as opened; its id follows."""
 
 Deliver = Callable[[Event], None]
 BlobEffect = WriteBlob | FinishBlob | DropBlob | SavePush
 
 
 class PeerBlobs:
-    """The blobs of one peer."""
+    """The blobs of a peer: add, fetch, read and remove them. An app gets it as ``peer.blobs``."""
 
     def __init__(self, store: Store, deliver: Deliver) -> None:
         self._store = store
@@ -59,28 +59,28 @@ class PeerBlobs:
         self.bytes_max = BYTES_MAX
         """The biggest blob that is added or fetched."""
         self.on_received: Callable[[], None] = lambda: None
-        """Called when a blob of another peer has come."""
+        """Called when a blob has arrived from another peer."""
         self.earlier: frozenset[BlobId] = frozenset()
-        """The blobs that were here at the upgrade, until they are sorted."""
+        """The blobs stored by an earlier release, until ``BlobQuota.sort_earlier`` is done."""
         if store.local.setting(SORTED) is None:
             self.earlier = frozenset(store.blobs.sizes())
             if not self.earlier:
                 store.local.set_setting(SORTED, True)
 
-    # What apps and programs ask for
+    # For apps and programs
 
     async def add(self, data: bytes, *, is_shared: bool = True) -> BlobId:
-        """Keep bytes as a blob and have other peers fetch it; return its id once it is durable.
+        """Store bytes as a blob, push it to other peers, and return its id once it is durable.
 
-        ``is_shared=False``: nobody hears of it before ``share``. Raises ApiError: too big, or the
-        disk is full.
+        With ``is_shared=False``, no peer learns of it before ``share``. Raises ApiError if it is
+        too large or the disk is full.
         """
         if len(data) > self.bytes_max:
             raise _too_big(len(data), self.bytes_max)
         return await finish(self._add(data, is_shared=is_shared))
 
     async def add_file(self, path: Path) -> BlobId:
-        """Do the same with what is in a file. Raises ApiError, also if it cannot be read."""
+        """Like ``add``, for a local file. Raises ApiError, also if it cannot be read."""
         data = await read_file(path, self.bytes_max + 1)
         if len(data) > self.bytes_max:
             with suppress(OSError):
@@ -99,16 +99,16 @@ class PeerBlobs:
         return blob
 
     def mark(self, blob: BlobId) -> str | None:
-        """Return why a blob is not thrown away to make room.
+        """Return the mark that protects a blob from eviction, or None.
 
-        ``added`` by a program, for anybody; ``begun`` for a message that is not published yet;
-        ``sent`` with a message, for whoever may read that; or ``pinned``.
+        ``added``: by a program, for anybody. ``begun``: for an unpublished message. ``sent``: with
+        a message, for its readers. ``pinned``: by the user.
         """
         mark = self._store.local.setting(MARK + blob)
         return mark if isinstance(mark, str) else None
 
     def set_mark(self, blob: BlobId, mark: str | None) -> None:
-        """Say why a blob is never thrown away to make room; None: it may be."""
+        """Set the mark that protects a blob from eviction; None removes it."""
         before = self.mark(blob)
         self._store.local.set_setting(MARK + blob, mark)
         if mark == ADDED:
@@ -117,16 +117,16 @@ class PeerBlobs:
             self._deliver(events.BlobsOffered(ADDED, (), (blob,)))
 
     def is_opened(self, blob: BlobId) -> bool:
-        """Tell whether a file of a private message is kept whoever sent it."""
+        """Return whether the owner has opened a file of a private message."""
         return self._store.local.setting(OPENED + blob) is True
 
     def set_opened(self, blob: BlobId) -> None:
-        """Keep a file of a private message whoever sent it."""
+        """Mark a file of a private message as opened, which protects it from eviction."""
         if not self.is_opened(blob):
             self._store.local.set_setting(OPENED + blob, True)
 
     def share(self, blob: BlobId) -> None:
-        """Tell other peers of a blob that was added here, and have them fetch it."""
+        """Announce a blob that was added here, and push it to other peers."""
         size = self.size(blob)
         if size:
             if self.mark(blob) == BEGUN:
@@ -135,9 +135,9 @@ class PeerBlobs:
             self._deliver(events.BlobPushed(blob))
 
     def want(self, blob: BlobId) -> bool:
-        """Have peers asked for a blob unless it is here; tell whether it is. Asking twice is one.
+        """Return whether a blob is stored; if not, request it from peers without waiting.
 
-        The notice ``blob``, with the id in ``detail``, tells when it has come.
+        Its arrival gives a notice with the topic ``blob`` and the id in ``detail``.
         """
         if self.size(blob) is not None:
             return True
@@ -145,7 +145,7 @@ class PeerBlobs:
         return False
 
     async def wait(self, blob: BlobId) -> None:
-        """Have peers asked for a blob and return once it is here, however long that takes."""
+        """Request a blob from peers and wait until it is stored, without a timeout."""
         if self.want(blob):
             return
         waiter: asyncio.Future[None] = self._loop.create_future()
@@ -159,9 +159,9 @@ class PeerBlobs:
                 del self._waiters[blob]
 
     async def read(self, blob: BlobId, start: int = 0, end: int | None = None) -> bytes | None:
-        """Return the bytes of a blob, or those from ``start`` up to ``end``; None: not here.
+        """Return a blob's bytes from ``start`` up to ``end``, or None if it is not stored.
 
-        A file of a private message counts as opened. Raises ApiError if the disk cannot be read.
+        Reading a private file marks it as opened. Raises ApiError if the disk cannot be read.
         """
         with store_faults(), suppress(BlobMissing):
             data = await self._loop.run_in_executor(None, self._store.blobs.read, blob, start, end)
@@ -172,27 +172,27 @@ class PeerBlobs:
 
     def _is_private(self, blob: BlobId) -> bool:
         tables = self._store.further.get(PRIVATE_FILE)
-        with suppress(StoreError):  # files can be read while private.db is made anew
+        with suppress(StoreError):  # files stay readable while private.db is rebuilt
             return tables is not None and is_private_file(tables, blob)
         return False
 
     def beginning(self, blob: BlobId, size: int) -> bytes | None:
-        """Return the first bytes of a blob, for any thread; None: not here.
+        """Return the first ``size`` bytes of a blob, or None if it is not stored. Thread-safe.
 
-        The file is not checked: they tell what it is likely to be, no more.
+        The hash is not verified, so use them only to guess the file's type.
         """
         return self._store.blobs.beginning(blob, size)
 
     def size(self, blob: BlobId) -> int | None:
-        """Return the size of a blob, None if it is not here."""
+        """Return the size of a blob, or None if it is not stored."""
         return self._store.blobs.size(blob)
 
     def push(self, blob: BlobId) -> None:
-        """Have other peers fetch a blob that is here."""
+        """Ask other peers to fetch a stored blob."""
         self._deliver(events.BlobPushed(blob))
 
     async def remove(self, blob: BlobId) -> bool:
-        """Throw a blob away; tell whether it was here. Raises ApiError."""
+        """Delete a blob, and return whether it was stored. Raises ApiError."""
         with store_faults():
             was_here = await self._loop.run_in_executor(None, self._store.blobs.remove, blob)
         if self.mark(blob) is not None:
@@ -202,10 +202,10 @@ class PeerBlobs:
         self._deliver(events.BlobRemoved(blob))
         return was_here
 
-    # What the core wants
+    # For the shell
 
     def perform(self, effect: BlobEffect) -> None:
-        """Do what the core wants with a blob."""
+        """Perform a blob effect of the core."""
         if isinstance(effect, SavePush):
             if effect.peers is None:
                 self._store.local.forget_push(effect.blob)
@@ -220,7 +220,7 @@ class PeerBlobs:
             self._loop.call_soon_threadsafe(self.report, event)
 
     def report(self, event: events.BlobStored | events.BlobFailed) -> None:
-        """Tell the core, and whoever waits, what became of a blob."""
+        """Report a stored or failed blob to the core and to waiting tasks."""
         self._deliver(event)
         if isinstance(event, events.BlobStored):
             if event.connection is not None:
@@ -230,18 +230,18 @@ class PeerBlobs:
                     waiter.set_result(None)
 
     def close(self) -> None:
-        """Finish what is being written, and drop what is incomplete."""
+        """Finish pending writes, and discard incomplete blobs."""
         self._thread.shutdown(wait=True)
         self._incoming.close()
 
 
 class _Incoming:
-    """Blobs on their way in, by the call they come on; all of it in one thread."""
+    """The blobs being downloaded, by connection and call. Used from one thread only."""
 
     def __init__(self, store: Store) -> None:
         self._blobs = store.blobs
         self._drafts: dict[tuple[ConnectionId, int], Draft | None] = {}
-        """None: writing has failed, and what still comes is dropped."""
+        """None means that a write has failed, and the remaining data is dropped."""
 
     def perform(
         self, effect: WriteBlob | FinishBlob | DropBlob, bytes_max: int = BYTES_MAX
@@ -277,7 +277,7 @@ class _Incoming:
     ) -> events.BlobStored | None:
         draft = self._drafts.get(key)
         if draft is None:
-            return None  # told when it failed
+            return None  # the failure was already reported
         draft.finish(effect.blob)
         self._drop(key)
         return events.BlobStored(effect.blob, draft.size, *key)
@@ -306,7 +306,7 @@ def _too_big(size: int, bytes_max: int) -> ApiError:
 
 
 async def read_file(path: Path, bytes_max: int) -> bytes:
-    """Return what a file of this machine begins with. Raises ApiError if it cannot be read."""
+    """Return up to ``bytes_max`` bytes of a local file. Raises ApiError if it cannot be read."""
 
     def read() -> bytes:
         with path.open("rb") as file:

@@ -1,4 +1,4 @@
-"""Connecting to an address that the user gave, and the checks before it."""
+"""Checks an address that the user gave, and connects to it."""
 
 import asyncio
 from collections.abc import Sequence
@@ -22,7 +22,7 @@ from lichen.words import N_
 
 
 async def reach(context: Context, address: events.Address) -> None:
-    """Connect to an address for a person, and remember it. Raises ApiError."""
+    """Save an address and connect to it at the user's request. Raises ApiError."""
     require_running(context)
     check_peer(context, address.peer)
     _require_transport(address.address, address.peer, context.shell.transports)
@@ -63,7 +63,7 @@ def refuse_blocked(context: Context, peer: FeedId) -> None:
 
 
 def check_peer(context: Context, peer: FeedId) -> None:
-    """Raise ApiError if there can be no connection with a peer."""
+    """Raise ApiError if a connection to a peer is impossible."""
     if peer == context.keyring.id:
         raise ApiError("usage", N_("That is your own address."))
     refuse_blocked(context, peer)
@@ -76,7 +76,7 @@ def check_peer(context: Context, peer: FeedId) -> None:
 
 
 def _require_transport(address: str, peer: FeedId, transports: Sequence[Transport]) -> None:
-    """Raise ApiError if no part of an address can be dialled, so that it is not remembered."""
+    """Raise ApiError if no part of an address can be dialled, so that it is not saved."""
     try:
         find_parts(address, peer, transports)
     except ValueError as error:
@@ -110,14 +110,14 @@ def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
 
 
 def refuse_invite(text: str) -> None:
-    """Raise ApiError if a text asks for more than a connection, so that it is not dropped."""
+    """Raise ApiError if a text is an invite, which a plain connection would ignore."""
     if not isinstance(parse_invite(text), Flaw | PeerAddress):
         words = N_("This is an invite or a link, not an address or an id.")
         raise ApiError("usage", words, N_("Use it with: lichen join"))
 
 
 def id_is_no_address(feed: FeedId) -> ApiError:
-    """Return the fault of an id that was given where an address is needed."""
+    """Return the error for a feed id that was given where an address is needed."""
     return ApiError(
         "usage",
         N_("This is the id of a peer, not an address."),

@@ -1,9 +1,9 @@
-"""Dialling: all places to which an address leads are tried side by side, and one link remains.
+"""Dials all endpoints of an address concurrently, and keeps one link.
 
-The places begin a fraction of a second after each other (RFC 8305, "happy eyeballs"). The first
-that answers our hello goes on with the handshake, and the others are closed before they have said
-who we are: so the peer never sees two connections of ours. If that handshake fails (something else
-answered there), the others have their turn again.
+The attempts start a fraction of a second apart (RFC 8305, "happy eyeballs"). The first endpoint
+that answers our hello continues the handshake. The others are closed before they reveal our
+identity, so the peer never sees two connections from us. If that handshake fails because something
+else answered there, the others are retried.
 """
 
 import asyncio
@@ -20,24 +20,24 @@ from lichen.node.net.links import Handshakes, Link, LinkOwner
 from lichen.node.net.transports.transport import AnyAddress, Place, Transport
 
 _OVERTAKEN = "overtaken"
-"""Why a link was closed: another place answered first. Nobody is told."""
+"""The close reason of a link when another endpoint answered first. It is never reported."""
 _LEAST_TELLING = (NO_ANSWER, "unknown-host", NO_WAY)
-"""Reasons that say little if another place had a better one, the least telling last."""
+"""Vague reasons, reported only if no endpoint has a better one; the vaguest is last."""
 
 
 class _Candidate(Link):
-    """A link to one of the places; it says when something comes back for the first time."""
+    """A link to one endpoint, which notifies its dial when the first data arrives."""
 
     def __init__(self, dial: "Dial", address: str, peer: FeedId, keyring: Keyring) -> None:
         super().__init__(dial, keyring.open_connection(peer), is_client=True)
         self.address = address
         self.peer = peer
         self.fate: asyncio.Future[str] = asyncio.get_running_loop().create_future()
-        """Why it came to nothing; empty when it is ready."""
+        """The failure reason, or "" once the link is ready."""
         self._dial: Dial | None = dial
 
     def data_received(self, data: bytes) -> None:
-        """Take the first answer as a sign that the others can be closed."""
+        """Close the other links at the first answer."""
         if self._dial is not None:
             self._dial.answered(self)
             self._dial = None
@@ -54,10 +54,10 @@ class Dial(LinkOwner):
         self._dialling = dialling
         self._links: dict[_Candidate, None] = {}
         self._first: _Candidate | None = None
-        """The one whose peer has answered."""
+        """The link that has answered."""
 
     async def run(self, transports: Sequence[Transport]) -> str:
-        """Return why the dial came to nothing; empty if a link is ready."""
+        """Dial; return the failure reason, or "" if a link is ready."""
         reasons = []
         try:
             async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
@@ -70,7 +70,7 @@ class Dial(LinkOwner):
         return min(reasons, key=_rank, default="")
 
     async def _try_all(self, parts: list[tuple[Transport, AnyAddress]]) -> list[str]:
-        """Return why each place came to nothing; nothing if a link is ready."""
+        """Return the failure reason of each endpoint, or an empty list if a link is ready."""
         reasons: list[str] = []
         left: deque[Place] = deque()
         room = limits.PLACES_MAX
@@ -112,7 +112,7 @@ class Dial(LinkOwner):
                 each.cancel()
 
     async def _try(self, place: Place) -> str:
-        """Return why a place came to nothing; empty if a link to it is ready."""
+        """Return the failure reason of an endpoint, or "" if a link to it is ready."""
         try:
             link = await place.connect(self._begin_link)
         except OSError as error:
@@ -120,7 +120,7 @@ class Dial(LinkOwner):
         return _OVERTAKEN if link is None else await link.fate
 
     def _begin_link(self) -> _Candidate | None:
-        """Return who speaks on a connection that is open; None if another place has answered."""
+        """Return the link for a connected socket, or None if another endpoint has answered."""
         if self._first is not None:
             return None
         link = _Candidate(self, self.address, self.peer, self._dialling.keyring)
@@ -129,7 +129,7 @@ class Dial(LinkOwner):
         return link
 
     def answered(self, first: _Candidate) -> None:
-        """Close all others: they have said nothing yet that tells who we are."""
+        """Close all other links, which have not revealed our identity yet."""
         self._first = first
         self.close(first)
 
@@ -140,14 +140,14 @@ class Dial(LinkOwner):
                 self._dialling.handshakes.complete(link)
                 link.abort(_OVERTAKEN)
 
-    # What links report (LinkOwner)
+    # LinkOwner
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Ask as for any link."""
+        """Ask the dialer's owner."""
         return self._dialling.owner.identified(link, peer)
 
     def ready(self, link: Link) -> None:
-        """Hand the link over."""
+        """Hand the link over to the dialer's owner."""
         assert isinstance(link, _Candidate), "a dial has no other links"
         del self._links[link]
         link.fate.set_result("")
@@ -156,7 +156,7 @@ class Dial(LinkOwner):
         link.owner.ready(link)
 
     def lost(self, link: Link, reason: str) -> None:
-        """Give the others their turn again if this was the one that had answered."""
+        """Record the failure. If this link had answered, the other endpoints are retried."""
         assert isinstance(link, _Candidate), "a dial has no other links"
         self._dialling.handshakes.fail(link, reason)
         self._links.pop(link, None)
@@ -167,7 +167,7 @@ class Dial(LinkOwner):
 
 
 class Dialling:
-    """The dials of one peer that are under way."""
+    """The dials of one peer that are in progress."""
 
     def __init__(
         self,
@@ -177,7 +177,7 @@ class Dialling:
         failed: Callable[[str, FeedId, str], None],
         transports: Sequence[Transport],
     ) -> None:
-        """``owner`` gets each link that is ready, ``failed`` hears address, peer and reason."""
+        """``owner`` gets each link that is ready; ``failed`` gets address, peer and reason."""
         self.keyring = keyring
         self.owner = owner
         self.handshakes = handshakes
@@ -187,11 +187,11 @@ class Dialling:
         self._is_stopped = False
 
     def begin(self, address: str, peer: FeedId, only: Sequence[Transport] | None = None) -> None:
-        """Dial an address; a dial of it that is under way is given up, and nobody hears of it.
+        """Dial an address, silently cancelling a dial of it that is in progress.
 
-        ``only``: the transports for this dial, in place of the usual ones.
+        ``only`` replaces the usual transports for this dial.
         """
-        if self._is_stopped:  # the core looks for successors of the links that are being closed
+        if self._is_stopped:  # the core tries to replace the links that are being closed
             return
         self._give_up(address)
         dial = self._dials[address] = Dial(address, peer, self)
@@ -205,17 +205,17 @@ class Dialling:
                 self._failed(dial.address, dial.peer, reason)
 
     def is_under_way(self, peer: FeedId) -> bool:
-        """Tell whether a peer is being dialled at any address."""
+        """Return whether a peer is being dialled at any address."""
         return any(dial.peer == peer for dial in self._dials.values())
 
     def reached(self, peer: FeedId) -> None:
-        """Give up what else is under way to a peer."""
+        """Cancel the remaining dials to a peer."""
         for dial in list(self._dials.values()):
             if dial.peer == peer:
                 self._give_up(dial.address)
 
     def stop(self) -> None:
-        """Give up all dials, and begin no more."""
+        """Cancel all dials, and refuse new ones."""
         self._is_stopped = True
         for address in list(self._dials):
             self._give_up(address)

@@ -1,6 +1,6 @@
-"""Where an address leads: the table of transports, and what it means when a dial fails.
+"""The table of transports, and the reasons why a dial fails.
 
-An address may have several parts. Each is dialled by the first transport that says it can.
+An address may have several parts. Each is dialled by the first transport that supports it.
 """
 
 import errno
@@ -26,13 +26,13 @@ TRANSPORTS = transports_over(Route())
 """The transports without a proxy. A peer dials with its own: ``shell.transports``."""
 
 NOT_SUPPORTED = "not-supported"
-"""Why nothing was dialled: no transport dials any part of the address."""
+"""The failure reason when no transport supports any part of the address."""
 
 _REASONS = {
     TimeoutError: NO_ANSWER,
     ConnectionRefusedError: "connection-refused",
     ConnectionResetError: "connection-reset",
-    UnicodeError: "unknown-host",  # no name can be written like this
+    UnicodeError: "unknown-host",  # an invalid host name
     ssl.SSLCertVerificationError: "tls-certificate",
     ssl.SSLError: "tls-failed",
 }
@@ -52,7 +52,8 @@ def find_parts(
 ) -> list[tuple[Transport, AnyAddress]]:
     """Return each part of an address that can be dialled, with its transport.
 
-    Raises ValueError: with ``NEEDS_TOR`` or ``NOT_SUPPORTED`` if there is none, or for no address.
+    Raises ValueError for an invalid address, and with ``NEEDS_TOR`` or ``NOT_SUPPORTED`` if no part
+    can be dialled.
     """
     parts = [part for part in dict.fromkeys(parse_addresses(address)) if part.key == peer]
     found = [
@@ -67,12 +68,12 @@ def find_parts(
 
 
 def dial_reason(error: OSError | ValueError) -> str:
-    """Return why a dial came to nothing: one of the known reasons, else the system's words."""
+    """Return the reason of a failed dial: a known slug, or else the system's message."""
     for kind, reason in _REASONS.items():
         if isinstance(error, kind):
             return reason
     if isinstance(error, socket.gaierror):
-        # "Try again": no server of names was reached, which says nothing of the peer.
+        # "Try again" means that no name server was reached, which says nothing about the peer.
         return NO_WAY if error.errno == socket.EAI_AGAIN else "unknown-host"
     if isinstance(error, OSError) and error.errno in _NO_WAY_ERRORS:
         return NO_WAY

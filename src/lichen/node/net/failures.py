@@ -73,16 +73,16 @@ FAILURES = {
         N_("it violated the protocol"),
     ),
 }
-"""Why connections do not come about or end, by the slugs under which they are counted."""
+"""Descriptions of failed and closed connections, by the slugs under which they are counted."""
 
 
 def explain_failure(reason: str) -> str:
-    """Return the words for the reason of a failed dial."""
+    """Describe the reason of a failed dial."""
     return FAILURES.get(reason, reason or FAILURES["no-answer"])
 
 
 def next_step(reason: str, address: str) -> str:
-    """Return what a person can do about a failed dial; empty if there is nothing to advise."""
+    """Return advice for a failed dial, or "" if there is none."""
     if reason == "handshake-not-accepted" and room_of(address):
         return N_("Ask them to follow you, or to choose Connect beside your name in the room.")
     if reason in {"room-away", "not-in-room"}:

@@ -1,9 +1,8 @@
-"""Requests to public web servers: for invites, aliases and sign-in.
+"""An HTTPS client for public web servers, used for invites, aliases and sign-in.
 
-What a person pastes, or a server answers, may name any host. So a name that leads to this machine
-or into a private network is refused, the addresses that were checked are the ones dialled, and
-nothing but HTTPS is spoken. With a proxy no name is looked up here, so a host is judged by how it
-is written. Only tests allow loopback, and say so.
+A pasted link or a server's answer may name any host. So names that resolve to this machine or a
+private network are refused, exactly the checked addresses are dialled, and only HTTPS is used. With
+a proxy, names are not resolved here and are checked as written. Only tests allow loopback.
 """
 
 import asyncio
@@ -34,8 +33,8 @@ from lichen.node.net.transports.https import Request, Response, exchange, tls_co
 from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket
 from lichen.words import N_
 
-REQUEST_S_MAX = 30.0  # for a request with all its redirects: a person waits, perhaps for Tor
-ADDRESS_S_MAX = 3.0  # for one IP address of a server that has more: IPv6 is often broken
+REQUEST_S_MAX = 30.0  # for a request with all its redirects, perhaps through Tor
+ADDRESS_S_MAX = 3.0  # for one of several IP addresses: IPv6 is often broken
 REDIRECTS_MAX = 5  # a server needs one or two
 HTTPS_PORT = 443
 
@@ -43,7 +42,7 @@ _REDIRECTS = frozenset({301, 302, 303, 307, 308})
 _SEE_OTHER = 303
 _LOCAL_ENDINGS = (".local", ".localdomain", ".internal", ".lan", ".home", ".home.arpa")
 _NAT64 = ip_network("64:ff9b::/96")
-_PROTOCOL_USE = ip_network("192.0.0.0/24")  # older versions of Python take most of it for global
+_PROTOCOL_USE = ip_network("192.0.0.0/24")  # older Pythons treat most of it as global
 _ASK_AGAIN = N_("Ask the person who gave you the link for a new one.")
 _FAILURES = {
     "connection-refused": N_("no web server is listening there"),
@@ -63,7 +62,7 @@ class HttpClient:
     async def request_json(
         self, url: str, *, method: str = "GET", body: JsonValue = None
     ) -> tuple[int, JsonValue]:
-        """Return the status and the JSON of the answer, None if it has none. Raises ApiError."""
+        """Return the status and the JSON body, None if it is not JSON. Raises ApiError."""
         host, port, target = _parse_url(url)
         authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
         data = b"" if body is None else orjson.dumps(body)
@@ -107,7 +106,7 @@ class HttpClient:
 
 
 def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> bool:
-    """Tell whether a host, as it is written, is neither private nor one of the ``own``."""
+    """Return whether a host, without resolving it, is neither private nor in ``own``."""
     if not is_ip(host):
         name = host.lower().rstrip(".")
         if name.rpartition(".")[2] == "localhost":
@@ -134,7 +133,7 @@ def own_addresses() -> set[str]:
 
 @asynccontextmanager
 async def _in_words(host: str) -> AsyncIterator[None]:
-    """Limit the time, and tell a failure. Only the host is named: a link may hold a secret."""
+    """Apply the timeout, and raise ApiError on failure. Links may be secret: name only the host."""
     try:
         async with asyncio.timeout(REQUEST_S_MAX):
             yield

@@ -11,14 +11,14 @@ from lichen.node.logs import log
 
 
 class Network(msgspec.Struct, frozen=True):
-    """One own address on a private network, and where everybody there is reached at once."""
+    """An own address on a private network, and that network's broadcast address."""
 
     host: str
     broadcast: str
 
 
 class _Own(Protocol):
-    """What psutil tells of one address."""
+    """An address of an interface, as psutil reports it."""
 
     family: int
     address: str
@@ -26,25 +26,25 @@ class _Own(Protocol):
 
 
 def own_networks() -> list[Network]:
-    """Return the own addresses on private networks that know a broadcast."""
+    """Return the own addresses on private networks that support broadcast."""
     import psutil  # noqa: PLC0415 (slow, and only for who announces)
 
     try:
         addresses, states = psutil.net_if_addrs(), psutil.net_if_stats()
-    except (OSError, psutil.Error) as error:  # an interface went away while it was asked
+    except (OSError, psutil.Error) as error:  # an interface disappeared during the call
         log.warning("lan-interfaces", reason=str(error))
         return []
     able = (
         name
         for name, state in states.items()
-        # An empty text: this platform does not tell.
+        # The flags are empty on platforms that do not report them.
         if state.isup and (not state.flags or "broadcast" in state.flags.split(","))
     )
     return find_networks(addresses, able)
 
 
 def find_networks(addresses: Mapping[str, Sequence[_Own]], names: Iterable[str]) -> list[Network]:
-    """Return the private IPv4 networks of some interfaces: neither this machine nor the world."""
+    """Return the private IPv4 networks of the named interfaces, without loopback."""
     found = []
     for name in names:
         for own in addresses.get(name, ()):

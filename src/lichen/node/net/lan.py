@@ -1,9 +1,8 @@
-"""The local network: hears who announces themselves, and announces this peer if that was allowed.
+"""Discovery on the local network: receives announcements, and sends ours if the user allows it.
 
-Quiet by default: a peer that was never told otherwise listens and sends nothing. Two kinds of
-announcement are in use (``wire.discovery``), each on a UDP port that several peers of one machine
-share. What is heard goes to the core, which decides; a port that cannot be had is reported,
-and the peer runs without it. While a proxy is set, nothing is announced.
+By default a peer only listens. There are two kinds of announcement (``wire.discovery``), each on a
+UDP port that the peers of one machine share. Received ones go to the core. If a port cannot be
+opened, that is reported and the peer runs without it. Nothing is announced while a proxy is set.
 """
 
 import asyncio
@@ -31,9 +30,9 @@ from lichen.wire.discovery import (
 from lichen.words import N_
 
 ANNOUNCE = "announce"
-"""Listen, and tell the local network who and where we are."""
+"""Listen, and announce our id and address."""
 LISTEN = "listen"
-"""Listen only: nobody can see us. What a peer does that was never told."""
+"""Listen only, and stay invisible. This is the default."""
 OFF = "off"
 """Neither."""
 MODES = (ANNOUNCE, LISTEN, OFF)
@@ -42,19 +41,19 @@ SETTING = "lan"
 
 
 class LanStatus(msgspec.Struct, frozen=True):
-    """What is done on the local network."""
+    """The state of discovery on the local network."""
 
     mode: str
     is_chosen: bool
-    """A person said so; else nobody was ever asked."""
+    """Whether the user chose the mode."""
     is_open: bool
-    """At least one of the two ports is being listened on."""
+    """Whether at least one of the two ports is open."""
     problems: tuple[str, ...]
-    """What does not work, in words."""
+    """Descriptions of what does not work."""
 
 
 class Lan:
-    """The two sockets of one context, and the clock of its announcements."""
+    """The two UDP sockets of a peer, and the task that sends its announcements."""
 
     def __init__(
         self,
@@ -77,12 +76,12 @@ class Lan:
 
     @property
     def is_open(self) -> bool:
-        """Tell whether anything is listened to."""
+        """Return whether either port is open."""
         return self._plain.is_open or self._signed.is_open
 
     @property
     def problems(self) -> tuple[str, ...]:
-        """Return what does not work, in words."""
+        """Return descriptions of what does not work."""
         words: list[str] = [port.problem for port in (self._plain, self._signed) if port.problem]
         words += [
             N_("Cannot send to {address}: {words}.", address=broadcast, words=why)
@@ -94,7 +93,7 @@ class Lan:
         return tuple(words)
 
     async def set_mode(self, mode: str) -> None:
-        """Open or close the sockets, begin or cease to announce."""
+        """Open or close the sockets, and start or stop announcing."""
         async with self._steering:
             self._fall_silent()
             for port in (self._plain, self._signed):
@@ -108,7 +107,7 @@ class Lan:
                 self._announcing = asyncio.get_running_loop().create_task(self._announce())
 
     async def close(self) -> None:
-        """Close the sockets for good."""
+        """Close the sockets permanently."""
         self._is_closed = True
         await self.set_mode(OFF)
 
@@ -142,7 +141,7 @@ class Lan:
         return [each for each in own_networks() if self._listeners.is_reached_at(each.host)]
 
     def _announce_on(self, network: Network) -> tuple[str, str]:
-        """Announce this peer once; return to whom, and why that failed, empty if it did not."""
+        """Announce this peer once; return the broadcast address and the error, "" for none."""
         keyring = self._context.keyring
         address = encode_address(NetAddress(network.host, self._listeners.port, keyring.id))
         try:
@@ -154,13 +153,13 @@ class Lan:
 
 
 def chosen_mode(context: Context) -> str:
-    """Return the mode that is remembered, or the default."""
+    """Return the saved mode, or the default."""
     chosen = context.store.local.setting(SETTING)
     return str(chosen) if chosen in MODES else LISTEN
 
 
 def status_of(context: Context, lan: Lan | None) -> LanStatus:
-    """Return what is really done: a peer with a proxy only listens, whatever was chosen."""
+    """Return the effective state: a peer with a proxy only listens, whatever was chosen."""
     mode = chosen_mode(context)
     return LanStatus(
         mode=LISTEN if mode == ANNOUNCE and context.route.proxy is not None else mode,
@@ -171,7 +170,7 @@ def status_of(context: Context, lan: Lan | None) -> LanStatus:
 
 
 class _Port(asyncio.DatagramProtocol):
-    """One UDP port: datagrams in, read and handed on while they are not too many."""
+    """One UDP port, which parses and passes on announcements up to a rate limit."""
 
     def __init__(
         self,
@@ -192,7 +191,7 @@ class _Port(asyncio.DatagramProtocol):
         return self._transport is not None
 
     async def open(self, host: str) -> None:
-        """Listen, together with other peers of this machine; note in words if that fails."""
+        """Bind the port, shared with other peers of this machine; set ``problem`` on failure."""
         self.problem = ""
         sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         try:
@@ -215,11 +214,11 @@ class _Port(asyncio.DatagramProtocol):
     def send(self, data: bytes, host: str) -> None:
         """Send from this port, if it is open. Raises OSError."""
         if self._socket is not None:
-            # On the socket itself: it is sent now, or the fault is heard here.
+            # Bypass the transport, so that an error is raised here.
             self._socket.sendto(data, (host, self._number))
 
     def close(self) -> None:
-        """Listen no longer."""
+        """Close the socket."""
         if self._transport is not None:
             self._transport.close()
         self._socket = self._transport = None
@@ -233,11 +232,11 @@ class _Port(asyncio.DatagramProtocol):
             self._hear(announcement)
 
     def error_received(self, exc: Exception) -> None:
-        """Take note of what the network says about something sent."""
+        """Log an error about a sent datagram."""
         log.debug("lan-error", port=self._number, reason=str(exc))
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Take note that the socket is gone, by a fault if not by ``close``."""
+        """Record a problem if the socket was lost other than by ``close``."""
         if exc is not None and self.is_open:
             self.problem = N_(
                 "UDP port {port} was lost: {words}.", port=str(self._number), words=exc
@@ -246,7 +245,7 @@ class _Port(asyncio.DatagramProtocol):
 
 
 class Throttle:
-    """Lets so many datagrams through in each second, and fewer of one sender."""
+    """Limits the datagrams per second, in total and per sender."""
 
     __slots__ = ("_began", "_by_sender", "_count")
 
@@ -256,7 +255,7 @@ class Throttle:
         self._by_sender: dict[str, int] = {}
 
     def admits(self, sender: str, now: float) -> bool:
-        """Count a datagram; tell whether it is looked at."""
+        """Count a datagram, and return whether to process it."""
         if now - self._began >= 1.0:
             self._began, self._count = now, 0
             self._by_sender.clear()
@@ -269,7 +268,7 @@ class Throttle:
 
 
 def _share(sock: socket.socket) -> None:
-    """Let other peers of this machine hear the same port."""
+    """Let other peers of this machine bind the same port."""
     sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    if sys.platform != "linux":  # there the first is enough, and Node sets only that one
+    if sys.platform != "linux":  # on Linux the first option suffices, and Node sets only that
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)

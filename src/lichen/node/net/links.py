@@ -1,7 +1,7 @@
-"""One socket each: bytes from it go into a ``wire.Connection``, what comes out goes to an owner.
+"""Links: each feeds the bytes of one socket to a ``wire.Connection`` and the events to an owner.
 
-Nothing is decided here. A link measures how full its pipe is, keeps the time of the handshake and
-closes with the first reason it was given.
+A link makes no decisions. It measures its send queue, enforces the handshake timeout, and reports
+the first close reason that it was given.
 """
 
 import asyncio
@@ -25,29 +25,29 @@ from lichen.wire.events import (
 
 
 class LinkOwner(Protocol):
-    """Who hears what a link hears. A subclass leaves out what does not concern it."""
+    """Receives the events of a link. A subclass can omit the methods that have a default."""
 
     def identified(self, link: "Link", peer: FeedId) -> bool:
-        """Say whether this peer may connect; asked before a server's last handshake message.
+        """Return whether this peer may connect; called before a server's last handshake message.
 
-        The owner may set ``calls_max``, how many calls the peer may have open at once.
+        The owner may call ``allow_calls`` here.
         """
         ...
 
     def ready(self, link: "Link") -> None:
-        """Hear that calls may flow."""
+        """Handle the end of the handshake."""
         return
 
     def received(self, link: "Link", event: MuxrpcEvent) -> None:
-        """Hear one event of the session."""
+        """Handle one event of the session."""
         return
 
     def drained(self, link: "Link") -> None:
-        """Hear that the pipe has room again, or that all that was received has been handed on."""
+        """Handle a drained send queue, or the end of a batch of received events."""
         return
 
     def lost(self, link: "Link", reason: str) -> None:
-        """Hear that the link is gone. Called exactly once."""
+        """Handle the loss of the link. Called exactly once."""
         ...
 
 
@@ -81,11 +81,11 @@ class Link(asyncio.Protocol):
         self._connection.calls_max = calls_max
 
     def hold_ends(self) -> None:
-        """Leave the peer's normal end of a stream unanswered until we end it."""
+        """Delay the answer to the peer's normal end of a stream until we end it too."""
         self._connection.hold_ends()
 
     def report_arriving(self) -> None:
-        """Tell the owner also of frames that are not whole yet."""
+        """Also report incomplete frames to the owner."""
         self._connection.report_arriving()
 
     @property
@@ -124,7 +124,7 @@ class Link(asyncio.Protocol):
         self.flush()
 
     def data_received(self, data: bytes) -> None:
-        """Hand bytes to the stack and its events to the owner."""
+        """Pass bytes to the stack, and its events to the owner."""
         if not self.is_open:
             return
         try:
@@ -136,13 +136,13 @@ class Link(asyncio.Protocol):
         self._hear(events)
         self.flush()
         if self.acknowledges_at_once:
-            self._set_tcp_option("TCP_QUICKACK", 1)  # the system does not keep this one
+            self._set_tcp_option("TCP_QUICKACK", 1)  # the kernel resets this option
         if self.queued_bytes > limits.QUEUED_BYTES_MAX:
-            # Answers pile up: it asks and asks but does not read.
+            # The peer keeps calling but does not read the answers.
             self.abort("never-reads")
 
     def eof_received(self) -> bool:
-        """Note whether the peer said goodbye before it hung up; the socket then closes."""
+        """Record whether the peer said goodbye before it hung up; the socket then closes."""
         try:
             self._hear(self._connection.receive_eof())
         except RemoteProtocolError as error:
@@ -152,26 +152,26 @@ class Link(asyncio.Protocol):
         return False
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Tell the owner, once."""
+        """Notify the owner, once."""
         if self._timer is not None:
             self._timer.cancel()
         self.is_lost = True
         self.owner.lost(self, self._reason or ("connection-reset" if exc else "closed-by-peer"))
 
     def pause_writing(self) -> None:
-        """Note that the pipe is full."""
+        """Mark the send queue as full."""
         self.is_full = True
 
     def resume_writing(self) -> None:
-        """Tell the owner that the pipe has room."""
+        """Notify the owner that the send queue has drained."""
         self.is_full = False
         self.owner.drained(self)
 
     def perform(self, command: Command) -> None:
-        """Put one command on the session; ``flush`` sends it.
+        """Queue one command on the session; ``flush`` sends it.
 
-        A peer can give the number of an ended stream to a call of another kind before we have
-        answered the first. The command is then impossible, by the peer's fault.
+        A peer can reuse the number of an ended stream for another kind of call before we have
+        answered the first. An invalid command is then the peer's error, and aborts the link.
         """
         try:
             if self.is_open:
@@ -189,7 +189,7 @@ class Link(asyncio.Protocol):
                 self._transport.write(data)
 
     def pause_reading(self) -> None:
-        """Leave what the peer sends in the kernel's buffer: its own sending stalls."""
+        """Leave incoming data in the kernel's buffer, which stalls the sender."""
         if self.is_open:
             self.transport.pause_reading()
 
@@ -199,7 +199,7 @@ class Link(asyncio.Protocol):
             self.transport.resume_reading()
 
     def close(self, reason: str) -> None:
-        """Say goodbye and close; cut off a peer that does not take its last words."""
+        """Say goodbye and close; cut off a peer that does not read the remaining bytes."""
         if not self.is_open:
             return
         if self._transport is None:
@@ -212,7 +212,7 @@ class Link(asyncio.Protocol):
         self._cut_off_later()
 
     def abort(self, reason: str) -> None:
-        """Close without a word."""
+        """Close without a goodbye."""
         if not self.is_lost:
             self._reason = self._reason or reason
             if self._transport is not None:
@@ -224,7 +224,7 @@ class Link(asyncio.Protocol):
             own.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
     def _cut_off_later(self) -> None:
-        """Give a peer little time to read what is left: it may never do so."""
+        """Abort after a short time, since the peer may never read the remaining bytes."""
         if self._timer is not None:
             self._timer.cancel()
         loop = asyncio.get_running_loop()
@@ -261,10 +261,10 @@ class Link(asyncio.Protocol):
 
 
 class Handshakes:
-    """The links whose handshake is under way, and why earlier ones came to nothing.
+    """The links whose handshake is in progress, and the counts of failure reasons.
 
-    Whoever connects and says nothing takes a place for as long as a handshake may last. Of too
-    many the oldest is given up, so that a flood pushes out its own and an honest peer comes in.
+    A silent connection occupies a slot until the handshake times out. At the limit the oldest is
+    aborted, so that a flood displaces its own connections and an honest peer gets in.
     """
 
     __slots__ = ("_links", "close_reasons", "strangers_max")
@@ -278,7 +278,7 @@ class Handshakes:
         return len(self._links)
 
     def begin(self, link: Link) -> None:
-        """Watch over a link. Those that we dialled are not counted: the core limits its dials."""
+        """Track a link. Outgoing ones do not count towards the limit: the core limits its dials."""
         strangers = [] if link.is_client else [each for each in self._links if not each.is_client]
         if len(strangers) >= self.strangers_max:
             self.fail(strangers[0], "too-many-handshakes")
@@ -286,20 +286,20 @@ class Handshakes:
         self._links[link] = None
 
     def complete(self, link: Link) -> None:
-        """Drop a link that is ready for calls."""
+        """Stop tracking a link that is ready for calls."""
         self._links.pop(link, None)
 
     def fail(self, link: Link, reason: str) -> None:
-        """Drop a link that is none any more, and count why."""
+        """Stop tracking a failed link, and count the reason."""
         if link in self._links:
             del self._links[link]
             self.count(reason)
 
     def count(self, reason: str) -> None:
-        """Count why a handshake came to nothing."""
+        """Count the reason of a failed handshake."""
         self.close_reasons[reason] = self.close_reasons.get(reason, 0) + 1
 
     def abort(self, reason: str) -> None:
-        """Give up all of them."""
+        """Abort all handshakes."""
         for link in list(self._links):
             link.abort(reason)

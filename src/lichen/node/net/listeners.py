@@ -1,4 +1,4 @@
-"""Ways in: for peers, one for each transport that has any; for programs of this user, a socket."""
+"""Listening sockets: one per transport for peers, and a Unix socket for the user's programs."""
 
 import asyncio
 import os
@@ -17,7 +17,7 @@ PRIVATE_MODE = 0o600
 
 
 class Listeners:
-    """The listening sockets of one context."""
+    """The listening sockets of one peer."""
 
     def __init__(self, context: Context, new_session: Callable[[], LinkOwner]) -> None:
         self._context = context
@@ -28,7 +28,7 @@ class Listeners:
         self._new_session = new_session
 
     async def open(self) -> None:
-        """Listen. Raises ApiError with the next step when the port is taken."""
+        """Listen. Raises ApiError if a port is in use."""
         self._context.shell.accept_local = self._welcome_own
         settings = self._context.settings
         for transport in self._context.shell.transports:
@@ -40,13 +40,13 @@ class Listeners:
         loop = asyncio.get_running_loop()
         path = self._context.home.socket
         make_private_directory(path.parent)
-        # The data directory is locked by this process: a socket left there is of a dead one.
+        # This process has locked the data directory, so an existing socket is stale.
         path.unlink(missing_ok=True)
         self._program_server = await loop.create_unix_server(self._new_program, str(path))
         path.chmod(PRIVATE_MODE)
 
     async def close(self) -> None:
-        """Stop listening, and take leave of local programs."""
+        """Stop listening, and close the connections of local programs."""
         self._is_closed = True
         for entrance in self._entrances:
             entrance.close()
@@ -58,11 +58,11 @@ class Listeners:
 
     @property
     def port(self) -> int:
-        """Return the port of the first entrance, 0 before it is open."""
+        """Return the port of the first listener, or 0 before it is open."""
         return next((entrance.port for entrance in self._entrances), 0)
 
     def is_reached_at(self, host: str) -> bool:
-        """Tell whether peers come in at an own IPv4 address."""
+        """Return whether peers can connect at an own IPv4 address."""
         return any(entrance.is_reached_at(host) for entrance in self._entrances)
 
     def addresses(self) -> list[str]:
@@ -104,7 +104,7 @@ class _LocalLink(Link):
 
 
 class _TurnedAway(asyncio.Protocol):
-    """A connection that there is no room for."""
+    """Aborts a connection that cannot be accepted."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         transport.abort()  # type: ignore[attr-defined]
@@ -113,7 +113,7 @@ class _TurnedAway(asyncio.Protocol):
 def is_same_user(link_socket: socket.socket) -> bool:
     """Return whether the program at the other end of a Unix socket runs as the same user.
 
-    Where the system cannot tell, the folder's mode (0700) is the guard.
+    Where the system cannot report that, the folder's mode (0700) is the only protection.
     """
     option = getattr(socket, "SO_PEERCRED", None)
     if option is None:

@@ -1,8 +1,7 @@
-"""Notices what no socket tells: that this machine slept, or has another network than before.
+"""Detects what no socket reports: that this machine slept, or that its network changed.
 
-Every two seconds the clocks are compared, and the system is asked from which own address it would
-reach the world and each connected peer. Nothing is sent for that. The core is told what has
-changed, and decides what follows.
+Every two seconds it compares the clocks, and asks the routing table for the source address towards
+the internet and each connected peer. This sends no packets. Changes are reported to the core.
 """
 
 import asyncio
@@ -20,32 +19,32 @@ from lichen.node.logs import log
 from lichen.node.net.interfaces import own_networks
 
 WORLD = ("192.0.2.1", "2001:db8::1")
-"""Addresses that belong to nobody (RFC 5737, RFC 3849) stand for all that are far away."""
+"""Unassigned addresses (RFC 5737, RFC 3849) that represent the internet."""
 HERE = "here"
-"""Stands for the networks of this machine, which count when there is no way to the world."""
+"""Represents this machine's local networks, which count if there is no route to the internet."""
 _ANY_PORT = 9
 _BOOT_CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-"""A clock that goes on while the machine sleeps; on macOS the monotonic one does."""
+"""A clock that runs during sleep; on macOS the monotonic one does."""
 
 
 class Clocks(msgspec.Struct, frozen=True):
-    """What three clocks show at one moment, in seconds."""
+    """The readings of three clocks at one moment, in seconds."""
 
     loop: float
-    """The clock of the event loop; on Linux it stands still while the machine sleeps."""
+    """The clock of the event loop; on Linux it stops during sleep."""
     boot: float
-    """The same, but it goes on."""
+    """A monotonic clock that runs during sleep."""
     wall: float
-    """The time of day, which people and time servers may set."""
+    """The wall clock, which users and time servers may set."""
 
 
 def read_clocks() -> Clocks:
-    """Return what the clocks show."""
+    """Read the three clocks."""
     return Clocks(time.monotonic(), time.clock_gettime(_BOOT_CLOCK), time.time())
 
 
 class NetworkMonitor:
-    """Looks at clocks and routes, and tells what has changed since the last time."""
+    """Polls clocks and routes, and reports changes."""
 
     def __init__(self, tell: Callable[[Event], None], hosts: Callable[[], Iterable[str]]) -> None:
         """``hosts`` returns the IP addresses of the connected peers."""
@@ -53,13 +52,13 @@ class NetworkMonitor:
         self._hosts = hosts
         self._clocks = read_clocks()
         self._known_s = self._clocks.wall - self._clocks.loop
-        """The wall clock at second 0 of the loop's, as the core knows it."""
+        """The wall clock's offset from the loop's clock, as the core knows it."""
         self._ways: dict[str, str] = {}
         self._is_online = True
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
-        """Note the routes, so that a change before the first look counts, and look regularly."""
+        """Record the routes, so that a change before the first check counts, and start polling."""
         self._ways = find_ways(())
         self._arm()
 
@@ -71,12 +70,12 @@ class NetworkMonitor:
         self.look()
 
     def stop(self) -> None:
-        """Look no longer."""
+        """Stop polling."""
         if self._timer is not None:
             self._timer.cancel()
 
     def look(self) -> None:
-        """Tell what has changed."""
+        """Report what has changed since the last check."""
         before, self._clocks = self._clocks, read_clocks()
         self._compare_clocks(before, self._clocks)
         ways, self._ways = self._ways, find_ways(self._hosts())
@@ -87,7 +86,7 @@ class NetworkMonitor:
         if abs(start_s - self._known_s) >= limits.CLOCK_ERROR_S:
             self._known_s = start_s
             self._tell(events.ClockSet(start_s * 1000))
-        # A virtual machine that was stopped learns of it from the time of day alone.
+        # In a paused virtual machine, only the wall clock shows the gap.
         passed_s = max(now.boot - before.boot, now.wall - before.wall)
         if passed_s >= limits.WATCH_S + limits.STANDSTILL_S:
             log.info("stood-still", seconds=round(passed_s))
@@ -103,7 +102,7 @@ class NetworkMonitor:
 
 
 def find_ways(hosts: Iterable[str]) -> dict[str, str]:
-    """Return from which own address each host would be reached, and the world; empty: no way."""
+    """Return the source address towards each host and the internet; "" if there is no route."""
     ways = {host: way_to(host) for host in (*WORLD, *hosts)}
     if not any(ways[host] for host in WORLD):
         ways[HERE] = " ".join(network.host for network in own_networks())
@@ -111,13 +110,13 @@ def find_ways(hosts: Iterable[str]) -> dict[str, str]:
 
 
 def has_network(ways: dict[str, str]) -> bool:
-    """Tell whether there is a way to anywhere but this machine itself."""
+    """Return whether there is a route to anywhere but this machine."""
     own = (way for host, way in ways.items() if host != HERE and way)
     return bool(ways.get(HERE)) or not all(ip_address(way).is_loopback for way in own)
 
 
 def way_to(host: str) -> str:
-    """Return from which own address a host would be reached, empty if there is no way."""
+    """Return the source address towards a host, or "" if there is no route."""
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         with socket.socket(family, socket.SOCK_DGRAM) as probe:

@@ -1,4 +1,4 @@
-"""The shell's end of the calls that the core hands on: tunnels, and questions to and of rooms."""
+"""The calls that the core relays to the shell: tunnels, and requests to and from rooms."""
 
 import asyncio
 from collections.abc import Callable
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class RefusalError(Exception):
-    """A remote peer answered with an error. The text is its own."""
+    """A remote peer answered with an error; the message is the peer's text."""
 
 
 def value_of(answer: MuxrpcEvent) -> JsonValue:
@@ -53,7 +53,7 @@ class RelayedCall:
         self.number = number
         self.carrier = shell.link_of(connection)
         self.hear: Callable[[MuxrpcEvent | None], None] = lambda _event: None
-        """Gets what comes on the call, and None when the carrier is lost."""
+        """Receives the call's events, and None when the carrier is lost."""
         self.drained: Callable[[], None] = lambda: None
         self._shell = shell
         self._connection = connection
@@ -66,7 +66,7 @@ class RelayedCall:
         self._shell.send_now(self._connection, command)
 
     def hold_back(self, *, is_held: bool) -> None:
-        """Stop reading from the carrier, or read on unless another call holds it."""
+        """Pause reading from the carrier, or resume unless another call has paused it."""
         was_held, self._is_held = self._is_held, is_held
         if is_held:
             self.carrier.pause_reading()
@@ -74,7 +74,7 @@ class RelayedCall:
             self.carrier.resume_reading()
 
     def drop(self) -> None:
-        """End the call and hear no more of it."""
+        """End the call and ignore its further events."""
         self.hold_back(is_held=False)
         if self._siblings.get(self.number) is self:
             del self._siblings[self.number]
@@ -119,7 +119,7 @@ class Relays:
         return self._opened.pop()
 
     def admits(self, link: Link, peer: FeedId) -> bool:
-        """Tell whether a peer may come in on a link; only tunnels are refused here."""
+        """Return whether a peer may connect on a link; only tunnels are refused here."""
         room = link.transport.get_extra_info("room")
         if room is None or link.is_client:
             return True
@@ -131,7 +131,7 @@ class Relays:
         return is_admitted
 
     def perform(self, effect: effects.CallOpened | effects.Relay) -> None:
-        """Take what the core hands on."""
+        """Perform a relay effect of the core."""
         if isinstance(effect, effects.CallOpened):
             self._opened.append(RelayedCall(self._shell, effect.connection, effect.call))
         elif isinstance(effect.event, CallReceived):
@@ -157,11 +157,11 @@ class Relays:
             Tunnel(call, link)
 
     def drained(self, connection: ConnectionId) -> None:
-        """Tell the calls of a connection that it has room."""
+        """Notify the calls of a connection that its send queue has drained."""
         for call in list(self.calls.get(connection, {}).values()):
             call.drained()
 
     def lost(self, connection: ConnectionId) -> None:
-        """Tell the calls of a connection that it is gone."""
+        """Notify the calls of a connection that it is lost."""
         for call in list(self.calls.pop(connection, {}).values()):
             call.hear(None)

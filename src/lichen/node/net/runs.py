@@ -1,4 +1,4 @@
-"""What is read from the store for a peer: runs of messages, runs of a blob's bytes."""
+"""Reads runs from the store for sending: consecutive messages, or a range of a blob."""
 
 from collections.abc import Sequence
 
@@ -20,12 +20,12 @@ Run = SendMessages | ReadBlob
 
 
 def is_short(run: Run) -> bool:
-    """Tell whether a run is in memory most likely: what has just been written, and little of it."""
+    """Return whether a run is short, and so probably just written and still in memory."""
     return isinstance(run, SendMessages) and run.last - run.first < limits.SHORT_RUN
 
 
 def read_run(store: Store, run: Run) -> SendItems:
-    """Read a run as the items to send, none of a blob that is here no more.
+    """Read a run as the items to send; a missing blob gives none.
 
     Raises ``StoreError``.
     """
@@ -37,7 +37,7 @@ def read_run(store: Store, run: Run) -> SendItems:
 
 
 def report_run(run: Run, sent: SendItems, queued_bytes: int) -> events.Event:
-    """Return what to tell the core of a run that was sent, as far as it was found."""
+    """Return the event that reports to the core how much of a run was sent."""
     if isinstance(run, ReadBlob):
         end = run.start + sum(map(len, sent.items))
         return events.BlobRead(run.connection, run.call, run.blob, end, queued_bytes)
@@ -52,9 +52,9 @@ def report_run(run: Run, sent: SendItems, queued_bytes: int) -> events.Event:
 
 
 def _read_messages(store: Store, run: SendMessages) -> list[bytes]:
-    """Read a run of messages as the items to send, up to one that the disk has changed.
+    """Read a run of messages as the items to send, stopping before a corrupted one.
 
-    A peer would blame us for that one. Feeds have no gaps, so the run has none.
+    A peer would blame us for sending it, and a run must have no gaps.
     """
     place = (run.feed, run.first, run.last, limits.RUN_BYTES_MAX)
     if run.form is MessageForm.VALUE:
@@ -69,7 +69,7 @@ def _read_messages(store: Store, run: SendMessages) -> list[bytes]:
 
 
 def _count_sound(store: Store, feed: FeedId, texts: Sequence[tuple[bytes, bytes]]) -> int:
-    """Return how many texts, from the first on, still have their ids."""
+    """Return how many of the leading texts still match their ids."""
     if not texts:
         return 0
     feed_format = store.formats.get(store.log.format_of(feed))
@@ -90,10 +90,10 @@ def encode_key_value(stored: Stored) -> bytes:
 
 
 def encode_for_program(messages: Log, stored: Stored) -> bytes:
-    """Return ``encode_key_value`` for a program of this machine.
+    """Return ``encode_key_value`` with additions for a local program.
 
-    ``"audited": false`` is added while its signature is not checked yet; other peers are never
-    sent such a message. ``edited`` or ``deleted`` names the message that changed the value.
+    ``"audited": false`` is added while the signature is unverified; other peers never get such a
+    message. ``edited`` or ``deleted`` names the message that changed the value.
     """
     encoded = encode_key_value(stored)
     if isinstance(stored, Revised):

@@ -1,4 +1,4 @@
-"""Sending to connected peers in the order the core gave, while runs are read in a thread."""
+"""Sends to connected peers in the core's order, while runs are read in a thread."""
 
 import asyncio
 from collections import deque
@@ -15,14 +15,13 @@ from lichen.store.errors import StoreError
 from lichen.wire.events import BodyType, Command, SendItems
 
 Outgoing = Command | Run | effects.AwaitRoom
-"""What is done for one peer in the order the core gave."""
+"""The effects for one peer that must stay in order."""
 
 
 class Remote:
     """A connected peer as the shell sees it.
 
-    While a run of messages is being read for it, later commands wait in ``commands``, so that
-    everything leaves in the order the core gave.
+    While a run is being read for it, later commands wait in ``commands`` to stay in order.
     """
 
     __slots__ = ("commands", "connection", "is_sending_run", "link")
@@ -35,7 +34,7 @@ class Remote:
 
 
 class Sending:
-    """Gives commands and runs to links, and tells the core what was sent."""
+    """Passes commands and runs to links, and reports to the core what was sent."""
 
     def __init__(
         self,
@@ -52,17 +51,17 @@ class Sending:
         self._dirty: dict[Link, None] = {}
 
     def flush(self) -> None:
-        """Write what the links were given to their sockets."""
+        """Flush the links that have pending commands."""
         dirty, self._dirty = self._dirty, {}
         for link in dirty:
             link.flush()
 
     def forget(self, link: Link) -> None:
-        """Write nothing more to a link that is lost."""
+        """Stop flushing a lost link."""
         self._dirty.pop(link, None)
 
     def send(self, connection: ConnectionId, command: Outgoing) -> None:
-        """Send behind all that was given before; nothing if the peer is gone."""
+        """Send after everything queued before; do nothing if the peer is gone."""
         remote = self._remotes.get(connection)
         if remote is None:
             return
@@ -81,7 +80,7 @@ class Sending:
     def _send_run(self, remote: Remote, run: Run) -> None:
         remote.is_sending_run = True
         if is_short(run):
-            # What has just been written is in memory: a thread would only add its own delay.
+            # A short run is in memory, so a thread would only add delay.
             self._run_was_read(remote, run, partial(self._read, run))
             return
         future = self._readers.submit(self._read, run)

@@ -1,1 +1,1 @@
-"""For a peer that is rarely online: one exchange, who has the own feed, and bundles in files."""
+"""For peers that are rarely online: one-shot sync, receipts for the own feed, and bundles."""

@@ -1,8 +1,8 @@
-"""Reading a bundle: it is trusted no more than a stranger on the network.
+"""Reads a bundle, which is trusted no more than a stranger on the network.
 
-Every signature is verified before its message is stored. Taken are only feeds that this peer
-replicates, and blobs that their messages link. New contacts bring further feeds within reach, so
-the messages are gone through once for each hop that this adds.
+Every signature is verified before its message is stored. Only replicated feeds are imported, with
+the blobs that their messages link. New contacts bring more feeds into range, so the messages are
+read once more for each hop that this adds.
 """
 
 import asyncio
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 FAULTS_TOLD_MAX = 100
-"""Feeds of which the first refusal is told; all are counted."""
+"""For how many feeds the first rejection is listed; all are counted."""
 
 
 class Fault(msgspec.Struct, frozen=True):
-    """The first message of a feed that was refused."""
+    """The first rejected message of a feed."""
 
     author: FeedId | None
     sequence: int
@@ -40,7 +40,7 @@ class Fault(msgspec.Struct, frozen=True):
 
 
 class Unpacked(msgspec.Struct, rename="camel"):
-    """What came of a bundle so far; docs/offline.md explains the members."""
+    """The progress of reading a bundle; docs/offline.md explains the members."""
 
     file: str
     maker: FeedId
@@ -61,7 +61,7 @@ class Unpacked(msgspec.Struct, rename="camel"):
 
 
 class Unpacking:
-    """One bundle being read."""
+    """Imports one bundle."""
 
     def __init__(self, service: "Service", path: Path, head: Head) -> None:
         self._service = service
@@ -72,7 +72,7 @@ class Unpacking:
         self.tally = Unpacked(str(path), head.clock.id, head.recipient)
 
     async def run(self) -> AsyncGenerator[Unpacked, None]:
-        """Take what is valid and wanted; yield how far it is. Raises ApiError, ``StoreError``."""
+        """Import what is valid and wanted, yielding progress. Raises ApiError, ``StoreError``."""
         service = self._service
         kept = frozenset(await kept_feeds(service))
         while feeds := kept - self._taken:
@@ -139,7 +139,7 @@ class Unpacking:
                 tally.rejected.append(Fault(each.author, each.sequence, each.reason.value))
 
     def _store_blobs(self, kept: frozenset[FeedId]) -> Generator[events.BlobStored, None, None]:
-        """Store the blobs that are linked; the log is searched only as far back as that takes."""
+        """Store the linked blobs, searching the log only as far back as needed."""
         blobs, bytes_max = self._service.store.blobs, self._service.blobs.bytes_max
         missing = missing_blobs(self._service, kept)
         linked: set[BlobId] = set()

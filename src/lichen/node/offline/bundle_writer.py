@@ -1,7 +1,7 @@
-"""Making a bundle: what a friend would get over a connection, and the blobs that it links.
+"""Writes a bundle: the messages that a friend would get over a connection, and their blobs.
 
 A friend's clock names the feeds that they know of. The bundle also has those that they will want
-once they have read it, or each hop would take another trip.
+after reading it; otherwise each hop would take another trip.
 """
 
 import sys
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class Packed(msgspec.Struct):
-    """What is in a bundle so far."""
+    """The progress of writing a bundle."""
 
     file: str
     recipient: FeedId
@@ -44,7 +44,7 @@ class Packed(msgspec.Struct):
 
 
 class Packing:
-    """One bundle being made."""
+    """Writes one bundle."""
 
     def __init__(self, service: "Service", path: Path, friend: Clock, kept: list[FeedId]) -> None:
         self._service = service
@@ -56,7 +56,7 @@ class Packing:
         self._packed = Packed(str(path), friend.id)
 
     def run(self, *, has_blobs: bool, is_replacing: bool) -> Generator[Packed, None, None]:
-        """Write the file, and yield how far it is. For threads. Raises ApiError, ``StoreError``."""
+        """Write the file, yielding progress. Blocks. Raises ApiError, ``StoreError``."""
         with new_file(self._path, is_replacing=is_replacing) as file:
             head = Head(self._friend.id, own_clock(self._service, self._shared))
             steps = write_bundle(file, head, self._pieces(has_blobs=has_blobs))
@@ -70,14 +70,14 @@ class Packing:
     def _feeds(self) -> list[FeedId]:
         """Return the feeds that the friend wants or will want, and may have."""
         friend, graph = self._friend, FollowGraph()
-        if not friend.feeds:  # without a clock: as if they follow us, unless they said otherwise
+        if not friend.feeds:  # without a clock, assume that they follow us unless a contact differs
             graph.add(Contact(friend.id, self._service.keyring.id, FOLLOW, 0))
         for contact in self._service.store.contacts():
             graph.add(contact)
         for target, value in friend.contacts.items():
             graph.add(Contact(friend.id, target, value, sys.maxsize))
         hops = graph.distances(friend.id, friend.hops)
-        # The friend may follow us only when they have the bundle in their hands.
+        # The friend may follow us only after receiving the bundle.
         hops.setdefault(self._service.keyring.id, 0)
         return [feed for feed in self._shared if feed in friend.feeds or hops.get(feed, -1) >= 0]
 

@@ -1,4 +1,4 @@
-"""What this peer keeps and lacks, as a clock tells it to a friend."""
+"""Builds the clock that tells a friend what this peer has and lacks."""
 
 import hashlib
 from collections.abc import Iterator
@@ -19,23 +19,23 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 BLOBS_ASKED_MAX = 10_000
-"""Missing blobs that a clock names, those of the newest messages first: half a megabyte."""
+"""Missing blobs listed in a clock, newest first: half a megabyte."""
 _PAGE = 500
 
 
 async def kept_feeds(service: "Service") -> list[FeedId]:
-    """Return the feeds that are replicated by all that is in the log now, nearest first."""
+    """Return the replicated feeds, nearest first, after applying the whole log."""
     memberships = service.groups.memberships
     await memberships.private.folded()
     memberships.written()
     await memberships.caught_up()
-    # New contacts count only after a moment, unless the limit is set.
+    # The core applies new contacts after a delay, but at once when the hops are set.
     service.shell.deliver(events.HopsChanged(service.hops_max))
     return service.shell.core.wanted()
 
 
 def missing_blobs(service: "Service", feeds: frozenset[FeedId]) -> Iterator[BlobId]:
-    """Yield each blob that these feeds link and that is not here, newest first. For a thread."""
+    """Yield the missing blobs that these feeds link, newest first. Call it in a thread."""
     log, seen = service.store.log, set()
     before = log.last_no + 1
     while page := log.before(before, _PAGE):
@@ -49,7 +49,7 @@ def missing_blobs(service: "Service", feeds: frozenset[FeedId]) -> Iterator[Blob
 
 
 def network_of(service: "Service") -> str:
-    """Return a mark of the network that does not give its keys away."""
+    """Return a fingerprint of the network that does not reveal its keys."""
     bound = read_binding(service.home.directory)
     assert bound is not None, "an open data directory is bound"
     keys = bound.network_key + (bound.hmac_key or b"")
@@ -67,7 +67,7 @@ def refuse_other_network(service: "Service", clock: Clock, path: Path) -> None:
 
 
 def own_clock(service: "Service", feeds: list[FeedId]) -> Clock:
-    """Return the clock of this peer for some of its feeds. For a thread."""
+    """Return the clock of this peer for some of its feeds. Call it in a thread."""
     store, own = service.store, service.keyring.id
     return Clock(
         format="lichen-clock 1",

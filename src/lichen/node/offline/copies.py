@@ -1,4 +1,4 @@
-"""Who has how much of the own feed, as peers have confirmed it; kept in local.db."""
+"""Receipts: how much of the own feed each peer has confirmed, stored in local.db."""
 
 from collections.abc import Callable
 
@@ -9,11 +9,11 @@ SETTING = "receipts"
 COMPARED = "receipts-compared"
 """The peers whose receipts compared messages. Earlier versions went by sequence alone."""
 PEERS_MAX = 256
-"""Peers that are remembered, twice as many as can be connected. Who has least is forgotten."""
+"""Twice as many as can be connected. Beyond that, the peer with the lowest receipt is dropped."""
 
 
 class Copies:
-    """The receipts of one peer. Reading may be done from any thread."""
+    """The receipts of one peer. Reading is thread-safe."""
 
     __slots__ = ("_compared", "_held", "_store", "on_change")
 
@@ -27,11 +27,11 @@ class Copies:
         self.on_change: Callable[[], None] = lambda: None
 
     def held_by(self, peer: FeedId) -> int:
-        """Return up to which message a peer has the own feed, 0 if nothing is known."""
+        """Return the last own sequence that a peer has confirmed, or 0."""
         return self._held.get(peer, 0)
 
     def recall(self, peer: FeedId) -> int:
-        """Return the same for a peer that has connected; a receipt by sequence alone is dropped."""
+        """Like ``held_by``, for a new connection; drops a receipt that compared only sequences."""
         if self.held_by(peer) and peer not in self._compared:
             self.save(peer, 0)
         return self.held_by(peer)
@@ -41,7 +41,7 @@ class Copies:
         return sum(held >= sequence for held in self._held.values())
 
     def save(self, peer: FeedId, sequence: int) -> None:
-        """Remember what a peer has confirmed."""
+        """Save a peer's receipt."""
         held = {**self._held, peer: sequence}
         if len(held) > PEERS_MAX:
             del held[min(held, key=held.__getitem__)]

@@ -1,7 +1,7 @@
-"""The two files that are carried: a clock, and a bundle. docs/offline.md describes both.
+"""The file formats of clocks and bundles, as described in docs/offline.md.
 
-A bundle is read and written piece by piece, and nothing that it says of sizes is believed beyond
-the limits. Everything here waits for a disk: it is for threads.
+A bundle is streamed, and the sizes that it claims are checked against limits. Every function here
+blocks on the disk, so call it in a thread.
 """
 
 import gzip
@@ -26,7 +26,7 @@ from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import N_
 
 CLOCK_BYTES_MAX = 32 * 1024 * 1024
-"""The size of a clock: room for 200,000 feeds, also in UTF-16."""
+"""Enough for 200,000 feeds, even in UTF-16."""
 LINE_BYTES_MAX = 128 * 1024
 """A line of a bundle: several times the largest valid message."""
 
@@ -38,7 +38,7 @@ _BROKEN = (EOFError, zlib.error, gzip.BadGzipFile)
 
 
 class Clock(msgspec.Struct, frozen=True):
-    """What somebody has and wants."""
+    """What a peer has and wants."""
 
     format: Literal["lichen-clock 1"]
     id: FeedId
@@ -46,32 +46,32 @@ class Clock(msgspec.Struct, frozen=True):
     hops: Annotated[int, msgspec.Meta(ge=0, le=HOPS_LIMIT)]
     feeds: dict[FeedId, Annotated[int, msgspec.Meta(ge=0)]] = {}
     contacts: dict[FeedId, Annotated[int, msgspec.Meta(ge=-2, le=1)]] = {}
-    """Whom they follow and block in public: their feed may not have reached the other side."""
+    """Its public follows and blocks, since its feed may not have reached the other side."""
     blobs: list[BlobId] = []
-    """Blobs that their messages link, and that they lack."""
+    """The linked blobs that it lacks."""
 
 
 class Head(msgspec.Struct, frozen=True):
-    """For whom a bundle is, and the clock of who made it."""
+    """The header of a bundle: its recipient and its sender's clock."""
 
     recipient: FeedId
     clock: Clock
 
 
 class Blob(NamedTuple):
-    """A blob as a bundle gives it: its id is a claim."""
+    """A blob from a bundle; its id is not verified yet."""
 
     id: BlobId
     data: bytes
 
 
 class BrokenBundleError(Exception):
-    """A bundle ends too early, or cannot be understood from some place on."""
+    """A bundle is truncated or malformed."""
 
 
 @contextmanager
 def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
-    """Open a file that gets its name once all of it is on the disk. Raises ApiError."""
+    """Open a file that is renamed into place once it is durable. Raises ApiError."""
     try:
         if path.exists() and not path.is_file():
             raise ApiError("usage", N_("{path} is not a file. Add a file name.", path=path))
@@ -114,7 +114,7 @@ def write_clock(path: Path, clock: Clock, *, is_replacing: bool) -> None:
 
 
 def read_clock(path: Path) -> Clock:
-    """Return the clock in a clock file, or that of the maker of a bundle. Raises ApiError."""
+    """Return the clock in a clock file, or in the header of a bundle. Raises ApiError."""
     with _opened(path) as file:
         if file.read(len(_GZIP)) == _GZIP:
             return read_head(path).clock
@@ -149,7 +149,7 @@ def write_bundle(
 
 
 def read_head(path: Path) -> Head:
-    """Return what a bundle says of itself. Raises ApiError."""
+    """Return the header of a bundle. Raises ApiError."""
     with _opened(path) as file:
         if not _GZIP.startswith(file.read(len(_GZIP))):
             raise _no_bundle(path)
@@ -202,7 +202,7 @@ def _no_bundle(path: Path) -> ApiError:
 
 
 def broken_fault(path: Path, slug: str) -> ApiError:
-    """Return the fault of a bundle that cannot be read to its end."""
+    """Return the error for a truncated or damaged bundle."""
     return ApiError(
         slug,
         N_("{path} is cut off or damaged.", path=path),

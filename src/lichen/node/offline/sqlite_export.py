@@ -1,8 +1,8 @@
-"""Public messages as a SQLite database for other programs, such as Datasette.
+"""Exports public messages as a SQLite database for other programs, such as Datasette.
 
-It is made from signed messages alone, so it holds nothing that this machine has decrypted or noted.
-Encrypted messages are left out, and so are those that name recipients but were never encrypted.
-Messages have their current content; edits are listed without their texts.
+It is built only from signed messages, so it contains nothing decrypted or local. Encrypted messages
+are omitted, and so are unencrypted ones that name recipients. Messages have their current content;
+edits are listed without their texts.
 """
 
 from collections.abc import AsyncIterator
@@ -37,7 +37,7 @@ REPLACE INTO messages VALUES (
     ?1, ?2, ?3, strftime('%Y-%m-%dT%H:%M:%SZ', ?4 / 1000, 'unixepoch'), ?5 ->> 'type', ?5, ?6,
     NULL)
 """
-# The messages of a feed come in their order, so what its author said last stays.
+# The messages of a feed are in order, so its latest message wins.
 _DERIVE = """
 CREATE INDEX messages_by_author ON messages(author, sequence);
 CREATE INDEX messages_by_type ON messages(type);
@@ -66,9 +66,9 @@ ON CONFLICT DO UPDATE SET {field} = excluded.{field}
 
 
 async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
-    """Write the public ones of ``{key, value}`` to an empty file; return how many. Raises OSError.
+    """Write the public ``{key, value}`` items to an empty file; return how many. Raises OSError.
 
-    The file is not flushed, and is useless after a fault.
+    The file is not flushed, and is unusable after an error.
     """
     try:
         with closing(apsw.Connection(str(path))) as db:
@@ -121,7 +121,7 @@ def _public_row(message: JsonValue) -> tuple[str | float | None, ...]:
     if not isinstance(content, dict) or content.get("recps"):
         return ()
     text = encode_compact(content)
-    if "\\ud" in text:  # half a character would become text that no reader of SQLite decodes
+    if "\\ud" in text:  # a lone surrogate would be undecodable for readers of SQLite
         text = encode_compact(decode_value(text.encode()))
     return (
         str(message["key"]),

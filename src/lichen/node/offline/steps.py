@@ -1,4 +1,4 @@
-"""Work on a file, step by step in threads, so that the peer goes on serving meanwhile."""
+"""Runs a blocking iterator in threads, so that the peer keeps serving."""
 
 import asyncio
 from collections.abc import AsyncGenerator, Generator, Iterator
@@ -8,7 +8,7 @@ Step = TypeVar("Step")
 
 
 async def in_threads(work: Iterator[Step]) -> AsyncGenerator[Step, None]:
-    """Yield what a work yields, which is never None. If the caller leaves, the work is closed."""
+    """Yield the items of an iterator, which must not be None, and close it on exit."""
     step: asyncio.Future[Step | None] | None = None
     try:
         while True:

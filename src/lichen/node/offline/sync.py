@@ -1,9 +1,9 @@
-"""One exchange with everybody who can be reached, and who has the own feed afterwards.
+"""One-shot sync: replicates with all reachable peers, and reports who has the own feed.
 
-The core dials and replicates as always; this watches it. The protocol has no end, so the exchange
-counts as over when nothing is under way, every peer has then answered one more question, and
-nothing has happened for a moment after that. The answer shows that the peer has read all that was
-sent before, however slow the link is.
+The core dials and replicates as usual; this module observes it. The protocol has no end, so a sync
+counts as finished when nothing is in progress, every peer has then answered one more request, and a
+quiet period has followed. The answer proves that the peer has read everything sent before, however
+slow the link is.
 """
 
 import asyncio
@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 LOOK_S = 0.1
-"""How often the core is looked at."""
+"""How often the core is polled."""
 QUIET_S = 1.0
-"""Time for what follows by itself: feeds of new contacts, dials to the people in a room."""
+"""The quiet period, for follow-up work: feeds of new contacts, dials to the people in a room."""
 STRAGGLERS_S_MAX = 5.0
 """How long further peers may take to store the own feed, once enough have it."""
 
@@ -40,7 +40,7 @@ State = Literal["has-all", "behind", "other-branch", "not-replicating", "no-feed
 
 
 class Goal(msgspec.Struct, frozen=True):
-    """What is asked for. ``peers``: ids or addresses of those who must have the own feed."""
+    """The goal of a sync. ``peers``: ids or addresses of those who must have the own feed."""
 
     timeout: Annotated[float, msgspec.Meta(ge=0)] = 60.0
     replicas: Annotated[int, msgspec.Meta(ge=0)] = 1
@@ -48,7 +48,7 @@ class Goal(msgspec.Struct, frozen=True):
 
 
 class PeerReport(msgspec.Struct, frozen=True):
-    """One peer. ``sequence``: how much of the own feed it confirmed last, perhaps earlier."""
+    """The result for one peer. ``sequence``: its last receipt, perhaps from an earlier sync."""
 
     id: FeedId
     state: State
@@ -59,7 +59,7 @@ class PeerReport(msgspec.Struct, frozen=True):
 
 
 class Report(msgspec.Struct, frozen=True, rename="camel"):
-    """How far an exchange is; docs/offline.md explains the members."""
+    """The progress of a sync; docs/offline.md explains the members."""
 
     outcome: Literal["done", "partly-done", "unreachable"]
     sequence: int
@@ -77,10 +77,10 @@ class Report(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Once:
-    """One exchange of a peer that is online."""
+    """One sync of a peer that is online."""
 
     def __init__(self, service: "Service", goal: Goal) -> None:
-        """Note where things stand. Raises ApiError for a peer that cannot be asked for."""
+        """Record the initial state. Raises ApiError for an invalid peer in the goal."""
         self._service = service
         self._goal = goal
         self._now = asyncio.get_running_loop().time
@@ -114,7 +114,7 @@ class Once:
         return log.count() - log.received(self._service.keyring.id)
 
     async def run(self) -> AsyncGenerator[Report, None]:
-        """Yield how far it is whenever that has changed, and last what came of it."""
+        """Yield a report whenever the progress changes, and a final one."""
         self._service.shell.deliver(events.LinksChanged(dials_all=True))
         try:
             self._dial()
@@ -133,7 +133,7 @@ class Once:
             self._service.shell.deliver(events.LinksChanged(dials_all=False))
 
     async def _apps_want_more(self) -> bool:
-        """Let apps ask for what follows from the messages so far; tell whether that is new."""
+        """Call each app's ``on_sync``; return whether any answer has changed."""
         service, before, self._wishes = self._service, self._wishes, []
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._began + self._goal.timeout):
@@ -145,7 +145,7 @@ class Once:
         return self._wishes != before
 
     def _dial(self) -> None:
-        """Have connections tested, and everybody dialled who waits for the next attempt."""
+        """Test the open connections, and dial all addresses without waiting for their back-off."""
         shell = self._service.shell
         status = shell.core.snapshot()
         if status.peers or any((each.next_at or 0) > self._now() for each in status.addresses):
@@ -189,7 +189,7 @@ class Once:
             self._quiet_since = self._now()
 
     def _look_at_dials(self, status: NodeStatus) -> None:
-        """Note who is still to be dialled. An address that has failed once is not waited for."""
+        """Record the pending dials. An address that has failed once is not waited for."""
         self._dialled = set()
         for each in status.addresses:
             if not each.is_dialling and each.next_at is None:
@@ -208,7 +208,7 @@ class Once:
                 self._service.shell.deliver(events.AddressAdded(address))
 
     def _awaited(self) -> list[Exchange]:
-        """Return the exchanges that must end: those with named peers, if no others are needed."""
+        """Return the exchanges to wait for: only those with named peers, once the goal is met."""
         if self._named and self._is_met():
             return [each for each in self._open if each.peer in self._named]
         return self._open

@@ -1,4 +1,4 @@
-"""Private messages, groups, drafts and facts: everything that needs the owner's key to read."""
+"""Private messages, groups, drafts and facts: everything that only the owner's key decrypts."""
 
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -7,7 +7,7 @@ _RELEASED = {
     **dict.fromkeys(("Opened", "PrivateMessages"), "messages"),
     **dict.fromkeys(("open_stored", "open_with", "unseal", "with_content"), "boxes"),
 }
-"""This path was released as a module with these names; each is given with its module."""
+"""The names that were released at this path, each with the module that defines it."""
 
 if not TYPE_CHECKING:  # a type checker would accept every name
 

@@ -17,13 +17,13 @@ _CONTENT = b',"content":'
 
 
 def unseal(keyring: Keyring, stored: Stored) -> Unsealed | None:
-    """Open a stored message; None if it is public, or for others.
+    """Decrypt a stored message; return None if it is public or for others.
 
-    Every private message of everybody comes here, so that it is read only as far as it must be.
+    This runs for every private message in the log, so it parses as little as possible.
     """
     if BOXED_MARK not in stored.data:
         return None
-    # What stands before the content is ids, numbers and the names of these.
+    # Only ids, numbers and their keys precede the content.
     start = stored.data.index(_CONTENT) + len(_CONTENT)
     end = stored.data.index(b'"', start + 1)
     if stored.data[start : start + 1] != b'"':
@@ -34,17 +34,17 @@ def unseal(keyring: Keyring, stored: Stored) -> Unsealed | None:
 
 
 def open_stored(keyring: Keyring, stored: Stored) -> Stored:
-    """Return a message as ssb-db gives it to whoever asks for private ones; others as they are.
+    """Return a private message decrypted in the format of ssb-db, and any other unchanged.
 
-    The opened content takes the place of the private text, which is kept beside it, twice, with the
-    key that opens this message alone.
+    The decrypted content replaces the ciphertext, which is appended twice, with the key that
+    decrypts only this message.
     """
     unsealed = unseal(keyring, stored)
     return stored if unsealed is None else with_content(stored, unsealed)
 
 
 def open_with(key: bytes, stored: Stored) -> Stored | None:
-    """Do the same with the key of this one message, a box of the first kind; None if it fails."""
+    """Like ``open_stored``, with the message's own box1 key; return None if that is wrong."""
     text = decode_value(stored.data).get("content")
     boxed = parse_boxed(f'"{text}"'.encode("utf-8", "replace")) if isinstance(text, str) else None
     plain = unbox1_with(boxed.data, key) if boxed else None
@@ -53,7 +53,7 @@ def open_with(key: bytes, stored: Stored) -> Stored | None:
 
 
 def with_content(stored: Stored, unsealed: Unsealed) -> Stored:
-    """Do the same with a content that is decrypted already."""
+    """Like ``open_stored``, with content that is already decrypted."""
     start = stored.data.index(BOXED_MARK) + len(BOXED_MARK) - 1
     end = stored.data.index(b'"', start + 1) + 1
     text, key = stored.data[start:end], b2a_base64(unsealed.key, newline=False)

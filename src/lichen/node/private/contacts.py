@@ -1,8 +1,8 @@
-"""Whom the owner blocks or follows in secret: contact messages to oneself, as Manyverse has them.
+"""Private follows and blocks: contact messages encrypted to oneself, as in Manyverse.
 
-They count in the follow graph of this peer like public ones, the latest message about somebody
-first. What they say is kept in memory alone, so no view and no answer can show it: private.db tells
-only where they are, so that few messages are opened at the start.
+They count in this peer's follow graph like public ones; the latest message about a feed wins. Their
+content is held only in memory, so no view or answer can show it. private.db records only their
+positions, so that few messages are decrypted at the start.
 """
 
 from collections.abc import Iterable, Iterator
@@ -27,9 +27,9 @@ AT_ONCE: Final = 500
 
 
 def all_contacts(keyring: Keyring, store: Store) -> list[Contact]:
-    """Return who follows and blocks whom by every message in the log, also in secret."""
+    """Return all follows and blocks in the log, including the owner's private ones."""
     contacts = store.contacts()
-    # A peer starts on a damaged log, too; the store tells of the damage and its remedy.
+    # A peer also starts on a damaged log; the store reports the damage and its remedy.
     with suppress(StoreReadFailed):
         numbers = sorted(_numbers(keyring.id, store))
         for start in range(0, len(numbers), AT_ONCE):
@@ -39,7 +39,7 @@ def all_contacts(keyring: Keyring, store: Store) -> list[Contact]:
 
 
 def secret_contacts(keyring: Keyring, log: Log, first: int, last: int) -> Iterator[Contact]:
-    """Yield what own messages from ``first`` to ``last`` say of others to the owner alone."""
+    """Yield the private contacts in the own messages from ``first`` to ``last``."""
     while run := log.run(keyring.id, first, last, RUN_BYTES):
         yield from _contacts_in(keyring, run)
         first = run[-1].sequence + 1
@@ -55,12 +55,12 @@ def _contacts_in(keyring: Keyring, messages: Iterable[Stored]) -> Iterator[Conta
 
 
 def _numbers(own: FeedId, store: Store) -> set[int]:
-    """Return the ``received_no`` of own messages that private.db says are contacts, or lacks."""
+    """Return the ``received_no`` of own messages that are private contacts or not yet folded."""
     views, last_no = store.further.get(PRIVATE_FILE), store.log.last_no
     if views is None:
         return set(_own_messages(own, store.log, (1, last_no)))
     found: set[int] = set()
-    # First what is not folded: what is folded meanwhile is then in both.
+    # Read the unfolded ranges first, so that a message folded meanwhile is not missed.
     folded, start = views.folded("private"), 1
     while gap := first_gap(folded, last_no, start):
         found.update(_own_messages(own, store.log, gap))
@@ -69,7 +69,7 @@ def _numbers(own: FeedId, store: Store) -> set[int]:
         rows = views.read(
             "SELECT received_no FROM private_contacts WHERE feed = ?", (feed_mark(own),)
         )
-    except StoreReadFailed:  # the file is made anew
+    except StoreReadFailed:  # the file is being rebuilt
         return set(_own_messages(own, store.log, (1, last_no)))
     return found | {number for (number,) in rows if isinstance(number, int)}
 

@@ -1,8 +1,8 @@
-"""Drafts of private messages: in local.db like others, but sealed with a key from the secret.
+"""Drafts of private messages, stored in local.db and encrypted with a key from the secret.
 
-Neither the text nor for whom it is can be read there without the secret file. A draft has a place,
-which only the key leads to, and is any JSON value. One that was sealed for another identity is
-passed over, and makes room like all that nobody touches.
+Neither text nor recipients can be read without the secret file. A draft is any JSON value, stored
+under a keyed hash of its name. A draft of another identity is ignored, and evicted like any unused
+one.
 """
 
 import hmac
@@ -22,16 +22,16 @@ from lichen.store.errors import DraftRefused
 from lichen.store.views.rows import decode_value
 
 _PLACE_FIRST: Final = "sealed "
-"""How the places of sealed drafts begin; no form names such a place."""
+"""The prefix of the names of encrypted drafts; no form uses it."""
 _NONCE_BYTES: Final = 24
 _SEALED_BYTES_MAX: Final = DRAFT_BYTES_MAX * 3 // 4 - _NONCE_BYTES - 16
-"""Bytes of a draft that still fit when they are sealed and written as text."""
+"""The largest draft that fits after encryption and base64."""
 _BROWSER = b"lichen key for browsers"
 _DRAFTS = b"lichen key for drafts"
 
 
 class PrivateDraft(Hidden, frozen=True):
-    """What was kept at a place, and when."""
+    """A decrypted draft: its name (``place``), its value, and when it was saved."""
 
     place: str
     value: JsonValue
@@ -39,7 +39,11 @@ class PrivateDraft(Hidden, frozen=True):
 
 
 class PrivateDrafts:
-    """The private drafts of one peer. Reading is for any thread and never waits."""
+    """Encrypted drafts on this machine, as ``peer.private.drafts``.
+
+    A draft is any JSON value, under a name (``place``) that the app chooses. Reading is thread-safe
+    and never blocks.
+    """
 
     __slots__ = ("_desk", "_keyring")
 
@@ -48,7 +52,7 @@ class PrivateDrafts:
         self._desk = desk
 
     def all(self) -> list[PrivateDraft]:
-        """Return all drafts, the one kept last first."""
+        """Return all drafts, the most recently saved first."""
         key = self._key(_DRAFTS)
         opened = [
             _open(key, kept.text, kept.saved_ms)
@@ -58,12 +62,12 @@ class PrivateDrafts:
         return [draft for draft in opened if draft is not None]
 
     def get(self, place: str) -> PrivateDraft | None:
-        """Return what was begun at a place; None for nothing."""
+        """Return the draft with this name, or None."""
         kept = self._desk.draft(self._sealed_place(place))
         return None if kept is None else _open(self._key(_DRAFTS), kept.text, kept.saved_ms)
 
     def save(self, place: str, value: JsonValue, now_ms: float) -> Future[None]:
-        """Keep what was begun at a place. Raises ``DraftRefused`` if it is too long."""
+        """Save a draft under a name. Raises ``DraftRefused`` if it is too long."""
         plain = encode_compact({"place": place, "value": value}).encode()
         if len(plain) > _SEALED_BYTES_MAX:
             raise DraftRefused(_SEALED_BYTES_MAX)
@@ -73,18 +77,18 @@ class PrivateDrafts:
         return self._desk.save_draft(self._sealed_place(place), sealed, now_ms)
 
     def drop(self, place: str) -> Future[None]:
-        """Forget what was begun at a place: it was sent, or given up."""
+        """Delete a draft."""
         return self._desk.drop_draft(self._sealed_place(place))
 
     def browser_key(self) -> bytes:
-        """Return the key with which pages seal what a browser keeps while the peer is away.
+        """Return the key with which pages encrypt drafts in the browser while the peer is down.
 
-        Only a browser that is let in may get it.
+        Give it only to a browser that has a session.
         """
         return self._key(_BROWSER)
 
     def _sealed_place(self, place: str) -> str:
-        # A plain hash would tell whoever guesses the people for whom a draft is.
+        # A plain hash would let anybody confirm a guess of the recipients.
         return _PLACE_FIRST + hmac.digest(self._key(_DRAFTS), place.encode(), "sha256").hex()
 
     def _key(self, purpose: bytes) -> bytes:
@@ -92,7 +96,7 @@ class PrivateDrafts:
 
 
 def derive_key(keyring: Keyring, purpose: bytes) -> bytes:
-    """Return a key of 32 bytes that only the owner's secret gives, another one for each purpose."""
+    """Derive a 32-byte key for a purpose from the owner's secret."""
     return hmac.digest(keyring.identity.secret[:32], purpose, "sha256")
 
 

@@ -1,9 +1,9 @@
-"""Facts of the person: what an app keeps of its owner, wherever that is next, as notes to oneself.
+"""Facts: private key-value data that follows the owner to other machines.
 
-``peer.note`` keeps facts of this machine, ``peer.private.facts`` those of the person, such as names
-that only the owner sees, or bookmarks. Each is a message that only the owner can read, so it is
-there again on another machine once the own feed is. Everybody sees that something was written, and
-nothing can be taken back: keep what a person has decided here, not what changes all the time.
+``peer.note`` stores data of this machine; ``peer.private.facts`` stores data of the person, such as
+private names or bookmarks. Each change is a message encrypted to the owner, so it returns with the
+own feed. Everybody sees that a message was written, and it cannot be deleted: use facts for the
+user's decisions, not for values that change constantly.
 
     facts = peer.private.facts
     await facts.set("seeds-wish", "tomato", {"count": 3})    # True: it was published
@@ -11,9 +11,9 @@ nothing can be taken back: keep what a person has decided here, not what changes
     facts.all("seeds-wish")                                  # {"tomato": {"count": 3}}
     await facts.set("seeds-wish", "tomato", None)            # forget it
 
-A kind is shared by all apps; begin yours with the name of your app. The message that comes later in
-the own feed counts, whatever clocks say and in whatever order they are read. The values lie in
-private.db alone. They are in no conversation.
+Kinds are shared by all apps, so prefix yours with your app's name. The later message in the own
+feed wins, regardless of timestamps and folding order. Decrypted values are stored only in
+private.db, and appear in no conversation.
 """
 
 from collections.abc import Callable, Sequence
@@ -33,7 +33,7 @@ from lichen.words import N_
 
 TYPE: Final = "lichen-fact"
 NAME_CHARACTERS_MAX: Final = 200
-"""Characters of a kind or a name: an id, and what stands around it."""
+"""The length of a kind or a name: enough for an id with a prefix."""
 _SET = """
 INSERT INTO private_facts(feed, kind, name, sequence, value) VALUES (?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE SET sequence = excluded.sequence, value = excluded.value
@@ -42,9 +42,9 @@ WHERE excluded.sequence > sequence
 
 
 class FactsView:
-    """The newest value of each fact. What was forgotten stays, as null: an older value may come.
+    """The newest value of each fact. A deleted one stays as null, since older ones may follow.
 
-    ``feed`` is who wrote it: others may write such messages, too, and only the owner's count.
+    ``feed`` is the author: others may write such messages too, but only the owner's count.
     """
 
     name = "private_facts"
@@ -59,7 +59,7 @@ class FactsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Take in what people noted for themselves."""
+        """Fold the facts that authors wrote to themselves."""
         found = []
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
@@ -74,9 +74,11 @@ class FactsView:
 
 
 class Facts:
-    """The facts of the owner. Reading is for any thread, and needs the data directory.
+    """The owner's private key-value data, as ``peer.private.facts``.
 
-    What was set just now is there at once; what came from another machine once it is folded.
+    Each fact has a kind and a name; prefix your kinds with your app's name. Every change publishes
+    an encrypted message, so facts return with the own feed on another machine, once it is folded.
+    Reading is thread-safe, but fails while another process has locked the data directory.
     """
 
     __slots__ = ("_context", "_own", "_tables")
@@ -87,7 +89,7 @@ class Facts:
         self._own = feed_mark(context.keyring.id)
 
     def get(self, kind: str, name: str) -> JsonValue:
-        """Return a fact; None if it was never set, or forgotten. Raises ApiError."""
+        """Return a fact, or None if it is unset. Raises ApiError."""
         return _decode(self._read(kind, name))
 
     def all(self, kind: str) -> dict[str, JsonValue]:
@@ -100,24 +102,24 @@ class Facts:
         return {str(name): _decode(str(value)) for name, value in rows}
 
     def changes(self) -> int | None:
-        """Return a number that grows when facts may have changed; None: they cannot be read."""
+        """Return a counter that grows when facts may have changed; None if they are unreadable."""
         try:
             return self._tables().changes(FactsView.name)
         except (ApiError, KeyError):  # no private data for this caller, or no app brings the view
             return None
 
     async def set(self, kind: str, name: str, value: JsonValue) -> bool:
-        """Keep a fact, None to forget it; return once that is durable.
+        """Set a fact, or delete it with None; return whether that published a message.
 
-        Tells whether something was published: nothing is if it was so already. Raises ApiError:
-        what cannot be published, or is too long.
+        Nothing is published if the value is unchanged. Returns once the message is durable. Raises
+        ApiError if the fact is too long or cannot be published.
         """
         if not (0 < len(kind) <= NAME_CHARACTERS_MAX and len(name) <= NAME_CHARACTERS_MAX):
             raise ApiError(
                 "usage",
                 N_("A kind or name has at most {most} characters.", most=NAME_CHARACTERS_MAX),
             )
-        self._tables()  # refuses before anything is waited for
+        self._tables()  # raise before waiting
         async with self._context.lock("facts"):
             await self._context.folded(FactsView.name)
             if self._read(kind, name) == _encode(value):
@@ -137,7 +139,7 @@ class Facts:
 
 
 def _encode(value: JsonValue) -> str:
-    """Return one text for one value, in whatever order its members stand."""
+    """Return the canonical JSON of a value, with sorted keys."""
     plain = orjson.loads(encode_compact(value).encode("utf-8", "replace"))
     return orjson.dumps(plain, option=orjson.OPT_SORT_KEYS).decode()
 

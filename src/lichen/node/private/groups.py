@@ -1,11 +1,11 @@
-"""Private groups as an app gets them: begun, joined, left and written to. ``peer.groups``.
+"""Private groups for apps (``peer.groups``): creating, joining, leaving and publishing.
 
-What members write to a group is a private message like others: ``peer.private`` opens it, and the
-views of private.db get it with ``FoldRow.group``, the group whose key opened it. Only that tells
-that a message is in a group: anybody can name one in ``recps``.
+A message to a group is an ordinary private message: ``peer.private`` decrypts it, and private views
+get it with ``FoldRow.group``, the group whose key decrypted it. Only that proves that a message is
+in a group, since anybody can name one in ``recps``.
 
-The format is that of ssb-tribes 4, version 1 of private-group-spec. Another one would bring other
-contents and other keys; ``feed/boxes`` is the place for them, and nothing here knows their form.
+The format is that of ssb-tribes 4, version 1 of private-group-spec. It is implemented in
+``feed/boxes``; this module does not depend on its contents and keys.
 """
 
 import asyncio
@@ -49,19 +49,19 @@ from lichen.words import N_, Phrase
 INVITED_MAX: Final = 15
 """People that one message can add to a group: each takes a slot, and so does the group."""
 OFFERS_MAX: Final = 200
-"""Messages with invitations that are looked at, the newest first."""
+"""How many of the newest invitation messages are considered."""
 DECLINED_MAX: Final = 50
-"""Invitations to one group that one answer names: more do not fit into a message."""
+"""The invitations that one message can decline: more do not fit."""
 _LOCK: Final = "groups"
-"""Steps that look at the owner's groups first and then publish are taken one at a time."""
+"""Serialises the steps that check the owner's groups and then publish."""
 
 
 class GroupInfo(msgspec.Struct, frozen=True):
-    """A group that the owner has joined, and perhaps left.
+    """A group that the owner has joined, and perhaps left since.
 
-    ``members``: who is known to be in it, oldest first; the owner is one until leaving. ``is_left``
-    is true as well if another member took the owner out, which some programs can.
-    ``invited_by``: whose invitation the owner accepted, None for a group of the owner's own.
+    ``members``: the known members, oldest first, including the owner until leaving. ``is_left``:
+    also true if a member removed the owner, as some programs can. ``invited_by``: whose invitation
+    the owner accepted; None if the owner created the group.
     """
 
     id: GroupId
@@ -73,9 +73,9 @@ class GroupInfo(msgspec.Struct, frozen=True):
 
 
 class Invitation(Hidden, frozen=True):
-    """Somebody gave the owner the key of a group; nothing of it is fetched before an answer.
+    """An invitation to a group. The members' feeds are not fetched until it is accepted.
 
-    ``message``: the id of the message that says so. ``text``: what was written with it, often "".
+    ``message``: the id of the inviting message. ``text``: the note sent with it, often "".
     """
 
     id: GroupId
@@ -88,7 +88,7 @@ class Invitation(Hidden, frozen=True):
 
 
 class Groups:
-    """The groups of one peer. Reading may be done from any thread."""
+    """The owner's private groups, as ``peer.groups``. Reading is thread-safe."""
 
     __slots__ = ("_context", "_unsettled", "memberships")
 
@@ -100,7 +100,7 @@ class Groups:
         self.memberships = Memberships(context)
 
     def all(self) -> list[GroupInfo]:
-        """Return the groups that the owner has joined, those that were left too; oldest first."""
+        """Return the groups that the owner has joined, including those left; oldest first."""
         return [self._info(each) for each in self.memberships.joined().values()]
 
     def get(self, group: str) -> GroupInfo | None:
@@ -111,7 +111,7 @@ class Groups:
     def invitations(self, *, with_declined: bool = False) -> list[Invitation]:
         """Return the open invitations, one for each group, newest first; then the declined ones.
 
-        Those of people whom the owner blocks are left out.
+        Invitations from blocked people are omitted, and declined ones unless ``with_declined``.
         """
         joined = self.memberships.joined()
         found: dict[GroupId, Invitation] = {}
@@ -131,7 +131,7 @@ class Groups:
         return list(found.values())
 
     async def folded(self) -> None:
-        """Wait until groups and invitations show what the log got last, but not for long."""
+        """Wait briefly until groups and invitations reflect the newest messages."""
         await self.memberships.private.folded("groups")
         await self.memberships.keys_used()
 
@@ -141,9 +141,9 @@ class Groups:
         feeds: Collection[FeedId] = (),
         text: str = "",
     ) -> GroupInfo:
-        """Begin a group, name it and invite people, all in one transaction. Raises ApiError.
+        """Create a group, name it and invite people, all in one transaction. Raises ApiError.
 
-        ``naming`` makes the content with the name from the id of the group's first message.
+        ``naming`` gets the id of the group's first message, and returns the content that names it.
         """
         context, own = self._context, self._context.keyring.id
         key, people = os.urandom(KEY_BYTES), list(dict.fromkeys(feeds))
@@ -173,7 +173,7 @@ class Groups:
         return await self._take_up(_begun(made, key), made)
 
     async def _take_up(self, group: Group, made: Sequence[Message]) -> GroupInfo:
-        """Use the key of a new group; its first messages may have been folded without it."""
+        """Start using a new group's key; its first messages may have been folded without it."""
         context = self._context
         context.keyring.add_group(group)
         stored = [each for message in made if (each := context.store.log.get(message.key))]
@@ -185,9 +185,10 @@ class Groups:
         return self._info(Membership(group, context.keyring.id, None))
 
     async def invite(self, group: str, feeds: Collection[FeedId], text: str = "") -> Stored:
-        """Give people the key, with a text for them; return the message that does.
+        """Send people the group's key with an optional text, and return that message.
 
-        At most ``INVITED_MAX`` at once. Raises ApiError, also for what ``why_not_invite`` says.
+        One call invites at most 15 people. Raises ApiError, also for the reasons that
+        ``why_not_invite`` returns.
         """
         people = list(dict.fromkeys(feeds))
         _check_count(people)
@@ -203,9 +204,10 @@ class Groups:
         return stored
 
     def why_not_invite(self, group: str, feed: FeedId) -> Phrase | None:
-        """Return why somebody cannot be invited, a whole sentence; None: it is possible.
+        """Return a sentence on why somebody cannot be invited, or None if they can.
 
-        An invitation can be sent again: nobody is told whether it was accepted, declined or lost.
+        An invitation can be repeated, since the sender never learns whether it was accepted,
+        declined or lost.
         """
         membership = self.memberships.joined().get(GroupId(group))
         if membership is None:
@@ -220,7 +222,7 @@ class Groups:
         if reason := self.why_not_invite_to_new(feed):
             return reason
         if own != membership.creator and graph.value(feed, membership.creator) != FOLLOW:
-            # JavaScript peers end when the message that began a group is not there.
+            # JavaScript peers crash if they lack the first message of a group.
             return N_(
                 "This person does not follow whoever created the group, and some programs fail "
                 "then. Only the creator can invite this person."
@@ -241,9 +243,8 @@ class Groups:
     async def accept(self, group: str) -> GroupInfo:
         """Join a group that the owner was invited to, also after declining. Raises ApiError.
 
-        From now on the feeds of its members are fetched. What is here already is read with the new
-        key; if that takes long, it goes on in the background, and ``peer.private.views.progress()``
-        tells how far it is.
+        This replicates the members' feeds and decrypts stored messages with the new key. If that
+        takes long it continues in the background; see ``peer.private.views.progress()``.
         """
         await self.folded()
         async with self._context.lock(_LOCK):
@@ -276,13 +277,13 @@ class Groups:
                 await self._answer(Decline(GroupId(group), (*keys[start : start + DECLINED_MAX],)))
 
     async def unsettled(self, group: str) -> list[Phrase]:
-        """Return a sentence for each thing that apps have open in a group, such as a debt."""
+        """Return a sentence for each of the owner's open matters in a group, such as a debt."""
         return await self._unsettled(group)
 
     async def leave(self, group: str) -> None:
-        """Leave a group, for good: nobody can be added a second time. Raises ApiError.
+        """Leave a group permanently: nobody can be added a second time. Raises ApiError.
 
-        What was read so far stays readable. The other members are told.
+        Earlier messages stay readable. The other members are notified.
         """
         await self.folded()
         async with self._context.lock(_LOCK):
@@ -293,15 +294,15 @@ class Groups:
         await self.folded()
 
     async def publish(self, content: dict[str, JsonValue], group: str) -> Stored:
-        """Publish a content for a group; ``recps`` and ``tangles.group`` are set here.
+        """Publish content to a group, setting its ``recps`` and ``tangles.group``.
 
-        Returns once it is durable. Raises ApiError: a group that was left, or is not known.
+        Returns once it is durable. Raises ApiError if the owner is not in the group.
         """
         (stored,) = await self._context.publish([{**content, "recps": [group]}])
         return stored
 
     async def publish_after_leaving(self, content: dict[str, JsonValue], group: str) -> Stored:
-        """Publish a content for a group that the owner has left, to settle what was open then.
+        """Publish content to a group that the owner has left, to settle an open matter.
 
         Members get it only if they still fetch the owner's feed. Raises ApiError.
         """
@@ -313,10 +314,10 @@ class Groups:
         return await self._send(data, found.group)
 
     async def seal(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[OwnContent]:
-        """Return contents as the store takes them: letters if their ``recps`` begin with a group.
+        """Encode contents for the store, as letters if their ``recps`` begin with a group.
 
-        As ssb-tribes does it, ``tangles`` are set, and people named beside the group can read, too.
-        Raises ApiError: the owner is not in the group, or the content cannot be published.
+        As in ssb-tribes, ``tangles`` are set, and further feeds in ``recps`` can read them too.
+        Raises ApiError if the owner is not in the group, or the content cannot be published.
         """
         sealed: list[OwnContent] = []
         for index, content in enumerate(contents):
@@ -341,7 +342,7 @@ class Groups:
     def _info(self, membership: Membership) -> GroupInfo:
         group, own = membership.group, self._context.keyring.id
         members, is_left = self.memberships.members(group.id), self.memberships.is_left(group.id)
-        if not is_left and own not in members:  # its message is being read
+        if not is_left and own not in members:  # the owner's own entry is not folded yet
             members = (*members, own)
         return GroupInfo(
             group.id, group.root, membership.creator, members, is_left, membership.invited_by
@@ -365,7 +366,7 @@ class Groups:
         return found.group
 
     def _offers(self) -> list[tuple[Offer, bool]]:
-        """Return invitations of people who are not blocked, and which are declined; those last."""
+        """Return the invitations of unblocked people and whether each is declined; those last."""
         graph, own = self._context.shell.core.graph, self._context.keyring.id
         found = [
             (offer, self.memberships.is_declined(offer))

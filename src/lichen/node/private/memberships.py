@@ -1,8 +1,8 @@
-"""Which private groups the owner is in, and what follows from that.
+"""Tracks which private groups the owner is in.
 
-Only the owner's own messages say it: what began a group, and answers to invitations. They open with
-nothing but the secret, so groups are there again as soon as the own feed is. The keyring gets the
-keys, old messages are read again with them, and the core is told whose feeds to fetch.
+Only own messages decide this: the creation of a group, and answers to invitations. The secret alone
+decrypts them, so groups return with the own feed. The keyring then gets the group keys, old
+messages are folded again with them, and the core learns whose feeds to fetch.
 """
 
 import asyncio
@@ -40,15 +40,15 @@ from lichen.store.views.rows import decode_row
 MEMBERS_MAX: Final = 1_000
 """Members of a group that are listed; their feeds are fetched."""
 OFFERS_KEPT_MAX: Final = 1_000
-"""Invitations that are kept open: opening one tries the keys of all groups."""
+"""Decrypted invitations that are cached: decrypting one tries the keys of all groups."""
 LOOKED_AT: Final = 500
-"""Private messages of the log that are looked at in one go for being in an envelope."""
+"""Private messages that are scanned for box2 envelopes at a time."""
 Work = Callable[[], Coroutine[None, None, None]]
 _ENVELOPE: Final = f'{BoxKind.BOX2.value}"'.encode()
 
 
 class Membership(Hidden, frozen=True):
-    """A group that the owner has joined. ``invited_by``: None if the owner began it."""
+    """A group that the owner has joined. ``invited_by`` is None if the owner created it."""
 
     group: Group
     creator: FeedId
@@ -56,7 +56,7 @@ class Membership(Hidden, frozen=True):
 
 
 class Offer(Hidden, frozen=True):
-    """A message that gives the owner the key of a group; it holds what it claims."""
+    """A verified invitation: a message that gives the owner the key of a group."""
 
     stored: Stored
     group: Group
@@ -65,7 +65,7 @@ class Offer(Hidden, frozen=True):
 
 
 class Memberships:
-    """The groups of one peer, kept up with its log. Reading may be done from any thread."""
+    """The groups of one peer, kept in step with its log. Reading is thread-safe."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -76,15 +76,15 @@ class Memberships:
         self._left: set[GroupId] = set()
         self._offered: dict[int, AddMember | None] = {}
         self.fetched: tuple[FeedId, ...] = ()
-        """Whose feeds are fetched for being in a group with the owner."""
+        """The feeds that are replicated because they share a group with the owner."""
         self._waited_for: set[GroupId] = set()
         self._due: set[str] = set()
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
-    # What the owner has said
+    # The owner's messages
 
     def joined(self) -> dict[GroupId, Membership]:
-        """Return the groups that the owner has joined, oldest first; those that were left too."""
+        """Return the groups that the owner has joined, including those left; oldest first."""
         found: dict[GroupId, Membership] = {}
         for said in self._own_words():
             if isinstance(said, Join):
@@ -101,7 +101,7 @@ class Memberships:
         return {said.group for said in self._own_words() if isinstance(said, Decline)}
 
     def is_declined(self, offer: Offer) -> bool:
-        """Tell whether the owner has declined this very invitation, not only an earlier one."""
+        """Return whether the owner has declined this invitation, not just an earlier one."""
         self._read_news()
         return any(
             offer.stored.key in said.invitations if said.invitations else self._is_older(offer, no)
@@ -110,7 +110,7 @@ class Memberships:
         )
 
     def _is_older(self, offer: Offer, received_no: int) -> bool:
-        """Tell whether an invitation came, or was written, before an own message."""
+        """Return whether an invitation was received or written before an own message."""
         # A restored own feed comes before the invitations that it answers.
         return offer.stored.received_no < received_no or any(
             decode_row(offer.stored).timestamp < decode_row(own).timestamp
@@ -118,7 +118,7 @@ class Memberships:
         )
 
     def hear(self, stored: Stored) -> None:
-        """Take in an own message that was just published, before the views have it."""
+        """Add an own message that was just published, before it is folded."""
         self._add([stored])
 
     def _own_words(self) -> Iterator[AddMember | Join | Decline]:
@@ -138,7 +138,7 @@ class Memberships:
     def _add(self, messages: Sequence[Stored]) -> None:
         new = {stored.received_no: self._parse(stored) for stored in messages}
         with self._lock:
-            # Others may be going through the old one.
+            # Copy, since other threads may be iterating.
             self._said = {**self._said, **new}
 
     def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
@@ -152,24 +152,24 @@ class Memberships:
         said = parse_group_content(unsealed.content.value)
         return said if isinstance(said, AddMember) and own in said.members else None
 
-    # What others have said
+    # The messages of others
 
     def members(self, group: GroupId) -> tuple[FeedId, ...]:
-        """Return who is in a group, as far as is known here; oldest members first."""
+        """Return the known members of a group, oldest first."""
         return tuple(tables.members_of(self.private.views, group, MEMBERS_MAX))
 
     def is_left(self, group: GroupId, feed: FeedId | None = None) -> bool:
-        """Tell whether somebody, or the owner, has left a group, or was taken out of it."""
+        """Return whether a member, by default the owner, has left a group or was removed."""
         if feed is None and group in self._left:
             return True
         return tables.is_excluded(self.private.views, group, feed or self._context.keyring.id)
 
     def hear_left(self, group: GroupId) -> None:
-        """Know that the owner has just left a group, before the views do."""
+        """Record that the owner has just left a group, before that is folded."""
         self._left.add(group)
 
     def offers(self, limit: int) -> Iterator[Offer]:
-        """Yield what the owner was invited to, newest first; what does not hold is left out."""
+        """Yield the valid invitations to the owner, newest first."""
         numbers = tables.offers(self.private.views, limit)
         found = self._context.store.log.at_numbers(numbers)
         return (offer for stored in found if (offer := self._offer(stored)) is not None)
@@ -199,29 +199,29 @@ class Memberships:
             return said
         return None
 
-    # What follows
+    # Keys and replication
 
     def begin(self) -> None:
-        """Give the keyring all keys that are known, before any message is opened."""
+        """Give the keyring all known group keys, before any message is decrypted."""
         try:
             joined = self.joined()
             for membership in joined.values():
                 self._context.keyring.add_group(membership.group)
             self.fetched = self._fetched(joined)
         except StoreError as error:
-            # A damaged file is made anew, and then the keys are found again.
+            # A damaged file is rebuilt, and the keys are found again then.
             log.warning("groups", reason=str(error))
 
     def _unread(self) -> set[GroupId]:
-        """Return the groups with whose keys the log is not yet being looked through."""
+        """Return the groups whose keys have not been tried on the log yet."""
         return self.joined().keys() - tables.groups_read(self.private.views)
 
     def written(self) -> None:
-        """See to what is new in private.db, in the loop."""
+        """Process changes of private.db in the background. Call it in the event loop."""
         self._begin("catch up", self._catch_up)
 
     async def keys_used(self) -> None:
-        """Wait for the messages of groups found after a crash or restore; once, and not long."""
+        """Wait briefly, once, for the messages of groups found after a crash or restore."""
         groups = await asyncio.to_thread(self._unread)
         if not groups <= self._waited_for:
             self.written()
@@ -229,7 +229,7 @@ class Memberships:
             self._waited_for |= groups
 
     async def caught_up(self) -> None:
-        """Wait until old messages are read with all keys, but not for long."""
+        """Wait briefly until old messages are folded with all keys."""
         views = [each.name for each in self.private.views.progress()]
         with suppress(TimeoutError):
             async with asyncio.timeout(limits.FOLD_S_MAX):
@@ -239,14 +239,14 @@ class Memberships:
                 await asyncio.wrap_future(self._context.store.wait_folded(*views))
 
     async def close(self) -> None:
-        """Leave what is under way; it is taken up at the next start."""
+        """Cancel the background work; the next start resumes it."""
         for task in self._tasks.values():
             task.cancel()
         if self._tasks:
             await asyncio.wait(self._tasks.values())
 
     def _begin(self, name: str, work: Work) -> None:
-        """Do something in the background; once more if it is being done, for there is news."""
+        """Run work in the background, or once more afterwards if it is already running."""
         self._due.add(name)
         if name not in self._tasks or self._tasks[name].done():
             self._tasks[name] = asyncio.create_task(self._do(name, work))
@@ -256,21 +256,21 @@ class Memberships:
             self._due.remove(name)
             try:
                 await work()
-            except StoreError as error:  # it is taken up again when private.db is next written
+            except StoreError as error:  # retried when private.db is next written
                 log.warning("groups", reason=str(error))
 
     async def _catch_up(self) -> None:
-        """Have the members of all groups fetched, and old messages read."""
+        """Replicate the members of all groups, and start reading old messages."""
         joined = await asyncio.to_thread(self.joined)
         members = await asyncio.to_thread(self._fetched, joined)
         if members != self.fetched:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))
-        # It can take long, and new members shall not wait for it.
+        # This can take long, and new members must not wait for it.
         self._begin("read", self._read_old)
 
     async def _read_old(self) -> None:
-        """Have the whole log looked through with the keys of groups, once for each."""
+        """Try the key of each new group on the whole log, once."""
         store, groups = self._context.store, await asyncio.to_thread(self._unread)
         for membership in (await asyncio.to_thread(self.joined)).values():
             self._context.keyring.add_group(membership.group)
@@ -288,7 +288,7 @@ class Memberships:
             after = page[-1].received_no
 
     def _fetched(self, joined: dict[GroupId, Membership]) -> tuple[FeedId, ...]:
-        """Return whose feeds are needed: those of members, and of who knows the members."""
+        """Return the feeds to replicate: the members, creator and inviter of each group."""
         feeds: dict[FeedId, None] = {}
         for membership in joined.values():
             if not self.is_left(membership.group.id):

@@ -1,6 +1,6 @@
-"""Private messages as an app gets them: opened, listed in its own tables, and written.
+"""Private messages for apps: decrypting, querying and publishing them.
 
-Their text lies in private.db alone. What is given here belongs into no other file and no log.
+Decrypted text is stored only in private.db. Never write it to another file or a log.
 """
 
 import asyncio
@@ -32,10 +32,10 @@ BASE_VIEWS = frozenset(view.name for view in private_base_views())
 
 
 class Opened(Hidden, frozen=True):
-    """A private message that the owner can read. Its ``repr`` shows nothing of it.
+    """A decrypted private message. Its ``repr`` hides the content.
 
-    ``recps``: for whom it says that it is, with its author and the owner. ``group``: whose key
-    opened it, None if it was sent to the owner as a person; what it says itself proves nothing.
+    ``recps``: the recipients that it claims, plus its author and the owner. ``group``: the group
+    whose key decrypted it, or None for a direct message. Trust this, not a group in ``content``.
     """
 
     stored: Stored
@@ -48,14 +48,17 @@ PathOf = Callable[[Opened], str | None]
 
 
 class PrivateMessages:
-    """The private messages of one peer, for one app."""
+    """The private messages that the owner can read, as ``peer.private``.
+
+    Decrypted text is stored only in private.db. Never write it to another file or a log.
+    """
 
     __slots__ = ("_allowed", "_context", "_names", "_path_of", "_views")
 
     def __init__(
         self, context: Context, views: Collection[str] = (), path_of: PathOf | None = None
     ) -> None:
-        """Take the names of the app's own views in private.db."""
+        """``views`` are the names of the app's own private views."""
         self._path_of = path_of
         self._context = context
         self._allowed = {*BASE_VIEWS, *views}
@@ -64,17 +67,17 @@ class PrivateMessages:
 
     @property
     def views(self) -> Views:
-        """Return the app's own tables of private messages, and ``private_messages``.
+        """Return the app's private views, and the shared table ``private_messages``.
 
-        They are there for whoever holds the data directory only: a method that reads them has no
-        ``reads``, so that it waits until the directory is free. Raises ApiError.
+        Raises ApiError while another process has locked the data directory. So a method that reads
+        them must not be declared read-only; it then waits until the directory is free.
         """
         if self._views is None:
             self._views = LimitedViews(self._tables(), self._allowed)
         return self._views
 
     async def folded(self, *views: str) -> None:
-        """Wait until these views, or all, hold what the log got last, but not for long."""
+        """Wait briefly until these private views, or all, have the newest messages."""
         tables = self._tables()
         names = views or [each.name for each in tables.progress()]
         await self._context.folded(*names)
@@ -88,7 +91,7 @@ class PrivateMessages:
         return [number for (number,) in rows if isinstance(number, int)]
 
     def get(self, key: MsgId) -> Opened | None:
-        """Open a message; None if it is not here, not private, or for others. From any thread."""
+        """Decrypt a message; return None if it is missing, public or for others. Thread-safe."""
         stored = self._context.store.log.get(key)
         unsealed = None if stored is None else unseal(self._context.keyring, stored)
         if stored is None or unsealed is None:
@@ -107,9 +110,9 @@ class PrivateMessages:
         return await asyncio.to_thread(self._path_of, opened)
 
     async def publish(self, content: dict[str, JsonValue], recps: Iterable[FeedId]) -> Stored:
-        """Publish a content that only these people and the owner can read.
+        """Publish content that only ``recps`` and the owner can read.
 
-        Returns once it is durable. Raises ApiError: too many people, or an id that is no feed's.
+        Returns once it is durable. Raises ApiError for too many recipients or an invalid feed id.
         """
         sealed: JsonValue = {
             **content,
@@ -120,13 +123,13 @@ class PrivateMessages:
 
     @property
     def drafts(self) -> PrivateDrafts:
-        """Return the drafts of private messages, which lie sealed on this machine."""
+        """Return the drafts of private messages, which are stored encrypted on this machine."""
         return PrivateDrafts(self._context.keyring, self._context.store.local.desk)
 
     def mark_of(self, conversation: bytes) -> MsgId:
-        """Return by what the desk keeps how far something private was read: as for threads, an id.
+        """Return the id under which to store the read mark of a private conversation.
 
-        It follows from the owner's key, or whoever has the desk could try who talks with whom.
+        It is derived from the owner's key, so that read marks do not reveal who talks to whom.
         """
         return msg_id_from_bytes(
             derive_key(self._context.keyring, b"lichen mark of " + conversation)
@@ -134,18 +137,18 @@ class PrivateMessages:
 
     @property
     def facts(self) -> Facts:
-        """Return the facts of the person: notes to oneself that apps keep."""
+        """Return the owner's private key-value data."""
         return Facts(self._context, self._tables)
 
     def names(self) -> Mapping[str, str]:
-        """Return the owner's private names by subject; none for who may not read private data."""
+        """Return the owner's private names by subject; empty if the caller may not read them."""
         try:
             tables = self._tables()
         except ApiError as error:
             return self._names_in_log() if error.slug == "locked" else {}
         changes = tables.changes(PrivateNamesView.name)
         if self._names[0] != changes:
-            # Public pages work while private.db is made anew.
+            # Public pages must work while private.db is rebuilt.
             with suppress(StoreError):
                 rows = tables.read(
                     "SELECT subject, name FROM private_names WHERE feed = ? AND name != ''",
@@ -155,7 +158,7 @@ class PrivateMessages:
         return self._names[1]
 
     def _names_in_log(self) -> Mapping[str, str]:
-        """Read the same beside another process, or a typed name could mean somebody else there."""
+        """Read the names from the log when read-only, so that a typed name keeps its meaning."""
         keyring, log = self._context.keyring, self._context.store.log
         first, last = 1, log.received(keyring.id)
         if self._names[0] != last:

@@ -1,6 +1,6 @@
-"""The reader of typed dates, times and time zones, for all apps and commands (docs/times.md).
+"""Parses dates, times and time zones as users type them (docs/times.md).
 
-A text that cannot be read, or that has two meanings, raises an ApiError that names the cause.
+An invalid or ambiguous text raises an ApiError that names the cause.
 """
 
 from lichen.node.times.days import parse_day, span_s

@@ -1,7 +1,7 @@
-"""Typed days and spans of time.
+"""Parses dates and durations.
 
-With dots the day comes first, as wherever people write dates so. With slashes or hyphens the order
-differs between countries, so such a date is read only if one order is possible.
+With dots the day comes first, as everywhere that format is used. With slashes or hyphens the order
+differs between countries, so such a date is accepted only if it is unambiguous.
 """
 
 import datetime as dt
@@ -51,7 +51,7 @@ _Parts = tuple[int | None, int, int]
 
 
 def span_s(text: str) -> float | None:
-    """Return the seconds of a span such as ``1d 12h``; None for any other text."""
+    """Parse a duration such as ``1d 12h`` into seconds; return None for any other text."""
     if re.fullmatch(r"[\d.]+ *M *", text):
         return None  # months in some programs, minutes in others
     text = plain(text)
@@ -62,7 +62,7 @@ def span_s(text: str) -> float | None:
 
 
 def parse_day(text: str, today: dt.date) -> dt.date:
-    """Read a day; one without a year is the next such day from today on. Raises ApiError."""
+    """Parse a date; without a year it is the next such day from ``today`` on. Raises ApiError."""
     day = find_day(text, today)
     if day is None:
         raise ApiError(
@@ -74,9 +74,10 @@ def parse_day(text: str, today: dt.date) -> dt.date:
 
 
 def find_day(text: str, today: dt.date, direction: int = 1) -> dt.date | None:
-    """Read a day; None if the text does not look like one. Raises ApiError.
+    """Parse a date; return None if the text does not look like one. Raises ApiError.
 
-    A weekday, a span or a date without a year lies ahead of today, or with ``direction`` -1 behind.
+    A weekday, a duration or a date without a year means the future, or the past if ``direction`` is
+    -1.
     """
     typed = plain(text)
     if typed in _NEAR_DAYS:
@@ -94,7 +95,7 @@ def find_day(text: str, today: dt.date, direction: int = 1) -> dt.date | None:
 
 
 def _with_weekday(text: str, today: dt.date, direction: int) -> dt.date | None:
-    """Read a weekday, alone or before a date."""
+    """Parse a weekday, alone or before a date."""
     found = re.fullmatch(r"([^\W\d]+)(?:-feira)?[., ]*(.*)", plain(text))
     if found is None or (weekday := weekdays().get(found[1])) is None:
         return None
@@ -129,7 +130,7 @@ def _numeric(typed: str) -> _Parts | None:
 
 
 def _worded(typed: str) -> _Parts | None:
-    """Read a date with the name of its month."""
+    """Parse a date with the name of its month."""
     pieces = re.findall(r"\d+|[^\W\d]+|[^\w ,./-]", re.sub(_FILLERS, " ", typed))
     names = [piece for piece in pieces if not piece.isdecimal()]
     numbers = sorted((piece for piece in pieces if piece.isdecimal()), key=len)

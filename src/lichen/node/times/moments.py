@@ -1,4 +1,4 @@
-"""Typed moments: a day with a time of day and perhaps a zone, or a point in the past."""
+"""Parses points in time: a date with a time and an optional zone, or a time in the past."""
 
 import datetime as dt
 import re
@@ -12,11 +12,11 @@ from lichen.node.times.zones import Zone, parse_zone
 from lichen.words import N_
 
 DAYS = (dt.date(1970, 1, 2), dt.date(2999, 12, 30))
-"""The first and the last day on which something can take place."""
+"""The first and the last accepted day."""
 RANGE_HOUR_MIN = 3
-"""Before this hour, 01:30-05:00 rather tells which time is meant when the clocks go back."""
+"""Before this hour, 01:30-05:00 is read as an offset, which disambiguates when clocks go back."""
 LATE_END = [2, 30]
-"""Up to here, 22:00-02:00 is rather the end of an evening: few people live in these offsets."""
+"""Up to this time, 22:00-02:00 is read as a range: few people live at these offsets."""
 
 _RANGE = (
     r"(?:^| )(\d\d?)(?=[:.h]| ?[apu])(?:[:.h](\d\d))? ?([ap]\.?m\.?|h|uhr)?"
@@ -26,7 +26,7 @@ _CLOCK = (
     r"(?:(?P<day>.*?)(?:,? (?:at |um |a las? |as |a |- )?|(?<=\d)[t_,]))??"
     r"(?P<hour>\d\d?)(?:[:.h](?P<minute>\d\d)(?::(?P<second>\d\d(?:\.\d+)?))?)?"
     r" ?(?:(?:(?P<half>[ap])\.? ?m\.?|(?P<unit>h|uhr))(?![a-z]))?"
-    r"(?(minute)|(?(half)|(?(unit)|(?!))))"  # a number alone is no time of day
+    r"(?(minute)|(?(half)|(?(unit)|(?!))))"  # a bare number is not a time
     r" ?(?P<zone>[a-z(].*|[+-][\d:]+)?"
 )
 _COMPACT = r"^([\dw-]+)[t ](\d\d)(\d\d)?(\d\d)?(?=z?$|[+-][\d:]+$)"
@@ -45,10 +45,10 @@ class _Typed(NamedTuple):
 def parse_time(
     text: str, zone: Zone, now: dt.datetime, after: dt.datetime | None = None
 ) -> dt.datetime:
-    """Read a day with a time of day, in ``zone`` unless the text names another. Raises ApiError.
+    """Parse a date with a time, in ``zone`` unless the text names another. Raises ApiError.
 
-    With ``after``, a time of day is enough: it means the next one. Of a time that occurs twice,
-    because the clocks are set back, the first is meant that is not before ``after``.
+    With ``after``, a time alone is enough and means its next occurrence. A time that occurs twice,
+    because the clocks go back, means the first occurrence that is not before ``after``.
     """
     if _is_range(text):
         raise ApiError(
@@ -73,10 +73,10 @@ def parse_time(
 
 
 def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
-    """Read how long ago something is, a timestamp, a time, or when a year, month or day begins.
+    """Parse a time in the past: a duration ago, a timestamp, a time, or a year, month or day.
 
-    The result is in the zone of ``now`` unless the text names one. None if the text is none of
-    these. Raises ApiError.
+    A year, month or day means its start. The result is in the zone of ``now`` unless the text names
+    one, and None if the text is none of these. Raises ApiError.
     """
     typed = plain(text)
     with suppress(ValueError, OverflowError, OSError):
@@ -98,7 +98,7 @@ def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
 
 
 def _is_range(text: str) -> bool:
-    """Tell whether a text ends like 9:00-11:00, which ISO 8601 would read as a time in UTC-11."""
+    """Return whether a text ends like 9:00-11:00, which ISO 8601 reads as a time in UTC-11."""
     found = re.search(_RANGE, plain(text))
     if found is None:
         return False
@@ -108,7 +108,7 @@ def _is_range(text: str) -> bool:
 
 
 def _read(text: str, today: dt.date, direction: int) -> _Typed | None:
-    """Read a text that has a time of day. Raises ApiError."""
+    """Parse a text that has a time of day. Raises ApiError."""
     typed = re.sub(_COMPACT, lambda iso: "{} {}:{}:{}".format(*iso.groups("00")), plain(text))
     found = re.fullmatch(_CLOCK, typed)
     if found is None:

@@ -1,4 +1,4 @@
-"""Typed text in one spelling, and the names of months, weekdays and cities in all languages."""
+"""Normalises typed text, and lists the names of months, weekdays and cities in all languages."""
 
 import unicodedata
 from collections.abc import Iterator, Mapping
@@ -17,7 +17,7 @@ _SIGNS = str.maketrans("\u2212\u2010\u2013\u2014\u060c\u2019", "----,'")
 
 
 def shown(text: str) -> str:
-    """Return a typed text as a message quotes it."""
+    """Return a typed text for quoting in an error."""
     return clean_line(text, CHARACTERS_MAX)
 
 

@@ -1,4 +1,4 @@
-"""Time zones: as people type them, as this machine has one, and as messages name them.
+"""Time zones: parsing them, finding the local one, and naming them in messages.
 
 People count offsets eastwards: GMT+2 is two hours ahead of UTC. The variable ``TZ`` and the names
 ``Etc/GMT+2`` of the IANA database count westwards, as POSIX does.
@@ -41,7 +41,7 @@ _SEASONS = {
     "Australia/Adelaide": "ACST ACDT",
     "Pacific/Auckland": "NZST NZDT",
 }
-"""Abbreviations that hold for a part of the year."""
+"""Abbreviations that apply for part of the year."""
 _ALIASES = {
     "CET": "MEZ MESZ",
     "America/New_York": "ET",
@@ -66,29 +66,29 @@ _ALIASES = {
     "Australia/Perth": "AWST",
 }
 _MISLEADING = r"GMT[+-]|^[EM]ST$"
-"""Names in the database of fixed offsets, by which people mean something else."""
+"""Database names of fixed offsets by which people mean something else."""
 _OFFSET = r"\(?(?:utc|gmt|ut)? ?([+-]) ?(\d\d?)(?:[:h.]?([0-5]\d))?h?\)?"
 _ABBREVIATION = r"(?:[A-Za-z]{3,}|<[\w+-]+>)"
 _POSIX_OFFSET = r"[+-]?\d\d?(?::\d\d){0,2}"
 _RULE = rf"{_ABBREVIATION}{_POSIX_OFFSET}({_ABBREVIATION}(?:{_POSIX_OFFSET})?)?(,.+)?"
 _DEFAULT_CHANGES = ",M3.2.0,M11.1.0"
-"""When summer time begins and ends if a rule does not say: what the C library assumes."""
+"""The C library's default dates of summer time, for a rule that has none."""
 
 
 class Zone(NamedTuple):
-    """A time zone. ``parse_zone`` reads its name: one of the database, an offset or a rule."""
+    """A time zone. ``name`` is an IANA name, an offset or a POSIX rule; ``parse_zone`` reads it."""
 
     name: str
     rules: dt.tzinfo
     season: str = ""
-    """The typed abbreviation, such as EST, if it holds only for a part of the year."""
+    """The typed abbreviation, such as EST, if it applies only for part of the year."""
 
 
 UTC = Zone("UTC", dt.UTC)
 
 
 def parse_zone(text: str) -> Zone:
-    """Read a name, city, abbreviation, offset or POSIX rule with dates. Raises ApiError."""
+    """Parse an IANA name, city, abbreviation, offset or POSIX rule with dates. Raises ApiError."""
     if not re.search(_MISLEADING, text.upper()) and (known := known_zone(text)):
         return known
     typed = plain(text)
@@ -111,7 +111,7 @@ def parse_zone(text: str) -> Zone:
 
 
 def local_zone(*, is_needed: bool = False) -> Zone:
-    """Return the zone of this machine. If ``TZ`` is no zone: UTC, or if ``is_needed`` ApiError."""
+    """Return this machine's zone. An invalid ``TZ`` gives UTC, or ApiError if ``is_needed``."""
     variable = os.environ.get("TZ")
     if variable is None:
         return _file_zone(LOCALTIME) or _listed_zone() or UTC
@@ -127,7 +127,7 @@ def local_zone(*, is_needed: bool = False) -> Zone:
 
 
 def known_zone(name: str) -> Zone | None:
-    """Return the zone that the database has under a name, in whatever case it is written."""
+    """Return the zone with an IANA name, ignoring case; None if there is none."""
     if name == UTC.name:
         return UTC
     found = _names().get(name.lower())
@@ -140,12 +140,12 @@ def known_zone(name: str) -> Zone | None:
 
 
 def zone_names() -> list[str]:
-    """Return the names to choose from."""
+    """Return the IANA names to offer in a list of choices."""
     return [name for name in _names().values() if not re.search(_MISLEADING, name)]
 
 
 def database_name(zone: Zone, moment: dt.datetime) -> str:
-    """Return a name of the IANA database for a zone, since other programs know no other.
+    """Return an IANA name for a zone, since other programs accept nothing else.
 
     For an offset or a rule it is a zone whose clocks agree for a year from ``moment``; failing
     that, one that agrees at the moment, or UTC.
@@ -163,7 +163,7 @@ def database_name(zone: Zone, moment: dt.datetime) -> str:
 
 @cache
 def _names() -> Mapping[str, str]:
-    """Return the names of the database in order, by their lower case, which some apps publish."""
+    """Return the sorted IANA names, keyed by their lower case, which some apps publish."""
     names = {UTC.name, *available_timezones()} - {"localtime", "Factory"}
     return {name.lower(): name for name in sorted(names)}
 
@@ -191,7 +191,7 @@ def _named(key: str) -> list[Zone]:
 
 
 def _key(name: str) -> str:
-    """Return a name without the signs between its words; the sign of a number stays."""
+    """Return a name without separators; the sign of a number stays."""
     return re.sub(r"[ _.']|-(?!\d)", "", plain(name))
 
 
@@ -211,12 +211,12 @@ def _fixed(offset: dt.timedelta | None) -> Zone:
 
 
 def _rule_zone(rule: str) -> Zone | None:
-    """Read a POSIX rule such as ``CET-1CEST,M3.5.0,M10.5.0/3``."""
+    """Parse a POSIX rule such as ``CET-1CEST,M3.5.0,M10.5.0/3``."""
     found = re.fullmatch(_RULE, rule, re.ASCII)
     if found is None:
         return None
     rule += _DEFAULT_CHANGES if found[1] and not found[2] else ""
-    # zoneinfo reads a rule only as the last line of a file: this is the least that can precede it.
+    # zoneinfo reads a rule only as the last line of a file, so prepend a minimal header.
     block = struct.pack(">5s15x6l6x4s", b"TZif2", 0, 0, 0, 0, 1, 4, b"UTC")
     try:
         rules = ZoneInfo.from_file(io.BytesIO(block * 2 + f"\n{rule}\n".encode()))

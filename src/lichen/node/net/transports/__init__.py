@@ -1,1 +1,1 @@
-"""The ways to reach peers: a file for each, and a line in the table of ``places``."""
+"""Transports: a module for each, listed in ``endpoints.transports_over``."""

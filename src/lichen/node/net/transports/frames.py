@@ -1,7 +1,7 @@
-"""A web socket (RFC 6455) as a stream of bytes: a protocol to the socket, a transport to a link.
+"""A WebSocket (RFC 6455) as a byte stream: a protocol to the socket, a transport to a link.
 
-The borders of messages mean nothing, so no message is collected, whatever length it claims. Text
-messages end the connection. Compression is never agreed on: the bytes are encrypted.
+Message boundaries are ignored, so no message is buffered, whatever length it claims. A text message
+ends the connection. Compression is never negotiated, since the bytes are encrypted.
 """
 
 import asyncio
@@ -12,8 +12,8 @@ from wsproto.connection import ConnectionState
 from wsproto.frame_protocol import CloseReason
 from wsproto.utilities import ProtocolError
 
-READ_BYTES = 16 * 1024  # parsed at a time, so that others have their turn between tiny frames
-MESSAGE_BYTES_MAX = 32 * 1024  # sent in one message: other programs collect and limit messages
+READ_BYTES = 16 * 1024  # parsed at a time, so that tiny frames cannot block the loop
+MESSAGE_BYTES_MAX = 32 * 1024  # per message: other programs buffer and limit messages
 
 _ONLY_WEB_SOCKETS = (
     b"HTTP/1.1 426 Upgrade Required\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
@@ -23,7 +23,7 @@ _ONLY_WEB_SOCKETS = (
 
 
 class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
-    """What both ends do."""
+    """The base class of both ends."""
 
     def __init__(self, side: ConnectionType) -> None:
         super().__init__()
@@ -36,7 +36,7 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
         """Set when the server has agreed, or the connection is lost."""
 
     def attach(self, speaker: asyncio.BaseProtocol) -> None:
-        """Have a protocol speak."""
+        """Attach the protocol that runs on top of the WebSocket."""
         self._speaker = cast("asyncio.Protocol", speaker)
         speaker.connection_made(self)
 
@@ -65,7 +65,7 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
             self.close()
 
     def _hear(self, event: events.Event, data: bytearray) -> bool:
-        """Answer an event or add its bytes to ``data``; tell whether the connection goes on."""
+        """Answer an event or add its bytes to ``data``; return whether the connection continues."""
         match event:
             case events.BytesMessage():
                 data += event.data
@@ -136,18 +136,18 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
 
 
 class ClientFrames(_Frames):
-    """The end that dialled."""
+    """The client end."""
 
     def __init__(self, authority: str) -> None:
         super().__init__(ConnectionType.CLIENT)
         self._authority = authority
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Ask for a web socket."""
+        """Request the upgrade to a WebSocket."""
         self._socket = cast("asyncio.Transport", transport)
         try:
             self._send(events.Request(self._authority, "/"))
-        except UnicodeError:  # no header can name this host
+        except UnicodeError:  # the host name is invalid in a header
             self.abort()
 
     async def opened(self) -> None:
@@ -158,13 +158,13 @@ class ClientFrames(_Frames):
 
 
 class ServerFrames(_Frames):
-    """The end that was dialled."""
+    """The server end."""
 
     def __init__(self, speaker: asyncio.BaseProtocol) -> None:
         super().__init__(ConnectionType.SERVER)
         self._waiting = speaker
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Attach the link at once, so that the limits of handshakes hold for HTTP as well."""
+        """Attach the link at once, so that the handshake limits also cover the HTTP upgrade."""
         self._socket = cast("asyncio.Transport", transport)
         self.attach(self._waiting)

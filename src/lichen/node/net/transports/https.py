@@ -1,4 +1,4 @@
-"""TLS for web sockets and web servers, and one HTTP request on a connection that is open."""
+"""The TLS context for WebSockets and web servers, and one HTTP request on an open socket."""
 
 import asyncio
 import os
@@ -12,7 +12,7 @@ READ_BYTES = 16 * 1024  # parsed at a time, so that an answer in tiny chunks del
 
 
 class Request(NamedTuple):
-    """What is asked; ``body`` is JSON text or empty."""
+    """An HTTP request; ``body`` is JSON or empty."""
 
     method: str
     host: str
@@ -22,7 +22,7 @@ class Request(NamedTuple):
 
 
 class Response(NamedTuple):
-    """What was answered; ``location`` is empty if there is none."""
+    """An HTTP response; ``location`` is empty if there is none."""
 
     status: int
     location: str
@@ -41,7 +41,7 @@ def _context_for(_places: tuple[str | None, str | None]) -> ssl.SSLContext:
 
 
 async def exchange(sock: socket.socket, context: ssl.SSLContext, request: Request) -> Response:
-    """Ask, read the answer and close. Raises OSError, or ValueError with the reason."""
+    """Send a request, read the response and close. Raises OSError, or ValueError with a reason."""
     import h11  # noqa: PLC0415 (slow, and only for who uses an invite)
 
     headers = [("Host", request.authority), ("Accept", "application/json"), ("Connection", "close")]

@@ -1,4 +1,4 @@
-"""``net:HOST:PORT`` and ``onion:HOST:PORT``: TCP, to an IP address or to all that a name has."""
+"""The TCP transport: ``net:HOST:PORT`` and ``onion:HOST:PORT``."""
 
 import asyncio
 import errno
@@ -13,7 +13,7 @@ from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.transport import AnyAddress, Place, Transport
 from lichen.words import N_
 
-EVERY_IPV4 = "0.0.0.0"  # noqa: S104 (a peer is there to be reached)
+EVERY_IPV4 = "0.0.0.0"  # noqa: S104 (a peer must be reachable)
 EVERY_IPV6 = "::"
 
 
@@ -35,7 +35,7 @@ def net_over(route: Route) -> Transport:
 
 
 class Port:
-    """The TCP port of this peer, on one host or on all that it has."""
+    """Listens on a TCP port, on one interface or all."""
 
     kind = "net"
     if_taken = N_("Stop that program, or choose another port: lichen start --port 8010")
@@ -47,7 +47,7 @@ class Port:
         self._servers: list[asyncio.Server] = []
 
     async def open(self, welcome: Callable[[], asyncio.BaseProtocol], host: str, port: int) -> None:
-        """Listen; a port given as 0 is settled by the first host."""
+        """Listen. For port 0, the first host chooses the port for all."""
         hosts = [host or EVERY_IPV4]
         if not host and socket.has_dualstack_ipv6():
             hosts.append(EVERY_IPV6)
@@ -63,16 +63,16 @@ class Port:
             self.port = server.sockets[0].getsockname()[1]
 
     def close(self) -> None:
-        """Listen no longer."""
+        """Stop listening."""
         for server in self._servers:
             server.close()
 
     def is_reached_at(self, host: str) -> bool:
-        """Tell whether one of our listening sockets takes connections for an own IPv4 address."""
+        """Return whether connections to an own IPv4 address are accepted."""
         return host in self._hosts or EVERY_IPV4 in self._hosts
 
     def addresses(self, own: FeedId) -> list[str]:
-        """Return an address for each host, the one used towards others first."""
+        """Return an address for each host, starting with that of the default route."""
         hosts: dict[str, None] = {}
         for host in self._hosts:
             is_every = host in {EVERY_IPV4, EVERY_IPV6}

@@ -1,4 +1,4 @@
-"""The proxy as a setting of a peer: remembered, changed while it runs, and tested."""
+"""The proxy setting of a peer: loading, changing and testing it."""
 
 import asyncio
 
@@ -12,7 +12,7 @@ SETTING = "proxy"
 
 
 async def load_proxy(context: Context) -> None:
-    """Take the proxy of this run, or the remembered one, before anything is dialled."""
+    """Apply the proxy of this run, or the saved one, before anything is dialled."""
     if context.settings.proxy is not None:
         context.route.change(parse_proxy(context.settings.proxy))
         await _save(context, context.settings.proxy)
@@ -21,7 +21,7 @@ async def load_proxy(context: Context) -> None:
 
 
 async def set_proxy(context: Context, text: str) -> None:
-    """Change the proxy now and for later runs, and dial everybody anew. Raises ApiError."""
+    """Change the proxy now and for later runs, and redial all peers. Raises ApiError."""
     proxy = parse_proxy(text)
     if proxy != context.route.proxy:
         context.route.change(proxy)
@@ -36,7 +36,7 @@ async def _save(context: Context, text: str) -> None:
 
 
 async def find_problem(proxy: Proxy) -> str | None:
-    """Greet a proxy and hang up; return why it cannot be used, as dials count it."""
+    """Test the handshake with a proxy; return the failure reason, or None."""
     try:
         (await open_proxy(proxy)).close()
     except ProxyError as error:

@@ -1,8 +1,8 @@
-"""The way out of this machine: every outgoing TCP connection is opened here.
+"""Opens every outgoing TCP connection, directly or through the proxy.
 
-With a proxy, nothing but the proxy is looked up or dialled, also when it does not work. A name that
-ends in ``.onion`` is never looked up: it exists only within Tor, and a question about it would tell
-the servers of the network whom we look for (RFC 7686).
+With a proxy, nothing but the proxy is resolved or dialled, even if it does not work. A ``.onion``
+name is never resolved: it exists only within Tor, and a DNS query would reveal whom we are looking
+for (RFC 7686).
 """
 
 import asyncio
@@ -24,7 +24,7 @@ GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
 PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial may take
 
 NEEDS_TOR = "needs-tor"
-"""Why nothing was dialled: all that the address has are names within Tor."""
+"""The failure reason for an address that has only onion names."""
 PROXY_CHANGED = "proxy-changed"
 
 
@@ -43,19 +43,19 @@ class Route:
         return f"socks5://{join_host(self.proxy.host, self.proxy.port)}"
 
     def change(self, proxy: Proxy | None) -> None:
-        """Go another way from now on, and close the links that were dialled the old way."""
+        """Switch the proxy, and close the links that were dialled before."""
         self.proxy = proxy
         for link in list(self._links):
             link.abort(PROXY_CHANGED)
 
     def keep(self, speaker: Speaker | None) -> Speaker | None:
-        """Note who speaks on a connection that was opened here, and return it."""
+        """Track the protocol of a connection that was opened here, and return it."""
         if isinstance(speaker, Link):
             self._links.add(speaker)
         return speaker
 
     def reaches(self, address: NetAddress) -> bool:
-        """Tell whether an address can be dialled now."""
+        """Return whether an address can be dialled now."""
         return self.proxy is not None or not address.is_onion
 
     async def find(self, host: str, port: int) -> list["Socket"]:
@@ -66,7 +66,7 @@ class Route:
 
 
 class Endpoint(NamedTuple):
-    """Host and port, as the system writes them."""
+    """An address family and a socket address, as ``getaddrinfo`` returns them."""
 
     family: int
     sockaddr: tuple[Any, ...]
@@ -85,7 +85,7 @@ class Endpoint(NamedTuple):
 
 
 class Socket(NamedTuple):
-    """One socket to dial, for as long as the route has the proxy that it was found with."""
+    """A TCP endpoint, valid until the route's proxy changes."""
 
     route: Route
     proxy: Proxy | None
@@ -111,7 +111,7 @@ class Socket(NamedTuple):
         return sock
 
     async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
-        """Connect, and have a protocol speak on the socket if there still is one."""
+        """Connect, and attach the protocol that ``begin`` returns; hang up if that is None."""
         sock = await self.open()
         speaker = self.route.keep(begin())
         if speaker is None:
@@ -122,7 +122,7 @@ class Socket(NamedTuple):
 
 
 async def open_proxy(proxy: Proxy) -> socket.socket:
-    """Return a socket on which a proxy waits to be told a host. Raises ``ProxyError``."""
+    """Return a socket to a proxy that is ready for a request. Raises ``ProxyError``."""
     try:
         async with asyncio.timeout(GREETING_S_MAX):
             sock = await _open_any(await _look_up(proxy.host, proxy.port))
@@ -146,10 +146,10 @@ async def _open_any(endpoints: list[Endpoint]) -> socket.socket:
 
 
 async def _look_up(host: str, port: int) -> list[Endpoint]:
-    """Return the endpoints of a host, IPv6 and IPv4 in turn.
+    """Resolve a host to its socket addresses, alternating between IPv6 and IPv4.
 
-    A name is looked up in a thread of its own. In the pool that all share, names that no server
-    answers for would hold up everything else, and the end of the process, too.
+    A name is resolved in a daemon thread of its own. In the shared pool, unanswered queries would
+    block other work and the exit of the process.
     """
     if is_onion_host(host):
         raise ValueError(NEEDS_TOR)

@@ -1,7 +1,6 @@
-"""SOCKS5 (RFC 1928, with the password of RFC 1929): how a proxy is written, and what it is asked.
+"""A SOCKS5 client (RFC 1928, with the password of RFC 1929), and the parser of proxy addresses.
 
-The proxy always gets the name of a host and looks it up itself, so ``socks5://`` and ``socks5h://``
-mean the same here.
+The proxy always resolves host names itself, so ``socks5://`` and ``socks5h://`` mean the same.
 """
 
 import asyncio
@@ -26,7 +25,7 @@ _REFUSALS = {2: "proxy-forbids", 5: "connection-refused", 6: "no-answer"}
 
 
 class ProxyError(OSError):
-    """A connection through a proxy came to nothing; the text is the reason, as dials count it."""
+    """A connection through a proxy failed; the message is the slug of the reason."""
 
 
 class Proxy(msgspec.Struct, frozen=True):
@@ -65,7 +64,7 @@ def parse_proxy(text: str) -> Proxy | None:
 
 
 async def greet(sock: socket.socket, proxy: Proxy) -> None:
-    """Begin to talk to a proxy, and sign in if it asks for that. Raises OSError."""
+    """Negotiate with a proxy, and authenticate if it requires that. Raises OSError."""
     from socksio import socks5  # noqa: PLC0415 (only with a proxy)
 
     loop = asyncio.get_running_loop()
@@ -86,10 +85,10 @@ async def greet(sock: socket.socket, proxy: Proxy) -> None:
 
 
 async def ask_for(sock: socket.socket, host: str, port: int) -> None:
-    """Have a greeted proxy connect; what follows on the socket is the host's. Raises OSError."""
+    """Ask a proxy to connect the socket to a host, after ``greet``. Raises OSError."""
     from socksio import socks5  # noqa: PLC0415 (only with a proxy)
 
-    target = host.partition("%")[0], port  # the zone of an IPv6 address means nothing over there
+    target = host.partition("%")[0], port  # an IPv6 zone means nothing to the proxy
     request = socks5.SOCKS5CommandRequest.from_address(socks5.SOCKS5Command.CONNECT, target)
     await asyncio.get_running_loop().sock_sendall(sock, request.dumps())
     version, code, _reserved, kind = await _read(sock, 4, "proxy-failed")

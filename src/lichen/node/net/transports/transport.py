@@ -1,8 +1,8 @@
-"""What a transport tells of itself: which addresses it dials, and how peers come in over it.
+"""The interface of a transport: which addresses it dials, and how it listens.
 
-A transport is one file with a ``Transport``, and one line in ``places.transports_over``. It carries
-bytes: whatever speaks on it is an ``asyncio.Protocol``, and knows no difference. It gets its
-sockets from the peer's ``Route``, and so uses the proxy.
+A transport is a module with a ``Transport``, listed in ``endpoints.transports_over``. It carries
+the bytes of any ``asyncio.Protocol``. It gets its sockets from the peer's ``Route``, and so uses
+the proxy.
 """
 
 import asyncio
@@ -18,10 +18,10 @@ Speaker = TypeVar("Speaker", bound=asyncio.BaseProtocol)
 
 
 class Place(Protocol):
-    """One end that can be dialled; an address may lead to several."""
+    """Something that can be dialled; an address may resolve to several."""
 
     async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
-        """Connect, then have speak what ``begin`` returns; if that is None, hang up.
+        """Connect, and attach the protocol that ``begin`` returns; hang up if that is None.
 
         Raises OSError.
         """
@@ -29,16 +29,16 @@ class Place(Protocol):
 
 
 class Entrance(Protocol):
-    """Where peers come in. ``port`` is 0 until it is open."""
+    """Accepts incoming connections. ``port`` is 0 until it is open."""
 
     port: int
 
     async def open(self, welcome: Callable[[], asyncio.BaseProtocol], host: str, port: int) -> None:
-        """Listen; an empty host means everywhere. Raises ApiError with the next step."""
+        """Listen; an empty host means all interfaces. Raises ApiError."""
         ...
 
     def close(self) -> None:
-        """Listen no longer."""
+        """Stop listening."""
         ...
 
     def addresses(self, own: FeedId) -> list[str]:
@@ -46,7 +46,7 @@ class Entrance(Protocol):
         ...
 
     def is_reached_at(self, host: str) -> bool:
-        """Tell whether peers come in at an own IPv4 address."""
+        """Return whether peers can connect at an own IPv4 address."""
         ...
 
 
@@ -54,10 +54,10 @@ class Transport(NamedTuple):
     """One way to reach peers, and to be reached."""
 
     dials: Callable[[AnyAddress], bool]
-    """Tells whether an address is one of this transport."""
+    """Returns whether this transport supports an address."""
     look_up: Callable[[AnyAddress], Awaitable[list[Place]]]
-    """Finds the places of such an address. Raises OSError or ValueError."""
+    """Resolves such an address to endpoints. Raises OSError or ValueError."""
     make_entrance: Callable[[], Entrance] | None = None
-    """None: nobody comes in this way."""
+    """None for a transport that does not listen."""
     port_of: Callable[[Settings], int | None] = lambda settings: settings.port
-    """Tells the port of the entrance; None: it stays closed in this run."""
+    """Returns the listener's port, or None if it stays closed in this run."""

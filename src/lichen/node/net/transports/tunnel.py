@@ -1,7 +1,7 @@
 """``tunnel:ROOM:PEER``: a duplex call of a room that carries the bytes of another connection.
 
-muxrpc has no flow control for single calls. So a tunnel is full when the room's socket is. A tunnel
-that is not being read holds what arrives, and pauses the room's socket only beyond a limit.
+muxrpc has no flow control for single calls, so a tunnel is full when the room's socket is. A paused
+tunnel buffers incoming data, and pauses the room's socket only beyond a limit.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ NOT_IN_ROOM = "not-in-room"
 
 
 class Tunnel(asyncio.Transport):
-    """Stands in for the socket of one link."""
+    """The asyncio transport of a link that runs through a room."""
 
     def __init__(self, call: "RelayedCall", link: Link) -> None:
         super().__init__({"room": call.carrier.peer})
@@ -32,7 +32,7 @@ class Tunnel(asyncio.Transport):
         self._link = link
         self._held = bytearray()
         self._unsent_bytes = 0
-        """Written since the room's socket became full."""
+        """The bytes written since the room's socket became full."""
         self._is_paused = self._is_closed = self._has_heard = False
         call.hear, call.drained = self._hear, self._drained
         link.connection_made(self)
@@ -54,11 +54,11 @@ class Tunnel(asyncio.Transport):
             self._link.resume_writing()
 
     def get_write_buffer_size(self) -> int:
-        """Return this tunnel's share of what waits for the room's socket."""
+        """Return this tunnel's share of the bytes queued for the room's socket."""
         return self._unsent_bytes
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Do nothing: the limits of the room's socket count."""
+        """Do nothing: the limits of the room's socket apply."""
 
     def _hear(self, event: MuxrpcEvent | None) -> None:
         if isinstance(event, ItemsReceived):
@@ -85,16 +85,16 @@ class Tunnel(asyncio.Transport):
         self._call.hold_back(is_held=len(self._held) > limits.TUNNEL_HELD_BYTES_MAX)
 
     def pause_reading(self) -> None:
-        """Hold what arrives."""
+        """Buffer incoming data."""
         self._is_paused = True
 
     def resume_reading(self) -> None:
-        """Hand on what was held."""
+        """Deliver the buffered data."""
         self._is_paused = False
         asyncio.get_running_loop().call_soon(self._hand_on)
 
     def close(self) -> None:
-        """End the call; what was written is sent before."""
+        """End the call after sending what was written."""
         if not self._is_closed:
             self._is_closed = True
             self._held.clear()
@@ -105,7 +105,7 @@ class Tunnel(asyncio.Transport):
 
 
 class _Attendant(NamedTuple):
-    """A peer in a room, as a place to dial."""
+    """A peer in a room, as an endpoint."""
 
     relays: "Relays"
     room: FeedId

@@ -1,6 +1,6 @@
-"""``ws://HOST:PORT`` and ``wss://HOST:PORT``: the bytes of a peer in a web socket, as in ssb-ws.
+"""The WebSocket transport of ssb-ws: ``ws://HOST:PORT`` and ``wss://HOST:PORT``.
 
-The listener speaks ``ws`` only; a reverse proxy in front of it makes that ``wss``.
+The listener supports only ``ws``; ``wss`` needs a reverse proxy in front of it.
 """
 
 import asyncio
@@ -17,13 +17,13 @@ from lichen.words import N_
 
 
 class WebSocket(NamedTuple):
-    """One socket at which a web socket is asked for."""
+    """A WebSocket endpoint on top of a TCP endpoint."""
 
     below: Socket
     address: NetAddress
 
     async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
-        """Connect; a protocol begins to speak only when the server has agreed to a web socket."""
+        """Connect, and attach the protocol once the server has accepted the upgrade."""
         from lichen.node.net.transports.frames import ClientFrames  # noqa: PLC0415 (slow)
 
         host, port, kind = self.address.host, self.address.port, self.address.transport
@@ -51,7 +51,7 @@ class WebSocket(NamedTuple):
 
 
 class WebPort(Port):
-    """The port at which peers come in with a web socket."""
+    """Listens for WebSocket connections."""
 
     kind = "ws"
     if_taken = if_unusable = N_("Choose another --ws-port (above 1024).")
