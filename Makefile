@@ -83,9 +83,9 @@ NEAREST += text apps/social/test_pages_files.py \
 # babel, click
 NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
 # h11, socksio, wsproto; pillow; segno
-NEAREST += node/transports node/attachments node/test_qr.py
+NEAREST += node/net/transports node/attachments node/invites/test_qr.py
 # platformdirs, psutil, structlog
-NEAREST += $(patsubst %,node/test_%.py,calls home lan)
+NEAREST += api/test_calls.py node/test_home.py node/net/test_lan.py
 # distributed, matplotlib, numba, numpy, scipy
 NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs readings) \
 	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_told

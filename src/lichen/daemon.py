@@ -16,6 +16,7 @@ from lichen.api.client import running_peer
 from lichen.api.readonly_client import HOLDER_POLL_S, HOLDER_S_MAX, TOLD_AFTER_S, waiting_words
 from lichen.api.sessions import LOCAL_API
 from lichen.node.app import App
+from lichen.node.apps import run_app_work
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.node.hub import Notice
@@ -23,14 +24,13 @@ from lichen.node.logs import log
 from lichen.node.migration.folder import is_ssb_folder
 from lichen.node.service import Service
 from lichen.node.systemd import notify_ready
-from lichen.node.work import at_work
 from lichen.store.errors import DataDirLocked
 from lichen.store.lock import HEALER_FILE, LOCK_FILE, is_locked
 from lichen.version import __version__
 
 LOCK_POLL_S = 0.1
 """How often a peer that stopped for a repair checks whether the directory is free."""
-Face = Callable[[Service], AbstractAsyncContextManager[object]]
+Frontend = Callable[[Service], AbstractAsyncContextManager[object]]
 
 
 class Run(msgspec.Struct):
@@ -40,7 +40,7 @@ class Run(msgspec.Struct):
     apps: Sequence[App]
     announce: Callable[[Notice], None]
     on_ready: Callable[[Service], None] | None
-    face: Face
+    face: Frontend
     tell: Callable[[str], None]
     _service: Service | None = None
     _ended: asyncio.Event = msgspec.field(default_factory=asyncio.Event)
@@ -50,7 +50,7 @@ class Run(msgspec.Struct):
         chosen = settings
         while True:
             service = await self._serve(chosen)
-            if not service.is_stepping_aside or not await self._is_free():
+            if not service.is_stopped_for_repair or not await self._is_free():
                 return
             assert service.listeners is not None, "it was listening"
             # Keep the port, and use the saved settings: they may have changed since the start.
@@ -79,7 +79,7 @@ class Run(msgspec.Struct):
                 log.info("started", version=__version__, id=service.keyring.id[:9])
                 if self.on_ready is not None:
                     self.on_ready(service)
-                async with at_work(service), self.face(service):
+                async with run_app_work(service), self.face(service):
                     self._on_serving()
                     await service.run_until_stopped()
         finally:
@@ -88,7 +88,7 @@ class Run(msgspec.Struct):
 
     async def _open(self, service: Service) -> None:
         """Open the directory. Wait if a command has locked it, but not if a peer has."""
-        began, is_told = time.monotonic(), False
+        began, has_warned = time.monotonic(), False
         while True:
             try:
                 await service.open(is_online=True)
@@ -97,9 +97,9 @@ class Run(msgspec.Struct):
                 is_held = isinstance(error.__cause__, DataDirLocked)
                 if not is_held or waited_s > HOLDER_S_MAX or await self._is_peer_there():
                     raise
-                if waited_s >= TOLD_AFTER_S and not is_told:
+                if waited_s >= TOLD_AFTER_S and not has_warned:
                     self.tell(waiting_words(error))
-                    is_told = True
+                    has_warned = True
                 await asyncio.sleep(HOLDER_POLL_S)
             else:
                 return
@@ -154,7 +154,7 @@ def run_service(
     *,
     announce: Callable[[Notice], None],
     on_ready: Callable[[Service], None] | None = None,
-    face: Face = nullcontext,
+    face: Frontend = nullcontext,
     tell: Callable[[str], None] = lambda _words: None,
 ) -> int:
     """Run a peer until it is asked to stop, and return the exit code.

@@ -8,10 +8,9 @@ from typing import Any
 import pytest
 
 from lichen.apps import PACKAGES, all_apps, app_packages
-from lichen.node.apps import left_out_of
+from lichen.node.apps import left_out_of, run_app_work
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
-from lichen.node.work import at_work
 
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 GERMAN = {"accept-language": "de"}
@@ -105,7 +104,7 @@ def test_its_work_begins_and_ends_with_the_peer(example: Path, visit: Visit) -> 
         file = house.service.home.directory / "apps" / "seeds" / "offers.txt"
         await house.post("/seeds", {"name": "Beans"})
         await house.get("/seeds")
-        async with at_work(house.service):
+        async with run_app_work(house.service):
             while not (file.exists() and file.read_text() == "Beans\n"):
                 await house.get("/seeds")
         assert not file.exists()

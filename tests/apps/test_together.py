@@ -10,11 +10,10 @@ import pytest
 from lichen.api.methods import methods_of
 from lichen.apps import all_apps
 from lichen.node.app import App, Call, Item, Kind, Place, answer
-from lichen.node.apps import check_names
+from lichen.node.apps import check_names, run_app_work
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Watch
 from lichen.node.page import Visit as Asked
-from lichen.node.work import at_work
 from lichen.web.app import TAKEN, WEB_APP
 from lichen.words import N_
 
@@ -88,7 +87,7 @@ def test_work_that_fails_stops_nothing(visit: Visit, capsys: pytest.CaptureFixtu
 
     async def scene(house: Any) -> None:
         house.service.apps = (App("a", "a", work=breaks), App("b", "b", work=works))
-        async with at_work(house.service):
+        async with run_app_work(house.service):
             await is_broken.wait()
             assert seen == ["begun"]
         assert seen == ["begun", "ended"]

@@ -161,7 +161,7 @@ def test_what_a_peer_cannot_read_is_told_with_the_command_that_mends_it(
     assert peer.end() == Exit.DONE
 
 
-def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
+def stop_for_repair(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
     """Let the peer step aside for a program that then does nothing; return that."""
     script = (
         "import asyncio, sys, time; from pathlib import Path;"
@@ -181,7 +181,7 @@ def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
 
 
 def test_a_peer_comes_back_when_its_healer_dies(peer: Peer, lichen: Lichen) -> None:
-    healer = step_aside(peer, lichen)
+    healer = stop_for_repair(peer, lichen)
     try:
         with pytest.raises(Exception, match="in use"):
             DirectoryLock(peer.home, HEALER_FILE)
@@ -197,7 +197,7 @@ def test_a_peer_comes_back_when_its_healer_dies(peer: Peer, lichen: Lichen) -> N
 
 
 def test_a_peer_that_stands_aside_can_be_stopped(peer: Peer, lichen: Lichen) -> None:
-    healer = step_aside(peer, lichen)
+    healer = stop_for_repair(peer, lichen)
     try:
         assert peer.end() == Exit.DONE
     finally:

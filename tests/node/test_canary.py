@@ -228,7 +228,7 @@ async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[
         listener.close()
 
 
-def test_private_text_is_told_to_nobody_else(tmp_path: Path) -> None:
+def test_private_text_is_revealed_to_nobody_else(tmp_path: Path) -> None:
     async def run() -> None:
         service = Service(
             Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1", lan="off"), APPS, LOCAL_API
@@ -343,7 +343,7 @@ def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tupl
         yield (*path, name, *(each.human_readable_name for each in wanted if each.required))
 
 
-def test_no_command_tells_or_writes_private_text(
+def test_no_command_prints_or_writes_private_text(
     tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     home = tmp_path / "peer"
@@ -380,7 +380,7 @@ def test_no_command_tells_or_writes_private_text(
     assert holding(tmp_path) == set(), "conversations hold no texts"
 
 
-def test_readers_beside_the_holder_copy_nothing_private(
+def test_readers_while_the_folder_is_locked_copy_nothing_private(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scratch = tmp_path / "scratch"

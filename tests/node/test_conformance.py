@@ -322,7 +322,7 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
     assert told["Audited"] >= 2
 
 
-def test_a_core_that_thinks_otherwise_is_found_out(
+def test_a_core_that_behaves_differently_is_detected(
     recorded: list[Recorder],
     open_peer: OpenPeer,
     link_up: LinkUp,
@@ -349,7 +349,7 @@ def test_a_core_that_thinks_otherwise_is_found_out(
         replay(recording)
 
 
-def test_recording_of_an_earlier_version_is_lived_through_again() -> None:
+def test_recording_of_an_earlier_version_is_replayed() -> None:
     recording = decode(REGRESSION.read_bytes())
     assert any(step.event["is"] == "Audited" for step in recording.steps)
     assert replay(recording) == 38

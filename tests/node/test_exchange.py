@@ -27,7 +27,9 @@ def follow(peer: Any) -> dict[str, Any]:
     return {"type": "contact", "contact": peer.keyring.id, "following": True}
 
 
-def test_both_hear_what_either_writes(open_peer: OpenPeer, link_up: LinkUp, until: Until) -> None:
+def test_both_receive_what_either_writes(
+    open_peer: OpenPeer, link_up: LinkUp, until: Until
+) -> None:
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:
             for one, other in ((anna, bert), (bert, anna)):
@@ -49,7 +51,7 @@ def test_both_hear_what_either_writes(open_peer: OpenPeer, link_up: LinkUp, unti
     asyncio.run(run())
 
 
-def test_own_message_is_on_disk_before_anybody_hears_of_it(
+def test_own_message_is_on_disk_before_it_is_sent(
     open_peer: OpenPeer, link_up: LinkUp, until: Until, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     told: list[str] = []
@@ -97,7 +99,7 @@ def test_own_message_is_on_disk_before_anybody_hears_of_it(
     assert sorted(told[1:]) == ["answered", "heard message", "read for a peer"]
 
 
-def test_message_that_cannot_be_written_is_told_to_nobody(
+def test_message_that_cannot_be_written_is_sent_to_nobody(
     open_peer: OpenPeer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fail(*_args: Any, **_more: Any) -> None:
@@ -118,7 +120,7 @@ def test_message_that_cannot_be_written_is_told_to_nobody(
     asyncio.run(run())
 
 
-def test_message_whose_program_has_gone_is_told_all_the_same(
+def test_message_whose_program_has_gone_is_still_sent(
     open_peer: OpenPeer, until: Until, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     append = LogWriter.append
@@ -192,7 +194,7 @@ def test_imported_identity_publishes_once_two_peers_were_asked(
     asyncio.run(run())
 
 
-def test_guard_stays_over_a_restart_until_it_is_lifted_in_words(open_peer: OpenPeer) -> None:
+def test_guard_stays_over_a_restart_until_it_is_lifted_explicitly(open_peer: OpenPeer) -> None:
     identity = generate_identity(b"\6" * 32)
 
     async def run() -> None:
@@ -228,7 +230,7 @@ def test_log_that_was_put_back_from_a_copy_is_guarded(open_peer: OpenPeer) -> No
     asyncio.run(run())
 
 
-def test_peer_that_stops_in_the_middle_of_a_sync_ends_in_good_order(
+def test_peer_that_stops_in_the_middle_of_a_sync_ends_cleanly(
     open_peer: OpenPeer, link_up: LinkUp, until: Until, capfd: pytest.CaptureFixture[str]
 ) -> None:
     async def run() -> None:

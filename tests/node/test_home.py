@@ -18,11 +18,11 @@ from lichen.node.home import (
     SOCKET_PATH_BYTES_MAX,
     Home,
     find_home,
-    keeps_permissions,
     load_identity,
     make_private_directory,
     network_key_default,
-    remove_scratch,
+    remove_temporary,
+    supports_permissions,
     write_secret,
 )
 
@@ -96,9 +96,9 @@ def test_a_disk_without_permissions_and_links_holds_an_identity(fat: Home) -> No
 def test_looking_for_permissions_changes_none(tmp_path: Path) -> None:
     for mode in (0o700, 0o755, 0o640):
         tmp_path.chmod(mode)
-        assert keeps_permissions(tmp_path)
+        assert supports_permissions(tmp_path)
         assert stat.S_IMODE(tmp_path.stat().st_mode) == mode
-    assert keeps_permissions(tmp_path / "none")
+    assert supports_permissions(tmp_path / "none")
 
 
 def test_private_directory_is_made_and_closed_to_others(tmp_path: Path) -> None:
@@ -146,7 +146,7 @@ def test_what_a_killed_writer_of_the_secret_left_is_removed(tmp_path: Path) -> N
     names = ["secret", "secret.backup", f"secret.{os.getpid()}.new", f"secret.{2**22 + 1}.new"]
     for name in names:
         (tmp_path / name).touch()
-    remove_scratch(home)
+    remove_temporary(home)
     assert sorted(each.name for each in tmp_path.iterdir()) == sorted(names[:3])
 
 
@@ -191,7 +191,7 @@ def test_secret_is_flushed_before_it_has_its_name(
 
 
 @pytest.mark.parametrize("mode", [0o440, 0o604, 0o644, 0o620])
-def test_loose_secret_is_refused_with_the_command_that_mends_it(mode: int, tmp_path: Path) -> None:
+def test_loose_secret_is_refused_with_the_command_that_fixes_it(mode: int, tmp_path: Path) -> None:
     home = make_home(tmp_path / "it's")
     write_secret(home, IDENTITY)
     home.secret.chmod(mode)

@@ -9,7 +9,7 @@ from lichen.node.paths import blob_of, feed_of, message_of, segment_of
 
 
 @given(st.binary(min_size=32, max_size=32))
-def test_there_and_back(key: bytes) -> None:
+def test_round_trip(key: bytes) -> None:
     for make, read in (
         (feed_id_from_bytes, feed_of),
         (msg_id_from_bytes, message_of),

@@ -16,7 +16,7 @@ def python(program: str) -> list[str]:
     return [sys.executable, "-c", program]
 
 
-def test_it_gets_what_it_reads_and_gives_what_it_writes(tmp_path: Path) -> None:
+def test_input_and_output_are_passed(tmp_path: Path) -> None:
     program = "import os, sys; sys.stderr.write(os.getcwd()); print(sys.stdin.read().upper())"
     ended = asyncio.run(run_limited(python(program), data=b"abc", folder=tmp_path))
     assert (ended.code, ended.output) == (0, b"ABC\n")
@@ -43,7 +43,7 @@ def test_a_program_that_fails_says_so() -> None:
     ],
     ids=["computes", "sleeps", "writes"],
 )
-def test_without_end_it_is_ended(program: str, limits: dict[str, int]) -> None:
+def test_an_endless_program_is_killed(program: str, limits: dict[str, int]) -> None:
     assert asyncio.run(run_limited(python(program), **limits)).code is None  # type: ignore[arg-type]
 
 
@@ -60,7 +60,7 @@ def _wait_for_text(file: Path) -> None:
 
 
 @pytest.mark.parametrize("turns", [2, 50])
-def test_what_it_started_ends_with_a_caller_who_gives_up(tmp_path: Path, turns: int) -> None:
+def test_its_children_are_killed_when_the_caller_is_cancelled(tmp_path: Path, turns: int) -> None:
     told = tmp_path / "pid"
 
     async def run() -> None:

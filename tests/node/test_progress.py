@@ -1,6 +1,6 @@
 """The rate of catching up, with a fake clock."""
 
-from lichen.node.progress import BEHIND_MIN, RATE_S_MIN, SAMPLE_S, SAMPLES_MAX, Pace
+from lichen.node.progress import BEHIND_MIN, RATE_S_MIN, SAMPLE_S, SAMPLES_MAX, RateMeter
 
 
 class Clock:
@@ -11,16 +11,16 @@ class Clock:
         return self.now
 
 
-def test_next_to_nothing_is_nothing() -> None:
-    pace = Pace(Clock())
+def test_a_small_backlog_is_not_reported() -> None:
+    pace = RateMeter(Clock())
     assert pace.measure(10, 0) is None
     assert pace.measure(10, BEHIND_MIN - 1) is None
     assert pace.measure(10, BEHIND_MIN) is not None
 
 
-def test_a_pace_is_told_once_it_was_measured() -> None:
+def test_a_rate_is_reported_once_it_was_measured() -> None:
     clock = Clock()
-    pace = Pace(clock)
+    pace = RateMeter(clock)
     first = pace.measure(0, 1000)
     assert first is not None
     assert (first.have, first.behind, first.rate, first.left_s) == (0, 1000, 0.0, None)
@@ -35,9 +35,9 @@ def test_a_pace_is_told_once_it_was_measured() -> None:
     assert later.left_s == 800 / later.rate
 
 
-def test_what_stands_still_has_no_end() -> None:
+def test_a_stalled_sync_has_no_estimate() -> None:
     clock = Clock()
-    pace = Pace(clock)
+    pace = RateMeter(clock)
     for _ in range(5):
         found = pace.measure(10, 500)
         clock.now += 1
@@ -45,9 +45,9 @@ def test_what_stands_still_has_no_end() -> None:
     assert (found.rate, found.left_s) == (0.0, None)
 
 
-def test_the_pace_is_that_of_the_last_seconds() -> None:
+def test_the_rate_is_that_of_the_last_seconds() -> None:
     clock = Clock()
-    pace = Pace(clock)
+    pace = RateMeter(clock)
     have = 0
     for speed in (1000, 10):
         for _ in range(2 * SAMPLES_MAX):
@@ -60,7 +60,7 @@ def test_the_pace_is_that_of_the_last_seconds() -> None:
 
 def test_asking_often_changes_nothing() -> None:
     clock = Clock()
-    pace = Pace(clock)
+    pace = RateMeter(clock)
     for number in range(1000):
         found = pace.measure(number, 5000)
         clock.now += 0.01
@@ -68,9 +68,9 @@ def test_asking_often_changes_nothing() -> None:
     assert 99 < found.rate < 101
 
 
-def test_a_new_flood_is_measured_anew() -> None:
+def test_a_new_flood_is_measured_afresh() -> None:
     clock = Clock()
-    pace = Pace(clock)
+    pace = RateMeter(clock)
     pace.measure(0, 1000)
     clock.now += 10
     assert pace.measure(1000, 0) is None

@@ -25,7 +25,7 @@ def full_disk() -> Iterator[None]:
         yield
 
 
-def test_a_change_that_waits_for_room_says_so(visit: Any, writer: Any) -> None:
+def test_a_change_that_waits_for_disk_space_says_so(visit: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, facts = writer(1).id, house.service.store.local
         await house.call("lichen.createToken", {"name": "old"})

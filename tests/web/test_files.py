@@ -5,7 +5,7 @@ from collections.abc import Collection
 import pytest
 
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.files import Facts
+from lichen.node.attachments.files import FileInfo
 from lichen.node.paths import segment_of
 from lichen.web.application import find_part
 from lichen.web.rendering import render_post
@@ -22,11 +22,11 @@ class Shelf:
     """Has one file, or none."""
 
     def __init__(self, kind: str = "", *, is_kept: bool = True) -> None:
-        self.facts = Facts(kind, 1234) if kind else None
+        self.facts = FileInfo(kind, 1234) if kind else None
         self.is_kept = is_kept
         self.opened: set[str] = set()
 
-    def find(self, blob: BlobId, unbox: str) -> Facts | None:
+    def find(self, blob: BlobId, unbox: str) -> FileInfo | None:
         self.opened.add(unbox)
         return self.facts
 

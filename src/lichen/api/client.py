@@ -15,7 +15,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.api.socket_client import SocketClient, connect_socket, decode_item, running_peer
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, Binary, Encoded
-from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.store.errors import DataDirLocked, NotSaved, NotWritable
@@ -82,7 +82,7 @@ class OfflineClient:
         if method is None or method.kind != kind:
             raise ApiError("usage", N_("There is no {kind} method {name}.", kind=kind, name=name))
         call = OwnCall(self._service, args)
-        with store_faults():
+        with store_errors():
             async with aclosing(method.run(call)) as items:
                 async for item in items:
                     yield decode_item(item, BodyType.JSON) if isinstance(item, Encoded) else item
@@ -99,7 +99,7 @@ class _LastClient(OfflineClient):
             if not isinstance(error.__cause__, NotSaved):
                 raise
             self._service.store.local.give_up()
-            raise store_fault(error.__cause__.given_up()) from error
+            raise from_store_error(error.__cause__.given_up()) from error
 
 
 class Opening:

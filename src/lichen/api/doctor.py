@@ -17,7 +17,7 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.node.apps import failed_folds, left_out_of
-from lichen.node.home import keeps_permissions
+from lichen.node.home import supports_permissions
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
@@ -93,7 +93,7 @@ def _secret(service: "Service") -> Iterator[Finding]:
         yield Finding("secret", "fail", gone, N_("Restore it from a copy."))
         return
     quoted, mode = shlex.quote(str(path)), stat.S_IMODE(path.stat().st_mode)
-    if mode & 0o077 and keeps_permissions(path):
+    if mode & 0o077 and supports_permissions(path):
         yield Finding(
             "secret", "fail", N_("Other users can read your secret file."), f"chmod 600 {quoted}"
         )

@@ -14,8 +14,8 @@ from lichen.api.call import OwnCall
 from lichen.node.app import Item
 from lichen.node.errors import ApiError
 from lichen.node.migration.folder import can_import
-from lichen.node.migration.ingest import Tally, chain_blocks, ingest_batches
-from lichen.node.migration.lines import READ_FAULTS, open_lines, read_blocks
+from lichen.node.migration.ingest import ImportCounts, chain_blocks, ingest_batches
+from lichen.node.migration.lines import READ_ERRORS, open_lines, read_blocks
 from lichen.node.values import pause_json, to_json
 from lichen.words import N_
 
@@ -38,13 +38,13 @@ async def import_file(call: OwnCall) -> AsyncIterator[Item]:
         raise ApiError("usage", N_("{method} takes the path of a file.", method="importFile"))
     service = call.service
     if can_import(Path(path)) or path.endswith(OLD_LOGS):
-        from lichen.node.migration.importer import Move  # noqa: PLC0415 (it imports this module)
+        from lichen.node.migration.importer import FolderImport  # noqa: PLC0415 (it imports this module)
 
-        move = Move(service, Path(path), options)
-        tally: Tally = move.report
+        move = FolderImport(service, Path(path), options)
+        tally: ImportCounts = move.report
         steps = move.run()
     else:
-        tally = Tally()
+        tally = ImportCounts()
         steps = _read_and_ingest(service, Path(path), tally, verify == "all")
     fault: Exception | None = None
     cuts = service.store.log.cuts
@@ -55,7 +55,7 @@ async def import_file(call: OwnCall) -> AsyncIterator[Item]:
             async with aclosing(steps):
                 async for _ in steps:
                     yield to_json(tally)
-        except READ_FAULTS as error:
+        except READ_ERRORS as error:
             fault = error
         if options.get("waitAudit"):
             async for _ in _await_audit(service, tally, cuts):
@@ -76,7 +76,7 @@ async def import_file(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def _read_and_ingest(
-    service: "Service", path: Path, tally: Tally, verifies_all: bool
+    service: "Service", path: Path, tally: ImportCounts, verifies_all: bool
 ) -> AsyncGenerator[None, None]:
     service.store.chainer.start()
     with open_lines(path) as file:
@@ -85,7 +85,7 @@ async def _read_and_ingest(
             yield
 
 
-async def _await_audit(service: "Service", tally: Tally, cuts: int) -> AsyncIterator[None]:
+async def _await_audit(service: "Service", tally: ImportCounts, cuts: int) -> AsyncIterator[None]:
     """Wait until every signature is checked; yields whenever it was counted how many are left."""
     audited = asyncio.wrap_future(service.store.wait_audited())
     while not audited.done():
@@ -96,6 +96,6 @@ async def _await_audit(service: "Service", tally: Tally, cuts: int) -> AsyncIter
     audited.result()
 
 
-def _look_at_audit(service: "Service", tally: Tally, cuts: int) -> None:
+def _look_at_audit(service: "Service", tally: ImportCounts, cuts: int) -> None:
     tally.unaudited = service.store.log.unaudited_count()
     tally.cut = service.store.log.cuts - cuts

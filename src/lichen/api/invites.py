@@ -13,7 +13,7 @@ from lichen.node.app import Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.invites import join as joining
 from lichen.node.invites import rendezvous
-from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.values import finish, to_json
 from lichen.people.circle import BLOCKS, FOLLOWS
@@ -174,7 +174,7 @@ def _about(room: FeedId, alias: str, action: str) -> dict[str, JsonValue]:
     return {"type": "room/alias", "action": action, "alias": alias, "room": room}
 
 
-def _describe(given: GivenLink) -> JsonValue:
+def _describe(given: IssuedLink) -> JsonValue:
     return {**msgspec.structs.asdict(given), "state": given.state(time.time())}
 
 

@@ -18,7 +18,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import Item, Method, answer, source
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings
 from lichen.node.offline.steps import in_threads
 from lichen.node.values import phrase_json, to_json
@@ -69,7 +69,7 @@ def needs_healing(record: JsonValue) -> bool:
     return isinstance(report, dict) and bool(report.get("damages"))
 
 
-async def step_aside(call: OwnCall) -> JsonValue:
+async def stop_for_repair(call: OwnCall) -> JsonValue:
     """Close the data directory for the program that calls, and open it again when that is done.
 
     The program holds the lock ``HEALER_FILE`` meanwhile; should it die, the system releases it.
@@ -78,7 +78,7 @@ async def step_aside(call: OwnCall) -> JsonValue:
         raise ApiError("refused", N_("No program is about to repair this directory."))
     _refuse_without_log(call.service.home.directory)
     # Once the program has its answer: its connection ends with the peer.
-    asyncio.get_running_loop().call_soon(call.service.step_aside)
+    asyncio.get_running_loop().call_soon(call.service.stop_for_repair)
     return True
 
 
@@ -188,7 +188,7 @@ async def back_up(
 
 async def restore(backup: Path, home: Home) -> Records:
     """Put a backup back into an empty data directory."""
-    with store_faults():
+    with store_errors():
         work = Restore(backup, home.directory)
         async for record in _drive(work.run()):
             yield record
@@ -249,7 +249,7 @@ async def _drive(work: Iterator[Progress], *, is_gentle: bool = False) -> Record
 
 METHODS: dict[str, Method] = {
     "lichen.fsck": source(fsck),
-    "lichen.stepAside": answer(step_aside),
+    "lichen.stepAside": answer(stop_for_repair),
     "lichen.backup": source(backup),
     "lichen.rebuild": source(rebuild),
 }

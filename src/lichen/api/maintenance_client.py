@@ -13,7 +13,7 @@ from typing import Protocol
 from lichen.api.client import SocketClient, running_peer
 from lichen.api.maintenance import back_up, check, formats_of, needs_healing
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
@@ -49,7 +49,7 @@ class LoneKeeper:
         """Do the work of that name and yield its records. Raises ApiError."""
         options = args[0] if args and isinstance(args[0], dict) else {}
         directory, heals = self._home.directory, bool(options.get("heal"))
-        with store_faults(), ExitStack() as held:
+        with store_errors(), ExitStack() as held:
             is_held = True
             try:
                 held.enter_context(DirectoryLock(directory))
@@ -96,7 +96,7 @@ class Healer:
                 yield record
             else:
                 return
-        with store_faults(), DirectoryLock(self._home.directory, HEALER_FILE):
+        with store_errors(), DirectoryLock(self._home.directory, HEALER_FILE):
             yield {"stage": "aside"}
             await self._peer.call("lichen.stepAside")
             await self._alone()
@@ -147,7 +147,7 @@ async def open_keeper(
         if client is not None:
             yield Healer(home, settings, client) if heals else client
             return
-    with store_faults():
+    with store_errors():
         refuse_unfinished_restore(home.directory)
     if not (home.directory / LOG_FILE).exists():
         if home.secret.exists() or (home.directory / LOCAL_FILE).exists():

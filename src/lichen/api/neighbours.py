@@ -12,9 +12,9 @@ from lichen.node.errors import ApiError
 from lichen.node.neighbours.reasons import (
     REASONS,
     advice_for,
-    carried_words,
-    met_words,
-    places_words,
+    describe_feeds,
+    describe_slots,
+    describe_source,
 )
 from lichen.node.values import phrase_json, to_json
 from lichen.words import N_
@@ -30,7 +30,7 @@ async def why(call: OwnCall) -> JsonValue:
         "links": [_describe(each, now, is_connected=True) for each in choices.links],
         "candidates": [_describe(each, now, is_connected=False) for each in choices.candidates],
         "advice": str(advised),
-        "phrases": [phrase_json(places_words(choices)), phrase_json(advised)],
+        "phrases": [phrase_json(describe_slots(choices)), phrase_json(advised)],
     }
 
 
@@ -43,14 +43,14 @@ def _members(value: object) -> dict[str, JsonValue]:
 def _describe(choice: Choice, now: float, *, is_connected: bool) -> JsonValue:
     members, due = _members(choice), choice.next_at
     del members["next_at"]  # the core's clock means nothing outside
-    sentences = [REASONS[choice.why], *carried_words(choice)]
+    sentences = [REASONS[choice.why], *describe_feeds(choice)]
     return {
         **members,
         "is_connected": is_connected,
         "next_in_s": None if due is None else max(0.0, round(due - now, 1)),
         "words": " ".join(sentences),
         "phrases": {
-            "met": phrase_json(met_words(choice.source)),
+            "met": phrase_json(describe_source(choice.source)),
             "words": [phrase_json(each) for each in sentences],
         },
     }
@@ -72,7 +72,7 @@ async def pubs(call: OwnCall) -> JsonValue:
 async def tell_strangers(call: OwnCall) -> JsonValue:
     """Return whether every peer learns of files and members of groups; true or false sets it."""
     _switch(call, "lichen.tellStrangers", call.service.candidates.set_strangers)
-    return call.service.candidates.tells_strangers
+    return call.service.candidates.discloses_to_strangers
 
 
 async def allow_private_link(call: OwnCall) -> JsonValue:

@@ -15,12 +15,12 @@ from lichen.node.app import Item, Method, answer, source
 from lichen.node.errors import ApiError
 from lichen.node.home import HOPS_DEFAULT
 from lichen.node.net.connect import refuse_blocked, require_running
-from lichen.node.offline.bundle_reader import Unpacking
-from lichen.node.offline.bundle_writer import Packing
-from lichen.node.offline.clock import kept_feeds, network_of, own_clock, refuse_other_network
-from lichen.node.offline.formats import Clock, broken_fault, read_clock, read_head, write_clock
+from lichen.node.offline.bundle_reader import BundleReader
+from lichen.node.offline.bundle_writer import BundleWriter
+from lichen.node.offline.clock import network_of, own_clock, refuse_other_network, replicated_feeds
+from lichen.node.offline.formats import Clock, broken_error, read_clock, read_head, write_clock
 from lichen.node.offline.steps import in_threads
-from lichen.node.offline.sync import Goal, Once
+from lichen.node.offline.sync import Goal, SyncRun
 from lichen.node.values import pause_json, to_json
 from lichen.words import N_
 
@@ -51,7 +51,7 @@ def _options(call: OwnCall, kind: type[Options]) -> Options:
 async def sync(call: OwnCall) -> AsyncIterator[Item]:
     """Exchange messages once, and tell who has the own feed: ``{timeout, replicas, peers}``."""
     require_running(call.service.context)
-    async with aclosing(Once(call.service, _options(call, Goal)).run()) as reports:
+    async with aclosing(SyncRun(call.service, _options(call, Goal)).run()) as reports:
         async for report in reports:
             yield to_json(report)
 
@@ -59,7 +59,7 @@ async def sync(call: OwnCall) -> AsyncIterator[Item]:
 async def make_clock(call: OwnCall) -> JsonValue:
     """Write what this peer has and wants into a file: ``{path, force}``."""
     options = _options(call, _FileOptions)
-    clock = await asyncio.to_thread(own_clock, call.service, await kept_feeds(call.service))
+    clock = await asyncio.to_thread(own_clock, call.service, await replicated_feeds(call.service))
     await asyncio.to_thread(write_clock, Path(options.path), clock, is_replacing=options.force)
     return {"file": options.path, "feeds": len(clock.feeds), "blobs": len(clock.blobs)}
 
@@ -70,7 +70,7 @@ async def make_bundle(call: OwnCall) -> AsyncIterator[Item]:
     friend = await asyncio.to_thread(_friends_clock, service, options)
     refuse_blocked(service.context, friend.id)
     await asyncio.wrap_future(service.store.wait_audited())
-    packing = Packing(service, Path(options.path), friend, await kept_feeds(service))
+    packing = BundleWriter(service, Path(options.path), friend, await replicated_feeds(service))
     work = packing.run(has_blobs=options.blobs, is_replacing=options.force)
     async with aclosing(in_threads(work)) as steps:
         async for packed in steps:
@@ -103,7 +103,7 @@ async def read_bundle(call: OwnCall) -> AsyncIterator[Item]:
             N_("{path} was made for somebody else: {id}", path=path, id=head.recipient),
             N_("Ask for a bundle of your own, or take what fits with --force."),
         )
-    unpacking = Unpacking(service, path, head)
+    unpacking = BundleReader(service, path, head)
     async with aclosing(unpacking.run()) as steps:
         async for tally in steps:
             tally.paused = pause_json(service.store.pause)
@@ -111,7 +111,7 @@ async def read_bundle(call: OwnCall) -> AsyncIterator[Item]:
     tally = unpacking.tally
     if tally.is_broken:
         is_partly = tally.accepted or tally.duplicates or tally.blobs
-        raise broken_fault(path, "partly-done" if is_partly else "invalid")
+        raise broken_error(path, "partly-done" if is_partly else "invalid")
 
 
 METHODS: dict[str, Method] = {

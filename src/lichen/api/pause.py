@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import store_faults
+from lichen.node.errors import store_errors
 from lichen.node.values import pause_json
 from lichen.store.errors import ONLY_COPY, THIS_BRANCH
 from lichen.words import N_, Words
@@ -40,7 +40,7 @@ def method_for(typed: str, words: Words) -> str | None:
 
 async def confirm_only_copy(call: OwnCall) -> JsonValue:
     """Say that no other copy of this data directory is used; return what still stops publishing."""
-    with store_faults():
+    with store_errors():
         await asyncio.to_thread(call.service.store.confirm_only_copy)
     return _obstacles(call.service)
 
@@ -49,7 +49,7 @@ async def continue_branch(call: OwnCall) -> JsonValue:
     """Go on publishing on this branch of the forked own feed; return what still stops it."""
     service = call.service
     if service.store.log.is_forked(service.keyring.id):
-        with store_faults():
+        with store_errors():
             await asyncio.to_thread(service.store.continue_branch)
         service.shell.lift_guard()
     return _obstacles(service)

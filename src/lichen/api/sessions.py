@@ -17,7 +17,7 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_json
 from lichen.feed.message import FeedId
 from lichen.node.app import Binary, Encoded, Item, Method
-from lichen.node.errors import ApiError, ServerError, store_fault
+from lichen.node.errors import ApiError, ServerError, from_store_error
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.net.links import Link
@@ -190,7 +190,7 @@ def _end_with(call: int, error: ApiError | StoreError | JsonError) -> EndCall:
         return EndCall(call, str(error), "invalid", b"{}")
     if isinstance(error, ServerError):
         return EndCall(call, error.text, error.name, error.details)
-    fault = store_fault(error) if isinstance(error, StoreError) else error
+    fault = from_store_error(error) if isinstance(error, StoreError) else error
     return EndCall(call, fault.words, fault.slug, fault.details)
 
 

@@ -11,7 +11,7 @@ import orjson
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.feed.message import FeedId
 from lichen.node import limits
-from lichen.node.errors import parse_error, stopped_fault
+from lichen.node.errors import parse_error, stopped_error
 from lichen.node.home import Home
 from lichen.node.net.links import Link, LinkOwner
 from lichen.wire.connection import Connection
@@ -44,7 +44,7 @@ class SocketClient(LinkOwner):
 
     def lost(self, link: Link, reason: str) -> None:
         """Fail every open call."""
-        fault = stopped_fault()
+        fault = stopped_error()
         for call, queue in self._waiting.items():
             queue.put_nowait(CallEnded(call, fault.words, fault.slug, fault.details))
 
@@ -103,7 +103,7 @@ class SocketClient(LinkOwner):
         self, name: str, kind: CallKind, args: Sequence[JsonValue]
     ) -> AsyncGenerator[MuxrpcEvent, None]:
         if not self.link.is_open:
-            raise stopped_fault()
+            raise stopped_error()
         self._call_last += 1
         call = self._call_last
         queue: asyncio.Queue[MuxrpcEvent] = asyncio.Queue()

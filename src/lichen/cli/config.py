@@ -18,7 +18,7 @@ from lichen.cli import settings
 from lichen.cli.settings import Plain, Setting
 from lichen.cli.words import WORDS, _
 from lichen.feed.texts import TextError, decode_text
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import phrase_of
@@ -106,7 +106,7 @@ def _refuse_other_network(directory: Path, changes: Mapping[str, Plain]) -> None
 
     texts = (changes.get("network_key"), changes.get("hmac_key"))
     network, hmac = (settings.parse_key(str(text)) if text else None for text in texts)
-    with store_faults():
+    with store_errors():
         if (network or hmac) and (bound := read_binding(directory)):
             wanted = Binding(network or bound.network_key, hmac or bound.hmac_key)
             refuse_other(directory, bound, wanted)

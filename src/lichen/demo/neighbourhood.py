@@ -10,9 +10,9 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.demo import script
+from lichen.node.apps import run_app_work
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
-from lichen.node.work import at_work
 from lichen.people.abouts import encode_follow, encode_profile
 from lichen.web.framing import DEMO_SETTING
 
@@ -39,7 +39,7 @@ async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
             opened.push_async_callback(service.close)
             service.store.local.set_setting(DEMO_SETTING, True)
             await service.listen()
-        await opened.enter_async_context(at_work(peers[script.VISITOR]))
+        await opened.enter_async_context(run_app_work(peers[script.VISITOR]))
         for name in peers:
             await _introduce(peers, name)
         for one, other in script.FRIENDS:

@@ -3,7 +3,7 @@
 import os
 
 from lichen.apps import load_apps
-from lichen.daemon import Face, Run
+from lichen.daemon import Frontend, Run
 from lichen.library.errors import StartError
 from lichen.node.home import Home
 from lichen.node.logs import log
@@ -29,7 +29,7 @@ class EmbeddedRun(Run):
         return self._ended.is_set() or await super()._is_peer_there()
 
 
-def embedded_run(home: Home, face: Face) -> EmbeddedRun:
+def embedded_run(home: Home, face: Frontend) -> EmbeddedRun:
     """Prepare a run with all apps, as in any other folder. Raises ApiError or StartError."""
     folder, exists = home.directory, os.path.exists  # False if the folder is closed to us
     if exists(home.secret) and not exists(folder / LOG_FILE) and is_ssb_folder(folder):

@@ -15,7 +15,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.errors import store_faults
+from lichen.node.errors import store_errors
 from lichen.node.page import Page, Shown, Watch
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
@@ -118,7 +118,7 @@ def answer(
         async with call.peer.lock(lock) if lock else nullcontext():
             with saving() as writes:
                 answered = await handler(call)
-            with store_faults():
+            with store_errors():
                 await writes.done(with_desk=answered is None)
         yield answered
 

@@ -1,14 +1,16 @@
 """The set of a peer's apps: name clashes, apps that failed to load, and background work."""
 
+import asyncio
 import re
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
+from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Self
 
 import msgspec
 
-from lichen.node.app import App, Method, private_views_of, views_of
+from lichen.node.app import App, Method, Work, private_views_of, views_of
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 from lichen.store.errors import StoreError
 from lichen.words import N_, N_many
 
@@ -21,8 +23,10 @@ METHOD = N_("method")
 PAGE = N_("page")
 Name = tuple[str, str]
 """The kind of thing that is named, as a phrase, and its name."""
+END_S_MAX = 5.0
+"""How long an app may take to end its work, and again after it is cancelled."""
 
-_MADE = re.compile(
+_CREATED = re.compile(
     r"CREATE\s+(?:UNIQUE\s+|VIRTUAL\s+)?(?:TABLE|INDEX)\s+(?:IF\s+NOT\s+EXISTS\s+)?(\w+)",
     re.IGNORECASE,
 )
@@ -43,9 +47,9 @@ class Apps(tuple[App, ...]):  # noqa: SLOT001 (a tuple subclass cannot have slot
 
     def __new__(cls, apps: Iterable[App], left_out: Iterable[LeftOut] = ()) -> Self:
         """Create the tuple."""
-        made = super().__new__(cls, apps)
-        made.left_out = tuple(left_out)
-        return made
+        instance = super().__new__(cls, apps)
+        instance.left_out = tuple(left_out)
+        return instance
 
 
 def left_out_of(service: "Service") -> tuple[LeftOut, ...]:
@@ -110,7 +114,7 @@ def _names_of(app: App) -> Iterator[Name]:
         yield PAGE, f"{page.method} {re.sub('{[^}]*}', '{}', page.path)}"
     for view in (*app.views, *app.private_views):
         yield N_("view"), view.name
-        yield from ((N_("table"), name) for name in _MADE.findall(view.schema))
+        yield from ((N_("table"), name) for name in _CREATED.findall(view.schema))
     yield from ((N_("watch"), watch.name) for watch in app.watches)
     yield from ((N_("place in the navigation"), place.path) for place in app.places)
     yield from ((N_("type of message"), kind.type) for kind in app.kinds)
@@ -128,3 +132,34 @@ def _clash(name: Name, first: str, second: str) -> ApiError:
         ),
         N_("Uninstall one of them, and tell its author."),
     )
+
+
+@asynccontextmanager
+async def run_app_work(service: "Service") -> AsyncIterator[None]:
+    """Run each app's background work during the block. A failure affects only that app."""
+    is_over = asyncio.Event()
+    tasks = {
+        asyncio.create_task(_work(app.name, app.work, service, is_over))
+        for app in service.apps
+        if app.work is not None
+    }
+    try:
+        yield
+    finally:
+        is_over.set()
+        if tasks:
+            _, late = await asyncio.wait(tasks, timeout=END_S_MAX)
+            for task in late:
+                task.cancel()
+            if late:
+                log.warning("app-work-cancelled", count=len(late))
+                await asyncio.wait(late, timeout=END_S_MAX)
+
+
+async def _work(name: str, work: Work, service: "Service", is_over: asyncio.Event) -> None:
+    # Runs in its own task, because a failing task group cancels the task that opened it.
+    try:
+        async with work(service.peer_for(name)):
+            await is_over.wait()
+    except Exception:
+        log.exception("app-work-failed", app=name)

@@ -15,7 +15,7 @@ from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import FeedId, Message
 from lichen.node import limits
-from lichen.node.errors import store_faults
+from lichen.node.errors import store_errors
 from lichen.node.home import HOPS_DEFAULT, Home, Settings
 from lichen.node.hub import Hub
 from lichen.node.keyring import Keyring
@@ -60,7 +60,7 @@ class Context:
 
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
         """Publish all contents or none, and return them once they are durable. Raises ApiError."""
-        with store_faults():
+        with store_errors():
             messages = await self.publisher.publish(contents)
         log = self.store.log  # needs no view, whose damage would look like a failure
         return [stored for message in messages if (stored := log.get(message.key)) is not None]

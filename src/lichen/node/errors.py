@@ -71,16 +71,19 @@ class ApiError(Exception):
         """Return the exit code of a command that fails with this error."""
         return EXIT_CODES.get(self.slug, 1)
 
-    def told(self, words: Words) -> tuple[str, str]:
+    def translate(self, words: Words) -> tuple[str, str]:
         """Return the message and the hint in the language of ``words``."""
         return words.tell(self.message), words.tell(self.hint)
+
+    told = translate
+    """The released name of ``translate``."""
 
     @property
     def details(self) -> bytes:
         """Return the untranslated phrases as JSON, so that a client can translate them."""
-        said = {"message": self.message, "hint": self.hint}
+        texts = {"message": self.message, "hint": self.hint}
         return orjson.dumps(
-            {key: text.to_json() for key, text in said.items() if isinstance(text, Phrase)}
+            {key: text.to_json() for key, text in texts.items() if isinstance(text, Phrase)}
         )
 
     @property
@@ -95,10 +98,10 @@ class ServerError(ApiError):
     ``parse_error`` restores slug, message and hint from its details.
     """
 
-    def __init__(self, fault: ApiError, name: str, text: str = "") -> None:
-        super().__init__(fault.slug, fault.message, fault.hint)
+    def __init__(self, error: ApiError, name: str, text: str = "") -> None:
+        super().__init__(error.slug, error.message, error.hint)
         self.name = name
-        self.text = text or fault.words
+        self.text = text or error.words
 
     @property
     def details(self) -> bytes:
@@ -133,7 +136,7 @@ _REASON_SLUGS: dict[str, str] = {
 }
 
 
-def store_fault(error: StoreError) -> ApiError:
+def from_store_error(error: StoreError) -> ApiError:
     """Convert a ``StoreError`` to an ApiError."""
     slug = _STORE_SLUGS.get(type(error), "failed")
     if isinstance(error, StoreWriteFailed | StoreReadFailed):
@@ -142,12 +145,12 @@ def store_fault(error: StoreError) -> ApiError:
 
 
 @contextmanager
-def store_faults() -> Iterator[None]:
+def store_errors() -> Iterator[None]:
     """Re-raise a ``StoreError`` as an ApiError."""
     try:
         yield
     except StoreError as error:
-        raise store_fault(error) from error
+        raise from_store_error(error) from error
 
 
 def no_file(path: Path, hint: str = "") -> ApiError:
@@ -171,10 +174,10 @@ def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
     """Rebuild an ApiError from the error object that a running peer sent."""
     message, _, hint = words.partition("\n")
     try:
-        said = orjson.loads(details or b"{}")
+        texts = orjson.loads(details or b"{}")
     except orjson.JSONDecodeError:
-        said = {}
-    phrases = said if isinstance(said, dict) else {}
+        texts = {}
+    phrases = texts if isinstance(texts, dict) else {}
     slug = str(phrases.get("slug", name))
     return ApiError(
         slug if slug in EXIT_CODES else "failed",
@@ -183,6 +186,6 @@ def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
     )
 
 
-def stopped_fault() -> ApiError:
+def stopped_error() -> ApiError:
     """Return the error for a call whose peer has stopped."""
     return ApiError("unreachable", N_("The peer has stopped."), N_("Start it again."))

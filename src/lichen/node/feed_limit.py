@@ -33,7 +33,7 @@ BYTES_DEFAULT = 200_000_000
 BYTES_MIN, BYTES_MAX = 1_000_000, 10**13
 MESSAGE_BYTES_MAX = 3 * 8192
 """8,192 UTF-16 units as UTF-8. A feed that cannot have reached the limit is not measured."""
-PAUSE_S = 0.05
+CHECK_S = 0.05
 """The pause between two checks while messages arrive."""
 TIES_S = 5.0
 """The minimum time for which the exemption of a feed by a tie is cached."""
@@ -86,7 +86,7 @@ class FeedLimit:
         if type(bytes_max) is not int or (bytes_max and not BYTES_MIN <= bytes_max <= BYTES_MAX):
             raise ApiError("usage", N_("The limit is between 1 MB and 10 TB, or 0 for none."))
         self._context.store.local.set_setting(SETTING, bytes_max)
-        await self.look(is_thorough=True)
+        await self.check(is_thorough=True)
 
     async def sizes(self, feeds: Iterable[FeedId]) -> dict[FeedId, int]:
         """Return the size of each feed in bytes. Only messages not yet measured are read."""
@@ -95,7 +95,7 @@ class FeedLimit:
         known = self._sizes
         return await asyncio.to_thread(lambda: {feed: self._size(feed, known) for feed in feeds})
 
-    async def look(self, *, is_thorough: bool = False) -> None:
+    async def check(self, *, is_thorough: bool = False) -> None:
         """Apply the limit to the feeds that have grown, or with ``is_thorough`` to all."""
         async with self._lock:
             clock, bytes_max = self._log.clock(), self.bytes_max or inf
@@ -122,7 +122,7 @@ class FeedLimit:
         """Stop the feeds that the last run stopped, unless exempt by now, and watch the log."""
         if self._stopped:
             self._stop(self._stopped)
-            await self._look_safely()
+            await self._check_safely()
         self._task = asyncio.create_task(self._watch())
 
     async def close(self) -> None:
@@ -130,20 +130,20 @@ class FeedLimit:
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
-            await self._look_safely()
+            await self._check_safely()
 
     async def _watch(self) -> None:
         while True:
             grown = self._context.hub.growth()
-            await self._look_safely()
-            await asyncio.sleep(PAUSE_S)
+            await self._check_safely()
+            await asyncio.sleep(CHECK_S)
             with suppress(TimeoutError):  # a tie can begin or end without a message
                 async with asyncio.timeout(TIES_S if self._large else None):
                     await grown.wait()
 
-    async def _look_safely(self) -> None:
+    async def _check_safely(self) -> None:
         try:
-            await self.look()
+            await self.check()
         except (StoreError, ApiError) as error:
             log.warning("feed-limit", reason=str(error))
 
@@ -177,4 +177,4 @@ class FeedLimit:
             with saving():  # a full disk must not prevent listing and removing feeds
                 context.store.local.set_setting(STOPPED, to_json(feeds) or None)
         for feed in feeds.keys() - before.keys():
-            context.hub.tell("limited", feed=feed)
+            context.hub.notify("limited", feed=feed)

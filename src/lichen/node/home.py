@@ -24,7 +24,7 @@ from lichen.feed.identity import (
 )
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.store.lock import DirectoryLock
@@ -42,10 +42,10 @@ BLOB_LIMIT_MAX = 128
 """In MiB. A whole blob is held in memory while it is added, decrypted or shown."""
 # The path of a Unix socket can have 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
-_SCRATCH = ".new"
+_TEMPORARY = ".new"
 _NO_PERMISSIONS = {errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EROFS}
 _NO_LINKS = {errno.EPERM, *_NO_PERMISSIONS}
-BEING_MADE = "identity-being-made"
+NEW_IDENTITY = "identity-being-made"
 """The setting that names a new identity until the log is bound to it.
 
 It is saved before the secret, and proves that nobody else can have published with that key.
@@ -107,7 +107,9 @@ class Home(msgspec.Struct, frozen=True):
         cannot hold sockets. No environment variable is used, since cron or su may not set it.
         """
         inside = self.directory / "run" / "lichen.socket"
-        if len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX and keeps_permissions(self.directory):
+        if len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX and supports_permissions(
+            self.directory
+        ):
             return inside
         digest = hashlib.sha256(os.fsencode(self.directory)).hexdigest()[:16]
         return Path("/tmp") / f"lichen-{os.getuid()}" / f"{digest}.socket"  # noqa: S108 (0700, owner checked)
@@ -146,7 +148,7 @@ def make_private_directory(path: Path) -> None:
         )
 
 
-def keeps_permissions(path: Path) -> bool:
+def supports_permissions(path: Path) -> bool:
     """Return whether the file system of a path supports permissions; FAT and exFAT do not.
 
     If others have access, this tries ``chmod`` and then restores the mode.
@@ -176,7 +178,7 @@ def load_identity(home: Home) -> Identity | None:
             N_("The secret file {path} cannot be read: {words}.", path=home.secret, words=error),
             N_("Make it readable for you, or replace it with a copy."),
         ) from error
-    if mode & 0o077 and keeps_permissions(home.secret):
+    if mode & 0o077 and supports_permissions(home.secret):
         raise ApiError(
             "refused",
             N_("The secret file {path} can be read by other users.", path=home.secret),
@@ -204,20 +206,20 @@ def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
 
     Raises ApiError or ``StoreError``.
     """
-    remove_scratch(home)
+    remove_temporary(home)
     identity, is_new = load_identity(home), False
     if identity is None:
         _refuse_lost_secret(home, store)
         # In this order, a crash leaves no doubt about the directory's owner.
         identity, is_new = generate_identity(os.urandom(32)), True
-        store.local.set_setting(BEING_MADE, identity.id, is_durable=True).result()
+        store.local.set_setting(NEW_IDENTITY, identity.id, is_durable=True).result()
         write_secret(home, identity)
-    elif store.own() is None and store.local.setting(BEING_MADE) != identity.id:
+    elif store.own() is None and store.local.setting(NEW_IDENTITY) != identity.id:
         # An imported key: its newest messages may be missing here.
         store.local.save_guard(is_guarded=True).result()
     store.bind_own(identity.id)
-    if store.local.setting(BEING_MADE) is not None:
-        store.local.set_setting(BEING_MADE, None)
+    if store.local.setting(NEW_IDENTITY) is not None:
+        store.local.set_setting(NEW_IDENTITY, None)
     return identity, is_new
 
 
@@ -239,17 +241,17 @@ def write_secret(home: Home, identity: Identity) -> None:
     """Write the secret file atomically with mode 0400, never replacing an existing one."""
     from lichen.store.keeping.files import refuse_unfinished_restore  # noqa: PLC0415 (slow)
 
-    with store_faults():
+    with store_errors():
         refuse_unfinished_restore(home.directory)
     if home.secret.exists():
         raise _secret_exists(home)
-    scratch = home.secret.with_name(f"secret.{os.getpid()}{_SCRATCH}")
-    scratch.unlink(missing_ok=True)
-    with new_file(scratch, 0o400) as file:
+    temporary = home.secret.with_name(f"secret.{os.getpid()}{_TEMPORARY}")
+    temporary.unlink(missing_ok=True)
+    with new_file(temporary, 0o400) as file:
         file.write(encode_secret_file(identity).encode())
     try:
         # Unlike a rename, a link fails if the file has appeared meanwhile.
-        os.link(scratch, home.secret)
+        os.link(temporary, home.secret)
     except FileExistsError as error:
         raise _secret_exists(home) from error
     except OSError as error:
@@ -257,9 +259,9 @@ def write_secret(home: Home, identity: Identity) -> None:
             raise
         if home.secret.exists():
             raise _secret_exists(home) from error
-        scratch.replace(home.secret)  # the disk has no links (FAT)
+        temporary.replace(home.secret)  # the disk has no links (FAT)
     finally:
-        scratch.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
     flush_folder(home.directory)
 
 
@@ -270,8 +272,8 @@ def set_identity_aside(home: Home, own: FeedId) -> Path:
     """
     from lichen.store.release import release_feed  # noqa: PLC0415 (imports most of the store)
 
-    with store_faults(), DirectoryLock(home.directory):
-        if not release_feed(home.directory, own, BEING_MADE):
+    with store_errors(), DirectoryLock(home.directory):
+        if not release_feed(home.directory, own, NEW_IDENTITY):
             raise _secret_exists(home)
         kept = home.secret.with_name(f"secret.unused-{feed_key_bytes(own).hex()[:8]}")
         home.secret.replace(kept)
@@ -279,14 +281,14 @@ def set_identity_aside(home: Home, own: FeedId) -> Path:
     return kept
 
 
-def remove_scratch(home: Home) -> None:
+def remove_temporary(home: Home) -> None:
     """Remove the temporary files of a process that crashed while writing the secret."""
-    for scratch in home.directory.glob(f"secret.*{_SCRATCH}"):
-        writer = scratch.name.split(".")[1]
+    for temporary in home.directory.glob(f"secret.*{_TEMPORARY}"):
+        writer = temporary.name.split(".")[1]
         import psutil  # noqa: PLC0415 (slow, and only after a crash)
 
         if writer.isdigit() and not psutil.pid_exists(int(writer)):
-            scratch.unlink(missing_ok=True)
+            temporary.unlink(missing_ok=True)
 
 
 def _secret_exists(home: Home) -> ApiError:

@@ -62,7 +62,7 @@ class Hub:
         """Return whether there is any listener."""
         return bool(self._callbacks or self._queues)
 
-    def tell(self, topic: str, **members: object) -> None:
+    def notify(self, topic: str, **members: object) -> None:
         """Create a notice and deliver it."""
         detail = members.get("detail")
         if isinstance(detail, Phrase):
@@ -75,10 +75,12 @@ class Hub:
             waiting.append(notice)
             event.set()
 
-    async def until(self, is_so: Callable[[], bool]) -> None:
+    tell = notify
+
+    async def until(self, condition: Callable[[], bool]) -> None:
         """Wait until a condition holds, checking it at every notice."""
         async with aclosing(self.notices()) as notices:
-            while not is_so():
+            while not condition():
                 await anext(notices)
 
     async def notices(self) -> AsyncGenerator[Notice, None]:
@@ -105,23 +107,23 @@ class Hub:
         return self._grown
 
 
-def tell_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | None) -> None:
+def notify_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | None) -> None:
     """Notify listeners of the new messages, rejections and forks in a batch from ``peer``."""
     if not hub.has_listeners:
         return
     accepted = sum(grown.last - grown.first + 1 for grown in result.progress)
     if accepted > limits.NOTICES_PER_BATCH_MAX:
-        hub.tell("messages", peer=peer, count=accepted)
+        hub.notify("messages", peer=peer, count=accepted)
     else:
         try:
             for grown in result.progress:
                 run = store.log.run(grown.feed, grown.first, grown.last, limits.RUN_BYTES_MAX)
                 for stored in run:
-                    _tell_message(hub, stored, peer, is_checked=store.log.is_checked(stored))
+                    _notify_message(hub, stored, peer, is_checked=store.log.is_checked(stored))
         except StoreError as error:
-            hub.tell("store-failed", detail=error.message)
+            hub.notify("store-failed", detail=error.message)
     for rejected in result.rejected:
-        hub.tell(
+        hub.notify(
             "refused",
             peer=peer,
             feed=rejected.author,
@@ -129,16 +131,16 @@ def tell_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | N
             detail=rejected.reason.value,
         )
     for fork in result.forks:
-        hub.tell("fork", peer=peer, feed=fork.first.author, sequence=fork.first.sequence)
+        hub.notify("fork", peer=peer, feed=fork.first.author, sequence=fork.first.sequence)
         if fork.first.author == store.own():
-            hub.tell("paused", detail=OwnFeedForked(store.directory, fork.first.sequence).message)
+            hub.notify("paused", detail=OwnFeedForked(store.directory, fork.first.sequence).message)
 
 
-def _tell_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked: bool) -> None:
+def _notify_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked: bool) -> None:
     content = content_of(stored)
     type_name = content.get("type") if isinstance(content, dict) else None
     text = content.get("text") if isinstance(content, dict) else None
-    hub.tell(
+    hub.notify(
         "message",
         peer=peer,
         feed=stored.feed,

@@ -52,7 +52,7 @@ class Keyring:
         self._opener.add_group(group)
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
-        """Return the recipient keys of these feeds, the owner's allowed. Raises ``BoxError``."""
+        """Return the recipient keys for feeds, which may include the owner. Raises ``BoxError``."""
         return self._opener.slots(feeds)
 
     def open_connection(self, remote: FeedId | None) -> Connection:

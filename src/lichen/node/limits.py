@@ -2,10 +2,10 @@
 
 HANDSHAKE_S_MAX = 10.0  # the JavaScript peers give each step five seconds
 DIAL_S_MAX = 15.0  # give up on a silent host before the user does
-NEXT_PLACE_S = 0.25  # between dials to the endpoints of one address, as in RFC 8305
-PLACES_MAX = 16  # tried for one address: a name may have any number of IP addresses
-WATCH_S = 2.0  # between two checks of clocks and routes, which take some 60 µs each
-STANDSTILL_S = 5.0  # a process that did not run for this long may have lost connections
+NEXT_ENDPOINT_S = 0.25  # between dials to the endpoints of one address, as in RFC 8305
+ENDPOINTS_MAX = 16  # tried for one address: a name may have any number of IP addresses
+MONITOR_S = 2.0  # between two checks of clocks and routes, which take some 60 µs each
+SUSPENDED_S_MIN = 5.0  # a process that did not run for this long may have lost connections
 CLOCK_ERROR_S = 1.0  # a smaller change of the wall clock is drift correction, not a step
 CLOSE_S_MAX = 2.0  # a peer that does not read the remaining bytes is cut off
 HANDSHAKES_MAX = 64  # incoming handshakes at once; beyond that the oldest is aborted

@@ -38,8 +38,8 @@ class _Log:
             return
         if level == "exception":
             level, values = "error", {"exc_info": True, **values}
-        if fault := values.pop("exc_info", None):
-            values["exception"] = _traceback(fault)
+        if error := values.pop("exc_info", None):
+            values["exception"] = _traceback(error)
         try:
             import structlog  # noqa: PLC0415 (a tenth of the time that a peer takes to start)
         except OSError:  # no file descriptor is left
@@ -58,8 +58,8 @@ class _Log:
 
 def _traceback(exc_info: object) -> str:
     """Return a traceback without exception messages, which may quote private text."""
-    fault = exc_info if isinstance(exc_info, BaseException) else sys.exception()
-    return "" if fault is None else "\n".join(traceback_of(fault))
+    error = exc_info if isinstance(exc_info, BaseException) else sys.exception()
+    return "" if error is None else "\n".join(traceback_of(error))
 
 
 def _escape_controls(_logger: object, _level: str, line: object) -> str:

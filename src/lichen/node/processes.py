@@ -25,7 +25,7 @@ _LIMIT_CODES = (-signal.SIGXCPU, -signal.SIGKILL)
 _LIMITED = 'ulimit -c 0; ulimit -v "$1" 2>/dev/null; ulimit -t "$2"; shift 2; exec "$@"'
 
 
-class Ended(msgspec.Struct, frozen=True):
+class ProcessResult(msgspec.Struct, frozen=True):
     """The exit code, standard output and standard error of a process.
 
     ``code`` is negative for the signal of a crash, and None if a limit ended the process;
@@ -45,7 +45,7 @@ async def run_limited(
     memory_bytes: int = MEMORY_BYTES_MAX,
     cpu_s: int = CPU_S_MAX,
     output_bytes: int = OUTPUT_BYTES_MAX,
-) -> Ended:
+) -> ProcessResult:
     """Run a program with ``data`` as its standard input, and return its result.
 
     It is killed if it exceeds ``cpu_s``, three times that in wall-clock time, or ``output_bytes``,
@@ -64,25 +64,25 @@ async def run_limited(
     )
     starting = asyncio.ensure_future(start)
     try:
-        running = _Running(await asyncio.shield(starting))
+        group = _ProcessGroup(await asyncio.shield(starting))
     except asyncio.CancelledError:  # asyncio would kill the process, but not its children
-        running = _Running(await starting)
-        running.end()
-        await running.talk(b"", 0)
+        group = _ProcessGroup(await starting)
+        group.end()
+        await group.communicate(b"", 0)
         raise
-    timer = asyncio.get_running_loop().call_later(WAITS_PER_CPU_S * cpu_s, running.end)
-    work = asyncio.ensure_future(running.talk(data, output_bytes))
+    timer = asyncio.get_running_loop().call_later(WAITS_PER_CPU_S * cpu_s, group.end)
+    work = asyncio.ensure_future(group.communicate(data, output_bytes))
     try:
         return await asyncio.shield(work)
     except asyncio.CancelledError:
-        running.end()
+        group.end()
         await work
         raise
     finally:
         timer.cancel()
 
 
-class _Running:
+class _ProcessGroup:
     """A process and its descendants."""
 
     def __init__(self, process: asyncio.subprocess.Process) -> None:
@@ -95,7 +95,7 @@ class _Running:
         with suppress(ProcessLookupError):
             os.killpg(self._process.pid, signal.SIGKILL)
 
-    async def talk(self, data: bytes, output_bytes: int) -> Ended:
+    async def communicate(self, data: bytes, output_bytes: int) -> ProcessResult:
         """Write the input, read the output and wait for the exit."""
         output, errors, _ = await asyncio.gather(
             self._read(self._process.stdout, output_bytes, self.end),
@@ -104,7 +104,7 @@ class _Running:
         )
         code = await self._process.wait()
         is_whole = code not in _LIMIT_CODES and not self._is_ended
-        return Ended(code, output, errors) if is_whole else Ended(None, b"", errors)
+        return ProcessResult(code, output, errors) if is_whole else ProcessResult(None, b"", errors)
 
     async def _read(
         self,

@@ -17,7 +17,7 @@ BEHIND_MIN = 50
 """Fewer messages than this arrive before anybody could read a progress report."""
 
 
-class CatchingUp(msgspec.Struct, frozen=True):
+class Backlog(msgspec.Struct, frozen=True):
     """``rate``: messages per second; ``left_s``: seconds left at that rate, None if unknown."""
 
     have: int
@@ -26,7 +26,7 @@ class CatchingUp(msgspec.Struct, frozen=True):
     left_s: float | None
 
 
-class Pace:
+class RateMeter:
     """Measures how fast the log grows, sampling it whenever it is called."""
 
     __slots__ = ("_clock_s", "_samples")
@@ -35,7 +35,7 @@ class Pace:
         self._clock_s = clock_s
         self._samples: deque[tuple[float, int]] = deque(maxlen=SAMPLES_MAX)
 
-    def measure(self, have: int, behind: int) -> CatchingUp | None:
+    def measure(self, have: int, behind: int) -> Backlog | None:
         """Return the backlog, or None if it is negligible."""
         if behind < BEHIND_MIN:
             self._samples.clear()
@@ -45,4 +45,4 @@ class Pace:
             self._samples.append((now, have))
         since, had = self._samples[0]
         rate = (have - had) / (now - since) if now - since >= RATE_S_MIN else 0.0
-        return CatchingUp(have, behind, rate, behind / rate if rate > 0 else None)
+        return Backlog(have, behind, rate, behind / rate if rate > 0 else None)

@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import App, views_of
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings, load_identity
 from lichen.node.keyring import Keyring
 from lichen.node.migration.predecessor import Predecessors
@@ -43,7 +43,7 @@ class ReadOnlyService(Service):
     async def open(self, *, is_online: bool = False) -> None:
         """Open the directory for reading. Raises ApiError."""
         os.umask(0o077)
-        with store_faults(), ExitStack() as opened:
+        with store_errors(), ExitStack() as opened:
             self.store = self.context.store = opened.enter_context(closing(self._open_store()))
             self.predecessors = Predecessors(self.context)
             await self._start_run(is_online=False)

@@ -23,7 +23,7 @@ from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.app import App, Method, private_views_of, views_of
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.feed_limit import FeedLimit
 from lichen.node.home import (
     HOPS_DEFAULT,
@@ -56,7 +56,7 @@ from lichen.node.private.boxes import unseal
 from lichen.node.private.contacts import all_contacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
-from lichen.node.progress import CatchingUp, Pace
+from lichen.node.progress import Backlog, RateMeter
 from lichen.node.shell import Shell
 from lichen.node.store_events import StoreEvents
 from lichen.node.ties import Tie
@@ -108,18 +108,18 @@ class Service:
         self.started_at = time.time()
         self.is_clean_start = True
         self.is_new_identity = False
-        self.is_stepping_aside = False
+        self.is_stopped_for_repair = False
         self._api = api
         self._clocks = read_clocks()
         self._lan: Lan | None = None
-        self._watch: NetworkMonitor | None = None
+        self._monitor: NetworkMonitor | None = None
         self._blob_sharing: BlobSharing | None = None
-        self._pace = Pace()
-        self._audit_pace = Pace()
+        self._sync_rate = RateMeter()
+        self._audit_rate = RateMeter()
         self._stopped = asyncio.Event()
         self._peers: dict[str, Peer] = {}
         self._private_rows = PrivateRows()
-        self._news = StoreEvents(context, self.groups.memberships, WRITE_RETRY_S)
+        self._store_events = StoreEvents(context, self.groups.memberships, WRITE_RETRY_S)
 
     @cached_property
     def methods(self) -> MutableMapping[str, Method]:
@@ -157,14 +157,14 @@ class Service:
         network key or a damaged secret.
         """
         make_private_directory(self.home.directory)
-        with store_faults(), ExitStack() as opened:
+        with store_errors(), ExitStack() as opened:
             self.store = self.context.store = self._open_store()
             opened.callback(self._close_store)
             self.predecessors = Predecessors(self.context)
-            self.groups.memberships.begin()
+            self.groups.memberships.load_keys()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
             await self._start_run(is_online)
-            self.groups.memberships.written()
+            self.groups.memberships.refresh()
             opened.pop_all()
 
     async def listen(self) -> None:
@@ -175,8 +175,8 @@ class Service:
         await self._blob_sharing.start()
         await self.listeners.open()
         self.blob_quota.watch()
-        self._watch = NetworkMonitor(self._hear_change, self.shell.remote_hosts)
-        self._watch.start()
+        self._monitor = NetworkMonitor(self._on_machine_event, self.shell.remote_hosts)
+        self._monitor.start()
         self.candidates.start()
         if self.settings.has_lan:
             self._lan = Lan(self.context, self.listeners)
@@ -184,10 +184,10 @@ class Service:
 
     async def close(self) -> None:
         """Close listeners and connections, finish pending writes, and record a clean shutdown."""
-        self._news.close()
+        self._store_events.close()
         await self.candidates.close()
-        if self._watch is not None:
-            self._watch.stop()
+        if self._monitor is not None:
+            self._monitor.stop()
         if self._lan is not None:
             await self._lan.close()
         if self.listeners is not None:
@@ -209,10 +209,10 @@ class Service:
         """Ask ``run_until_stopped`` to return."""
         self._stopped.set()
 
-    def step_aside(self) -> None:
+    def stop_for_repair(self) -> None:
         """Stop, and ask the daemon to reopen the peer once the data directory is repaired."""
-        self.is_stepping_aside = True
-        self.hub.tell("aside")
+        self.is_stopped_for_repair = True
+        self.hub.notify("aside")
         self.stop()
 
     async def run_until_stopped(self) -> None:
@@ -230,7 +230,7 @@ class Service:
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Like ``publish``, for JSON texts and for letters whose keys are given."""
         if pause := self.store.pause:
-            raise store_fault(pause)
+            raise from_store_error(pause)
         if self.shell.is_guarded:
             if self.settings.ssb_folder and self.predecessors.fork_warning():
                 raise ApiError("refused", WAITING)
@@ -252,11 +252,11 @@ class Service:
             future = self.store.publish(texts, self.keyring.identity, now_ms)
             messages = await asyncio.wrap_future(future)
         except StoreError as error:
-            fault = store_fault(error)
-            if fault.slug == "limit":
+            converted = from_store_error(error)
+            if converted.slug == "limit":
                 # Unlike received messages and drafts, this write is not retried.
-                fault.hint = N_("Free up disk space, then publish it again.")
-            raise fault from error
+                converted.hint = N_("Free up disk space, then publish it again.")
+            raise converted from error
         if messages:
             note_published()
             is_public = all(message.content.startswith(b"{") for message in messages)
@@ -283,15 +283,15 @@ class Service:
         """Return the state of discovery on the local network."""
         return status_of(self.context, self._lan)
 
-    def catching_up(self) -> CatchingUp | None:
+    def catching_up(self) -> Backlog | None:
         """Return how far this peer is behind the connected ones, or None if it is not."""
         behind = self.shell.core.snapshot().messages_behind
-        return self._pace.measure(self.store.log.last_no, behind)
+        return self._sync_rate.measure(self.store.log.last_no, behind)
 
-    def auditing(self) -> CatchingUp | None:
+    def auditing(self) -> Backlog | None:
         """Return the progress of the signature audit, or None if its backlog is negligible."""
         behind = self.store.log.unaudited_count()
-        return self._audit_pace.measure(self.store.log.count() - behind, behind)
+        return self._audit_rate.measure(self.store.log.count() - behind, behind)
 
     async def set_lan(self, mode: str) -> None:
         """Set and save the mode for the local network, one of ``lan.MODES``."""
@@ -358,21 +358,21 @@ class Service:
                         PRIVATE_FILE,
                         private_views_of(self.apps),
                         rows,
-                        self._news.hear_private_rows,
+                        self._store_events.on_private_rows,
                     )
                 ],
                 on_notice=lambda words: log.warning("store", words=words),
-                on_audit=self._news.hear_audit,
-                on_trouble=self._news.hear_trouble,
+                on_audit=self._store_events.on_audit,
+                on_trouble=self._store_events.on_trouble,
             )
             opened.callback(store.close)
-            store.faults.on_damage = self._news.hear_damage
+            store.faults.on_damage = self._store_events.on_damage
             identity, self.is_new_identity = open_identity(self.home, store)
             opened.pop_all()
         self.keyring = self.context.keyring = Keyring(identity, network_key)
         return store
 
-    def _hear_change(self, event: events.Event) -> None:
+    def _on_machine_event(self, event: events.Event) -> None:
         """Pass a change of clock or network to the core, and keep ``started_at`` correct."""
         if isinstance(event, events.ClockSet):
             now = read_clocks()
@@ -391,10 +391,8 @@ class Service:
         await load_proxy(self.context)
         await self._start_core(is_online)
         self.feed_limit = FeedLimit(self.context, self._ties_of)
-        self.rooms, self.friend_links = (
-            Rooms(self.context, self.http_client),
-            FriendLinks(self.context),
-        )
+        self.rooms = Rooms(self.context, self.http_client)
+        self.friend_links = FriendLinks(self.context)
         self.shell.guests = Guests(self.friend_links)
         if is_online:
             await self.feed_limit.start()

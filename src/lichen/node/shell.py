@@ -21,17 +21,17 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
 from lichen.node import limits
-from lichen.node.hub import Hub, tell_ingested
+from lichen.node.hub import Hub, notify_ingested
 from lichen.node.invites.guests import Guests
 from lichen.node.keyring import Keyring
 from lichen.node.logs import log
 from lichen.node.net.blobs import PeerBlobs
-from lichen.node.net.dialer import Dialling
+from lichen.node.net.dialer import Dialer
 from lichen.node.net.endpoints import TRANSPORTS
 from lichen.node.net.links import Handshakes, Link
 from lichen.node.net.relays import Relays
 from lichen.node.net.runs import Run, read_run
-from lichen.node.net.sender import Outgoing, Remote, Sending
+from lichen.node.net.sender import Remote, Sender
 from lichen.node.net.transports.transport import Transport
 from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.offline.copies import Copies
@@ -42,9 +42,6 @@ from lichen.store.ingest import IngestResult
 from lichen.store.local import SavedAddress
 from lichen.store.store import Store
 from lichen.wire.events import Command, MuxrpcEvent, SendItems
-
-__all__ = ["OWN_AT_ONCE", "Outgoing", "Remote", "Shell"]
-
 
 OWN_AT_ONCE = 10
 """Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
@@ -74,13 +71,11 @@ class Shell:
         self._connections: dict[Link, ConnectionId] = {}
         self._connection_last = 0
         self._timer: asyncio.TimerHandle | None = None
-        self._dialling = Dialling(
-            keyring, self, self.handshakes, self._dial_failed, self.transports
-        )
+        self._dialer = Dialer(keyring, self, self.handshakes, self._dial_failed, self.transports)
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
         self._all_lost: asyncio.Event | None = None
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
-        self._sending = Sending(self._remotes, self._read_run, self._readers, self.deliver)
+        self._sender = Sender(self._remotes, self._read_run, self._readers, self.deliver)
         self.relays = Relays(self)
         self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self._deliver_of_blob)
@@ -103,7 +98,7 @@ class Shell:
                     self._perform(effect)
         finally:
             self._is_handling = False
-        self._sending.flush()
+        self._sender.flush()
 
     def _deliver_of_blob(self, event: Event) -> None:
         self.deliver(event)
@@ -135,7 +130,7 @@ class Shell:
             if grown.feed == self.keyring.id:
                 self.on_own_messages(grown.first, grown.last)
                 if not is_public:
-                    self._look_for_secrets(grown.first, grown.last)
+                    self._find_private_contacts(grown.first, grown.last)
                 self.deliver(events.ReceiptsWanted())
         if any(contact.source == self.keyring.id for contact in result.contacts):
             self.on_own_contacts()
@@ -143,20 +138,20 @@ class Shell:
             self.hub.log_grew()
         # Let the live streams run first; notifying reads the messages again.
         peer = self._peer_of(connection)
-        self._loop.call_soon(tell_ingested, self.hub, self.store, result, peer)
+        self._loop.call_soon(notify_ingested, self.hub, self.store, result, peer)
 
-    def _look_for_secrets(self, first: int, last: int) -> None:
+    def _find_private_contacts(self, first: int, last: int) -> None:
         """Decrypt new own messages to find private follows and blocks."""
         contacts = secret_contacts(self.keyring, self.store.log, first, last)
         if last - first < OWN_AT_ONCE:
-            self._learn(partial(list, contacts))
+            self._report_contacts(partial(list, contacts))
             return
         future = self._readers.submit(list, contacts)
         future.add_done_callback(
-            lambda done: self._loop.call_soon_threadsafe(self._learn, done.result)
+            lambda done: self._loop.call_soon_threadsafe(self._report_contacts, done.result)
         )
 
-    def _learn(self, read: Callable[[], list[Contact]]) -> None:
+    def _report_contacts(self, read: Callable[[], list[Contact]]) -> None:
         """Report contacts that are in no view to the core."""
         try:
             contacts = read()
@@ -196,7 +191,7 @@ class Shell:
     def send_now(self, connection: ConnectionId, command: Command) -> None:
         """Send on a relayed call, after what the core has sent."""
         if connection in self._remotes:
-            self._sending.send(connection, command)
+            self._sender.send(connection, command)
             self.link_of(connection).flush()
 
     def remote_hosts(self) -> set[str]:
@@ -224,7 +219,7 @@ class Shell:
         """Close every connection with a goodbye, and wait for pending work."""
         if self.guests is not None:
             await self.guests.close()
-        self._dialling.stop()
+        self._dialer.stop()
         if self._timer is not None:
             self._timer.cancel()
         for remote in list(reversed(self._remotes.values())):  # tunnels before their rooms
@@ -298,7 +293,7 @@ class Shell:
     def lost(self, link: Link, reason: str) -> None:
         """Forget a socket."""
         self.handshakes.fail(link, reason)
-        self._sending.forget(link)
+        self._sender.forget(link)
         connection = self._connections.pop(link, None)
         if connection is not None:
             del self._remotes[connection]
@@ -313,9 +308,9 @@ class Shell:
     def _perform(self, effect: Effect) -> None:
         match effect:
             case effects.Send():
-                self._sending.send(effect.connection, effect.command)
+                self._sender.send(effect.connection, effect.command)
             case effects.SendMessages() | effects.ReadBlob() | effects.AwaitRoom():
-                self._sending.send(effect.connection, effect)
+                self._sender.send(effect.connection, effect)
             case effects.Ingest():
                 future = self.store.ingest(
                     effect.batch, source=effect.source, verifies_all=effect.verifies_all
@@ -326,13 +321,13 @@ class Shell:
                     self._timer.cancel()
                 self._timer = self._loop.call_at(effect.at, self.deliver, events.Woke())
             case effects.Dial():
-                self._dialling.begin(effect.address, effect.peer, self.restricted(effect.address))
+                self._dialer.begin(effect.address, effect.peer, self.restricted(effect.address))
             case effects.Reached():
                 self._settle(effect.peer, None)
             case effects.CallOpened() | effects.Relay():
                 self.relays.perform(effect)
             case effects.Notify():
-                self.hub.tell(**msgspec.structs.asdict(effect))
+                self.hub.notify(**msgspec.structs.asdict(effect))
             case effects.SaveClock():
                 self.store.local.save_clock(effect.peer, effect.clock)
             case effects.SaveReceipt():
@@ -350,9 +345,11 @@ class Shell:
             ):
                 self.blobs.perform(effect)
             case effects.Close() | effects.PauseReading() | effects.ResumeReading():
-                self._steer(effect)
+                self._control_link(effect)
 
-    def _steer(self, effect: effects.Close | effects.PauseReading | effects.ResumeReading) -> None:
+    def _control_link(
+        self, effect: effects.Close | effects.PauseReading | effects.ResumeReading
+    ) -> None:
         remote = self._remotes.get(effect.connection)
         if remote is None:
             return
@@ -369,7 +366,7 @@ class Shell:
     def _report_ingest(
         self, future: "Future[IngestResult]", connection: ConnectionId, count: int
     ) -> None:
-        def tell(done: "Future[IngestResult]") -> None:
+        def report(done: "Future[IngestResult]") -> None:
             try:
                 result = done.result()
             except StoreError as error:
@@ -377,11 +374,11 @@ class Shell:
             else:
                 self.ingested(result, connection)
 
-        future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(tell, done))
+        future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(report, done))
 
     def _dial_failed(self, address: str, peer: FeedId, reason: str) -> None:
         self.deliver(events.DialFailed(address, reason))
-        if not self._dialling.is_under_way(peer):  # at another address
+        if not self._dialer.is_dialling(peer):  # at another address
             self._settle(peer, reason)
 
     def _settle(self, peer: FeedId, reason: str | None) -> None:

@@ -11,7 +11,7 @@ import orjson
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.feed_limit import FeedLimit
 from lichen.node.replication import held_blobs
 from lichen.node.ties import Tie
@@ -81,7 +81,7 @@ class Storage:
     async def largest(self, count: int) -> list[FeedSize]:
         """Return the largest feeds. The first call of a run reads the whole log."""
         sizes = await self.limit.sizes(self._context.store.log.clock())
-        await self.limit.look(is_thorough=True)
+        await self.limit.check(is_thorough=True)
         return self._described(dict(nlargest(count, sizes.items(), key=lambda each: each[::-1])))
 
     async def preview(self, feed: FeedId) -> Removal:
@@ -115,11 +115,11 @@ class Storage:
         try:
             await asyncio.wrap_future(store.register.delete(feed, sequence))
         except StoreWriteFailed as error:
-            fault = store_fault(error.given_up())
+            converted = from_store_error(error.given_up())
             words = N_("The messages could not be removed: {reason}.", reason=error.reason)
-            raise ApiError(fault.slug, words, fault.hint) from error
+            raise ApiError(converted.slug, words, converted.hint) from error
         self._context.hub.log_grew()  # refresh open pages
-        await self.limit.look()
+        await self.limit.check()
         total, unused = store.log.file_bytes()
         if max(size, unused) >= COMPACT_SHARE * total:
             with suppress(ApiError):  # the feed is gone anyway; the result shows unused space
@@ -129,7 +129,7 @@ class Storage:
     async def compact(self) -> Space:
         """Return unused space to the file system. Raises ApiError."""
         before = self.disk_bytes()
-        with store_faults():
+        with store_errors():
             await asyncio.wrap_future(self._context.store.compact())
         return Space(before, self.disk_bytes(), self.unused_bytes())
 

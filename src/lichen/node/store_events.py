@@ -25,32 +25,32 @@ class StoreEvents:
         self._retrying: asyncio.TimerHandle | None = None
         # The callbacks for the store's threads.
         soon: Callable[..., Any] = self._loop.call_soon_threadsafe
-        self.hear_private_rows = partial(soon, self._look_at_groups)
-        self.hear_audit = partial(soon, self._tell_audit)
-        self.hear_damage = partial(soon, self._tell_damage)
-        self.hear_trouble = partial(soon, self._tell_trouble)
+        self.on_private_rows = partial(soon, self._refresh_groups)
+        self.on_audit = partial(soon, self._report_audit)
+        self.on_damage = partial(soon, self._report_damage)
+        self.on_trouble = partial(soon, self._report_trouble)
 
     def close(self) -> None:
         """Start no more work on the store, because the peer is closing."""
         self._is_closing = True
 
-    def _look_at_groups(self) -> None:
+    def _refresh_groups(self) -> None:
         if hasattr(self._context, "shell") and not self._is_closing:
-            self._memberships.written()
+            self._memberships.refresh()
 
-    def _tell_audit(self, news: AuditNews) -> None:
+    def _report_audit(self, news: AuditNews) -> None:
         if hasattr(self._context, "shell"):  # before that, the core will find it in the log
             self._context.shell.audited(news)
 
-    def _tell_damage(self, reason: str) -> None:
-        self._context.hub.tell("damaged", detail=phrase_of(reason))
+    def _report_damage(self, reason: str) -> None:
+        self._context.hub.notify("damaged", detail=phrase_of(reason))
 
-    def _tell_trouble(self, trouble: Trouble | None) -> None:
+    def _report_trouble(self, trouble: Trouble | None) -> None:
         """Notify once when writing fails and once when it works again; retry in between."""
         if trouble is None:
-            self._context.hub.tell("store-works")
+            self._context.hub.notify("store-works")
             return
-        self._context.hub.tell("store-failed", detail=StoreWriteFailed(trouble.reason).message)
+        self._context.hub.notify("store-failed", detail=StoreWriteFailed(trouble.reason).message)
         if self._retrying is None:
             self._retrying = self._loop.call_later(self._retry_s, self._try_writing)
 

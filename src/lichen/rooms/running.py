@@ -12,7 +12,7 @@ import msgspec
 
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings, load_identity, network_key_default, write_secret
 from lichen.node.keyring import Keyring
 from lichen.rooms import limits
@@ -61,7 +61,7 @@ def run_server(
     url = options.url and parse_url(options.url)
     with closing(open_book(home, kind, may_create=bool(url))) as book:
         run = _Run(kind, book, msgspec.structs.replace(options, url=url), changes, on_ready)
-        with store_faults():
+        with store_errors():
             if kind == ROOM:
                 asyncio.run(_run_room(run, home, settings))
             else:

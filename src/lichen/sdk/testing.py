@@ -32,9 +32,9 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip.events import PeerDismissed
 from lichen.node.app import App
+from lichen.node.apps import run_app_work
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
-from lichen.node.work import at_work
 from lichen.people.circle import BLOCKS
 from lichen.sdk.requests import Request, StreamRequest
 from lichen.store.log import Stored
@@ -178,7 +178,7 @@ class _Network:
             await service.open(is_online=True)
             self.opened.push_async_callback(service.close)
             await service.listen()
-            await self.opened.enter_async_context(at_work(service))
+            await self.opened.enter_async_context(run_app_work(service))
             web = await self.opened.enter_async_context(open_web(service, 0))
             self._services.append(service)
             running.append(RunningPeer(self, service, web))

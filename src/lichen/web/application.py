@@ -20,7 +20,7 @@ from starlette.types import ASGIApp
 
 from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.app import App
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, from_store_error
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload, Visit
 from lichen.store.errors import StoreError
 from lichen.store.saving import saving
@@ -407,11 +407,11 @@ def _noted(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     if isinstance(error, ApiError):
         return error
     visit.service.store.faults.note_fault(error)
-    return store_fault(error)
+    return from_store_error(error)
 
 
 def _fault_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
-    fault = store_fault(error) if isinstance(error, StoreError) else error
+    fault = from_store_error(error) if isinstance(error, StoreError) else error
     message, hint = fault.told(visit.words)
     data = {"message": message, "hint": hint, "typed": dict(visit.form)}
     return Shown("web/fault.html", data, STATUSES.get(fault.slug, 500))

@@ -10,7 +10,7 @@ from collections.abc import Collection
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.files import Facts, facts_of
+from lichen.node.attachments.files import FileInfo, file_info
 from lichen.node.page import OwnVisit
 from lichen.node.service import Service
 from lichen.web import limits
@@ -23,19 +23,19 @@ class Shelf:
     def __init__(self, service: Service) -> None:
         self._service = service
         self._loop = asyncio.get_running_loop()
-        self._known: OrderedDict[tuple[BlobId, str], Facts] = OrderedDict()
+        self._known: OrderedDict[tuple[BlobId, str], FileInfo] = OrderedDict()
 
     @property
     def limit(self) -> int:
         """Return the size limit for files, in MiB."""
         return self._service.settings.blob_limit
 
-    def find(self, blob: BlobId, unbox: str) -> Facts | None:
+    def find(self, blob: BlobId, unbox: str) -> FileInfo | None:
         """Return what a file is, None if it is not here."""
         blobs = self._service.blobs
         if blobs.size(blob) is None:
             return None
-        facts = self._known.get((blob, unbox)) or facts_of(blobs, blob, unbox)
+        facts = self._known.get((blob, unbox)) or file_info(blobs, blob, unbox)
         if facts is not None:
             self._known[blob, unbox] = facts
             if len(self._known) > limits.FILES_KNOWN_MAX:
@@ -62,7 +62,7 @@ async def watch_files(visit: OwnVisit) -> JsonValue:
     told: dict[str, JsonValue] = {}
     for mark in visit.query.get("of", "").split(",")[: limits.FILES_WATCHED_MAX]:
         try:
-            facts = await asyncio.to_thread(facts_of, visit.service.blobs, *read_mark(mark))
+            facts = await asyncio.to_thread(file_info, visit.service.blobs, *read_mark(mark))
         except ValueError:
             continue
         if facts is not None:

@@ -10,9 +10,8 @@ from hypothesis import strategies as st
 from PIL import ExifTags, Image, PngImagePlugin
 from sizes import sized
 
-from lichen.node.attachments import pictures
-from lichen.node.attachments.pictures import SIDE_PIXELS_MAX, prepare_face
-from lichen.node.attachments.scaler import shrink
+from lichen.node.attachments.pictures import prepare_face
+from lichen.node.attachments.scaler import SIDE_PIXELS_MAX, shrink
 from lichen.node.errors import ApiError
 
 SECRET = b"52.5200N-hidden"
@@ -64,10 +63,10 @@ def with_everything(kind: str) -> bytes:
 
 
 @pytest.mark.parametrize("kind", ["JPEG", "PNG", "WEBP", "GIF"])
-@pytest.mark.parametrize("has_gaps", [False, True])
-def test_nothing_but_the_picture_is_left(kind: str, has_gaps: bool) -> None:
+@pytest.mark.parametrize("has_alpha", [False, True])
+def test_nothing_but_the_picture_is_left(kind: str, has_alpha: bool) -> None:
     data = with_everything(kind)
-    if has_gaps and kind != "JPEG":
+    if has_alpha and kind != "JPEG":
         image = opened(data).convert("RGBA")
         image.putpixel((0, 0), (0, 0, 0, 0))
         data = saved(image, kind, **{name: image.info[name] for name in ("icc_profile", "comment")
@@ -112,7 +111,7 @@ def test_one_pixel_wide() -> None:
     assert opened(face_of(saved(halves(3000, 2), "PNG"))).size == (2, 2)
 
 
-def test_only_the_first_of_moving_pictures() -> None:
+def test_only_the_first_frame_of_an_animation() -> None:
     frames = [Image.new("P", (8, 8), number) for number in range(5)]
     data = saved(frames[0], "GIF", save_all=True, append_images=frames[1:])
     assert getattr(opened(face_of(data)), "n_frames", 1) == 1
@@ -133,7 +132,9 @@ def png_bomb(width: int, height: int) -> bytes:
 
 
 @pytest.mark.parametrize(("width", "height"), [(8_000, 8_000), (60_000, 60_000), (2**31 - 1, 1)])
-def test_a_trap_is_not_unpacked(width: int, height: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_decompression_bomb_is_not_decoded(
+    width: int, height: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def load(_image: Image.Image) -> None:
         raise AssertionError("it was unpacked")
 
@@ -158,7 +159,7 @@ def test_a_trap_is_not_unpacked(width: int, height: int, monkeypatch: pytest.Mon
         saved(halves(), "EPS"),
     ],
 )
-def test_what_is_no_picture_is_told_so(data: bytes) -> None:
+def test_what_is_no_picture_is_refused(data: bytes) -> None:
     with pytest.raises(ApiError, match="not a readable picture"):
         face_of(data)
 
@@ -173,7 +174,7 @@ SAMPLES = [with_everything(kind) for kind in ("JPEG", "PNG", "WEBP", "GIF")]
     st.lists(st.tuples(st.integers(0, 4000), st.integers(0, 255)), min_size=1, max_size=12),
     st.integers(0, 40),
 )
-def test_damaged_pictures_are_refused_in_words_or_shown(
+def test_damaged_pictures_are_refused_or_shown(
     sample: bytes, changes: list[tuple[int, int]], cut: int
 ) -> None:
     data = bytearray(sample[: len(sample) - cut])
@@ -183,4 +184,4 @@ def test_damaged_pictures_are_refused_in_words_or_shown(
         made = shrink(bytes(data))
     except Exception:  # noqa: BLE001 (any error only ends the scaler's process)
         return
-    assert opened(made).width <= pictures.SIDE_PIXELS_MAX
+    assert opened(made).width <= SIDE_PIXELS_MAX

@@ -77,7 +77,7 @@ def test_wide_colours_stay_what_they_are(kind: str) -> None:
         assert near(opened(face_of(saved(image, kind))).getpixel((20, 20)), stored)
 
 
-def test_wide_colours_with_gaps() -> None:
+def test_wide_colours_with_transparency() -> None:
     image = Image.new("RGBA", (40, 40), (234, 51, 35, 100))
     face = opened(shrink(saved(image, "PNG", icc_profile=display_p3())))
     assert near(face.getpixel((20, 20)), (255, 0, 0, 100))

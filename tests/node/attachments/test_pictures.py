@@ -92,7 +92,7 @@ def test_the_preview_in_a_tiff_is_no_page() -> None:
     assert opened(shrink_whole(data)).size == (40, 40)
 
 
-def test_gaps_stay_gaps_and_drawings_stay_exact() -> None:
+def test_transparency_is_preserved_and_drawings_stay_lossless() -> None:
     image = Image.new("RGBA", (30, 20), (200, 10, 10, 90))
     for kind in ("PNG", "WEBP"):
         made = opened(shrink_whole(saved(image, kind, lossless=True)))
@@ -114,7 +114,7 @@ def test_rare_formats_become_common_ones(kind: str) -> None:
 
 @pytest.mark.parametrize("kind", ["GIF", "WEBP", "PNG"])
 @pytest.mark.parametrize("mode", ["RGB", "RGBA"])
-def test_what_moves_goes_on_moving(kind: str, mode: str) -> None:
+def test_an_animation_stays_animated(kind: str, mode: str) -> None:
     first, *others = frames(6, mode)
     more = {"disposal": 2} if kind != "WEBP" else {}
     data = saved(
@@ -138,7 +138,7 @@ def test_what_moves_goes_on_moving(kind: str, mode: str) -> None:
     assert ball[1] < 90
 
 
-def test_a_long_film_is_made_smaller_until_it_fits(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_long_animation_is_made_smaller_until_it_fits(monkeypatch: pytest.MonkeyPatch) -> None:
     first, *others = [Image.effect_noise((400, 300), 90 + number) for number in range(5)]
     data = saved(first, "GIF", save_all=True, append_images=others, duration=40)
     monkeypatch.setattr(scaler, "BYTES_MAX", 60_000)

@@ -71,7 +71,7 @@ def test_pictures_asked_for_and_not_read(siege: BeginSiege, tmp_path: Path) -> N
     asyncio.run(run())
 
 
-def test_wants_without_end_come_to_nothing(siege: BeginSiege) -> None:
+def test_wants_without_end_are_ignored(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
             attacker = await under.befriend()

@@ -32,7 +32,7 @@ IMPOSSIBLE = {
 }
 
 
-def test_frames_that_cannot_be_end_the_connection(siege: BeginSiege) -> None:
+def test_frames_that_are_invalid_end_the_connection(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
             for name, (plain, reason) in IMPOSSIBLE.items():
@@ -88,7 +88,7 @@ def answer_count(attacker: Any) -> int:
     return sum(isinstance(event, AnswerReceived) for event in attacker.events)
 
 
-def test_longest_frame_comes_in_drops(siege: BeginSiege) -> None:
+def test_longest_frame_arrives_in_small_pieces(siege: BeginSiege) -> None:
     """Its bytes are buffered only once; then it is dropped as an item of no call."""
 
     async def run() -> None:

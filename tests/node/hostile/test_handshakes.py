@@ -55,7 +55,7 @@ def test_hanging_up_at_each_step(siege: BeginSiege) -> None:
     asyncio.run(run())
 
 
-def test_wrong_network_key_is_told_nothing(siege: BeginSiege) -> None:
+def test_wrong_network_key_gets_no_answer(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
             attacker = await under.attack(network_key=b"w" * 32)

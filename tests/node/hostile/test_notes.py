@@ -148,7 +148,7 @@ def test_ebt_opened_and_ended_without_end(siege: BeginSiege) -> None:
     asyncio.run(run())
 
 
-def test_wrong_versions_and_formats_are_refused_in_words(siege: BeginSiege) -> None:
+def test_wrong_versions_and_formats_are_refused_with_a_reason(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
             attacker = await under.befriend()

@@ -26,7 +26,7 @@ from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id, msg_id_from_bytes
-from lichen.node.attachments.files import facts_of, share_files
+from lichen.node.attachments.files import file_info, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.times import local_zone
@@ -185,7 +185,7 @@ def _image(peer: Peer, new: Details, was: Details) -> Content:
     link = new["image"]
     if not link:
         return {"link": was["image"], "remove": True}  # the schema demands a link
-    facts = facts_of(peer.blobs, link) if is_blob_id(link) else None
+    facts = file_info(peer.blobs, link) if is_blob_id(link) else None
     if facts is None and link == was["image"]:  # it has not arrived, and is described anew
         return {"link": link, "name": new["imageName"]}
     if facts is None or not facts.type.startswith("image/"):

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from lichen.node.errors import ApiError
-from lichen.node.processes import CPU_S_MAX, OUTPUT_BYTES_MAX, Ended, run_limited
+from lichen.node.processes import CPU_S_MAX, OUTPUT_BYTES_MAX, ProcessResult, run_limited
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -38,7 +38,7 @@ async def run_git(
     environment: Mapping[str, str] | None = None,
     cpu_s: int = CPU_S_MAX,
     output_bytes: int = OUTPUT_BYTES_MAX,
-) -> Ended:
+) -> ProcessResult:
     """Run git on the repository at ``path``, with bytes or a file as its input."""
     variables = {"PATH": os.environ.get("PATH", os.defpath), **_ENVIRONMENT, **(environment or {})}
     command = ["/usr/bin/env", "-i", *(f"{name}={value}" for name, value in variables.items())]
@@ -69,7 +69,7 @@ async def read_git(
     return ended.output
 
 
-def complaint_of(ended: Ended) -> str:
+def complaint_of(ended: ProcessResult) -> str:
     """Return what git said of a fault, as one harmless line."""
     return clean_line(ended.errors.decode("utf-8", "replace"), ERROR_CHARACTERS_MAX)
 

@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Call, answer
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, from_store_error
 from lichen.node.logs import log
 from lichen.node.peer import Peer
 from lichen.store.errors import StoreError
@@ -86,7 +86,7 @@ class Hold:
         try:
             self.stored = await self._sign()
         except (ApiError, StoreError) as error:
-            self.fault = store_fault(error) if isinstance(error, StoreError) else error
+            self.fault = from_store_error(error) if isinstance(error, StoreError) else error
             log.warning("held-post-failed", reason=self.fault.slug)
         except Exception:
             self.fault = ApiError("invalid", N_("This is a bug in Lichen."))

@@ -27,9 +27,17 @@ from lichen.feed.boxes.links import UnboxLink, encode_unbox_link, parse_unbox_li
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
 from lichen.feed.refs import KEY_PATTERN, is_blob_id
-from lichen.node.attachments.kinds import FIRST_BYTES, OTHER, PDF, is_picture, is_tall, media_type
-from lichen.node.attachments.pictures import prepare_pages, refuse_unshown
-from lichen.node.attachments.recordings import has_location, is_container
+from lichen.node.attachments.kinds import (
+    FIRST_BYTES,
+    OTHER,
+    PDF,
+    has_location,
+    is_container,
+    is_picture,
+    is_tall,
+    media_type,
+)
+from lichen.node.attachments.pictures import prepare_pages, refuse_unsupported
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
 from lichen.node.page import Upload, Visit
@@ -57,7 +65,7 @@ _ENTITY = re.compile(r"&(?=#?\w+;)")
 _UNDESCRIBED = re.compile(rf"!\[\]\((&{KEY_PATTERN}\.sha256(?:\?unbox=[^)\s]+)?)\)")
 
 
-class Facts(msgspec.Struct, frozen=True):
+class FileInfo(msgspec.Struct, frozen=True):
     """The media type of a stored file, detected from its bytes, and its size."""
 
     type: str
@@ -66,7 +74,7 @@ class Facts(msgspec.Struct, frozen=True):
     has_location: bool = False
 
 
-class Attached(msgspec.Struct, frozen=True):
+class Attachment(msgspec.Struct, frozen=True):
     """A stored attachment. The ``link`` of a private one contains its key."""
 
     link: str
@@ -85,12 +93,12 @@ class Attached(msgspec.Struct, frozen=True):
         kind = self.type.partition("/")[0]
         if kind == "image":
             return f"![{label_of(description, DESCRIPTION_CHARACTERS_MAX)}]({self.link})"
-        said = clean_line(description, DESCRIPTION_CHARACTERS_MAX).removesuffix(self.name).rstrip()
-        label = _escaped(f"{said} - {self.name}" if said else self.name)
+        typed = clean_line(description, DESCRIPTION_CHARACTERS_MAX).removesuffix(self.name).rstrip()
+        label = _escaped(f"{typed} - {self.name}" if typed else self.name)
         return f"![{kind}:{label}]({self.link})" if kind in _PLAYED else f"[{label}]({self.link})"
 
 
-class Written(msgspec.Struct, frozen=True):
+class FormText(msgspec.Struct, frozen=True):
     """The text of a form, with links to the files that were uploaded with it."""
 
     text: str
@@ -100,7 +108,7 @@ class Written(msgspec.Struct, frozen=True):
     """The links of the uploaded recordings that contain location data."""
 
 
-async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
+async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
     """Store an uploaded file for a message that is not published yet. Raises ApiError.
 
     A picture is scaled down and loses its metadata, such as location and camera. A scan of several
@@ -109,7 +117,7 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
     data, name = upload.data, shown_name(upload.name)
     if not data:
         raise ApiError("usage", N_("The file {name} is empty.", name=name))
-    refuse_unshown(data)
+    refuse_unsupported(data)
     if is_picture(data):
         data = await prepare_pages(data)
         name = f"{PurePath(name).stem}.pdf" if media_type(data) == PDF else name
@@ -132,30 +140,30 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
         link = encode_unbox_link(UnboxLink(blob, key))
     else:
         link = await peer.blobs.add(data, is_shared=False)
-    return Attached(link, name, media_type(data), len(data), has_location(data))
+    return Attachment(link, name, media_type(data), len(data), has_location(data))
 
 
-async def attach_path(peer: Peer, path: Path, *, is_private: bool) -> Attached:
+async def attach_path(peer: Peer, path: Path, *, is_private: bool) -> Attachment:
     """Like ``attach``, for a local file. Raises ApiError, also if it cannot be read."""
     data = await read_file(path, FILE_BYTES_MAX)
     return await attach(peer, Upload(path.name, data), is_private=is_private)
 
 
-async def attach_files(visit: Visit, *, is_private: bool) -> Written:
+async def attach_files(visit: Visit, *, is_private: bool) -> FormText:
     """Store the uploads of a form, and return its text with their links and descriptions.
 
     Raises ApiError if a file is refused.
     """
-    text = await text_in(visit)
+    text = await form_text(visit)
     files = [upload for name, upload in visit.uploads.items() if name.partition(" ")[0] == FIELD]
     attached = [await attach(visit.peer, upload, is_private=is_private) for upload in files]
     located = tuple(each.link for each in attached if each.has_location)
-    return Written(
+    return FormText(
         with_links(text, [each.markdown() for each in attached]), bool(attached), located
     )
 
 
-async def text_in(visit: Visit) -> str:
+async def form_text(visit: Visit) -> str:
     """Return a form's text with picture descriptions, and emoji if it has an ``emoji`` field."""
     text = describe(visit.form.get("text", ""), visit.form)
     if "emoji" in visit.form and ":" in text:
@@ -171,9 +179,9 @@ def with_links(text: str, links: Sequence[str]) -> str:
 
 def describe(text: str, form: Mapping[str, str]) -> str:
     """Fill in the missing picture descriptions of a text from the fields of a form."""
-    for field, said in form.items():
+    for field, typed in form.items():
         link = field.removeprefix(DESCRIBES)
-        label = label_of(said, DESCRIPTION_CHARACTERS_MAX)
+        label = label_of(typed, DESCRIPTION_CHARACTERS_MAX)
         if link != field and label and _blob_in(link) is not None:
             text = text.replace(f"![]({link})", f"![{label}]({link})")
     return text
@@ -204,16 +212,16 @@ def file_mentions(blobs: PeerBlobs, text: str) -> list[JsonValue]:
     found: dict[tuple[str, str], JsonValue] = {}
     for link in file_links(text):
         blob, unbox = BlobId(link.target.to), link.target.unbox
-        facts = facts_of(blobs, blob, unbox)
+        info = file_info(blobs, blob, unbox)
         mention: dict[str, JsonValue] = {"link": blob}
         if unbox:
             mention["query"] = {"unbox": f"{unbox}.boxs"}
         name = link.label
         for kind in _PLAYED:
             name = name.removeprefix(f"{kind}:")
-        mention["name"] = name or (facts.type.partition("/")[0] if facts else "file")
-        if facts is not None:
-            mention |= {"type": facts.type, "size": facts.size}
+        mention["name"] = name or (info.type.partition("/")[0] if info else "file")
+        if info is not None:
+            mention |= {"type": info.type, "size": info.size}
         found.setdefault((blob, unbox), mention)
     return list(found.values())
 
@@ -224,7 +232,7 @@ def share_files(blobs: PeerBlobs, text: str) -> None:
         blobs.share(blob)
 
 
-def facts_of(blobs: PeerBlobs, blob: BlobId, unbox: str = "") -> Facts | None:
+def file_info(blobs: PeerBlobs, blob: BlobId, unbox: str = "") -> FileInfo | None:
     """Return the type and size of a stored file, or None if it is missing.
 
     ``unbox`` is the base64 key of an encrypted blob; a wrong one gives a generic type. Thread-safe.
@@ -234,14 +242,14 @@ def facts_of(blobs: PeerBlobs, blob: BlobId, unbox: str = "") -> Facts | None:
         return None
     link = parse_unbox_link(f"{blob}?unbox={unbox}") if unbox else None
     if unbox and link is None:
-        return Facts(OTHER, size)
+        return FileInfo(OTHER, size)
     data = blobs.beginning(blob, FIRST_BOX_BYTES if link else FIRST_BYTES) or b""
     data = (unbox_beginning(data, link.key) or b"") if link else data
     if is_container(data):
         whole = blobs.beginning(blob, size) or b""
         data = (unbox_blob(whole, link.key) or b"") if link else whole
     size = plain_size(size) if link else size
-    return Facts(media_type(data), size, is_tall(data), has_location(data))
+    return FileInfo(media_type(data), size, is_tall(data), has_location(data))
 
 
 def open_file(data: bytes, blob: BlobId, unbox: str) -> bytes | None:

@@ -2,12 +2,14 @@
 
 Browsers show pictures, audio and video; everything else is a download. SVG is not treated as a
 picture, because it can contain scripts.
+
+MP4, QuickTime and 3GP consist of boxes, each with a size and a name (ISO/IEC 14496-12). The box
+``moov`` describes the recording and often comes last. Matroska lists its codecs near the start.
 """
 
+import re
 import struct
 from contextlib import suppress
-
-from lichen.node.attachments.recordings import MATROSKA, is_sound_only
 
 OTHER = "application/octet-stream"
 PDF = "application/pdf"
@@ -20,7 +22,7 @@ TALL_PIXELS_MIN = 640
 RARELY_PLAYED = frozenset({"audio/amr", "audio/3gpp", "audio/aiff", "audio/x-caf"})
 """Audio types that only some browsers play."""
 
-_MARKS = (
+_SIGNATURES = (
     (b"\x89PNG\r\n\x1a\n", 0, "image/png"),
     (b"\xff\xd8\xff", 0, "image/jpeg"),
     (b"GIF8", 0, "image/gif"),
@@ -49,7 +51,7 @@ _BRANDS = {
 """Media types by ``ftyp`` brand. Other brands are classified by their tracks."""
 HEIF_BRANDS = frozenset({b"heic", b"heix", b"heim", b"heis", b"hevc", b"hevx", b"mif1", b"msf1"})
 """The brands of HEIC, which phones produce and browsers do not show."""
-_UNSHOWN = (
+_UNSUPPORTED = (
     (b"\xff\x0a", "JPEG XL"),
     (b"\0\0\0\x0cJXL ", "JPEG XL"),
     (b"\0\0\0\x0cjP  ", "JPEG 2000"),
@@ -58,11 +60,27 @@ _UNSHOWN = (
 _TIFF = (b"II*\0", b"MM\0*", b"II+\0", b"MM\0+")
 _JPEG_FRAMES = frozenset(b"\xc0\xc1\xc2")
 
+BOXES_MAX = 1000
+"""Top-level boxes to inspect; ``moov`` is among the first few, or follows the samples."""
+MATROSKA = b"\x1aE\xdf\xa3"
+
+_FIRST_BOXES = frozenset({b"ftyp", b"moov", b"mdat", b"wide"})
+_METADATA_BOXES = frozenset({b"moov", b"meta", b"udta", b"uuid"})
+_HANDLER = re.compile(rb"hdlr.{8}(vide|soun)", re.DOTALL)
+_CODEC = re.compile(rb"([AV])_(?:VP[89]|AV1|[A-Z]{3})")
+_TRACKS = {b"vide": "video", b"V": "video", b"soun": "audio", b"A": "audio"}
+_LOCATION_IN_BOXES = re.compile(
+    rb"\xa9xyz|\0\0..loci|location\.ISO6709|mdtalocation|GPSLatitude"
+    rb"|\0\0..(?:gpmd|camm|gps )",  # the tracks of action cameras and dashboard cameras
+    re.DOTALL,
+)
+_LOCATION_IN_MATROSKA = re.compile(rb"\x45\xa3.{1,8}[A-Z_.]{0,30}LOCATION", re.DOTALL)
+
 
 def media_type(data: bytes) -> str:
     """Return the media type of a file from its first bytes."""
-    for mark, place, kind in _MARKS:
-        if data[place : place + len(mark)] == mark:
+    for signature, offset, kind in _SIGNATURES:
+        if data[offset : offset + len(signature)] == signature:
             return kind
     if data[4:8] == b"ftyp":
         return _type_of_boxes(data)
@@ -110,13 +128,50 @@ def is_picture(data: bytes) -> bool:
     return media_type(data).startswith("image/") or is_bmp or data.startswith(_TIFF)
 
 
-def unshown_format(data: bytes) -> str:
+def unsupported_format(data: bytes) -> str:
     """Return the name of a picture format that neither Pillow nor browsers read, else ""."""
     if data[4:8] == b"ftyp" and data[8:12] in HEIF_BRANDS:
         return "HEIC"
-    return next((name for mark, name in _UNSHOWN if data.startswith(mark)), "")
+    return next((name for signature, name in _UNSUPPORTED if data.startswith(signature)), "")
 
 
 def is_shown(kind: str) -> bool:
     """Return whether browsers show or play a media type inline."""
     return kind.partition("/")[0] in {"image", "audio", "video"}
+
+
+def is_container(data: bytes) -> bool:
+    """Return whether a file is a container, whose inspection needs all of its bytes."""
+    return data[4:8] in _FIRST_BOXES or data.startswith(MATROSKA)
+
+
+def is_sound_only(data: bytes) -> bool:
+    """Return whether a container has an audio track and no video track."""
+    if data.startswith(MATROSKA):
+        found = _CODEC.findall(data, 0, 4096)
+    else:
+        found = _HANDLER.findall(_metadata(data))
+    return {_TRACKS[each] for each in found} == {"audio"}
+
+
+def has_location(data: bytes) -> bool:
+    """Return whether a recording contains location data."""
+    if data.startswith(MATROSKA):
+        return _LOCATION_IN_MATROSKA.search(data) is not None
+    return is_container(data) and _LOCATION_IN_BOXES.search(_metadata(data)) is not None
+
+
+def _metadata(data: bytes) -> bytes:
+    """Return the metadata boxes of a recording. Its samples could match any pattern by chance."""
+    found, start = [], 0
+    for _ in range(BOXES_MAX):
+        size = int.from_bytes(data[start : start + 4])
+        if size == 1:  # a 64-bit size follows the name
+            size = int.from_bytes(data[start + 8 : start + 16])
+        end = start + size if size >= 8 else len(data)
+        if data[start + 4 : start + 8] in _METADATA_BOXES:
+            found.append(data[start:end])
+        if end >= len(data):
+            break
+        start = end
+    return b"".join(found)

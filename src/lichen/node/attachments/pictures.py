@@ -6,13 +6,11 @@ are kept. The work runs in a separate process.
 
 import sys
 
-from lichen.node.attachments.kinds import PDF, media_type, unshown_format
-from lichen.node.attachments.scaler import SIDE_PIXELS_MAX, TOO_LARGE
+from lichen.node.attachments.kinds import PDF, media_type, unsupported_format
+from lichen.node.attachments.scaler import TOO_LARGE
 from lichen.node.errors import ApiError
 from lichen.node.processes import run_limited
 from lichen.words import N_
-
-__all__ = ["SIDE_PIXELS_MAX", "prepare_face", "prepare_pages", "prepare_picture"]
 
 COMMAND = (sys.executable, "-m", "lichen.node.attachments.scaler")
 
@@ -24,14 +22,14 @@ async def prepare_face(data: bytes) -> bytes:
 
 async def prepare_picture(data: bytes) -> bytes:
     """Return a picture scaled down for a message. Raises ApiError if it cannot be read."""
-    made = await prepare_pages(data)
-    if media_type(made) == PDF:
+    result = await prepare_pages(data)
+    if media_type(result) == PDF:
         raise ApiError(
             "usage",
             N_("This file has several pages, and only one picture fits here."),
             N_("Export it as JPEG or PNG, and choose that."),
         )
-    return made
+    return result
 
 
 async def prepare_pages(data: bytes) -> bytes:
@@ -39,27 +37,27 @@ async def prepare_pages(data: bytes) -> bytes:
     return await _prepare(data, "picture")
 
 
-async def _prepare(data: bytes, way: str) -> bytes:
-    refuse_unshown(data)
-    made = await run_limited((*COMMAND, way), data=data)
+async def _prepare(data: bytes, kind: str) -> bytes:
+    refuse_unsupported(data)
+    result = await run_limited((*COMMAND, kind), data=data)
     # A process that hit a limit had a picture that takes too much memory or time.
-    if made.code in {None, TOO_LARGE}:
+    if result.code in {None, TOO_LARGE}:
         raise ApiError("usage", N_("This picture is too large."), N_("Make it smaller first."))
-    if made.code != 0:
+    if result.code != 0:
         raise ApiError(
             "usage",
             N_("This file is not a readable picture."),
             N_("Use a JPEG, PNG, WebP or GIF."),
         )
-    return made.output
+    return result.output
 
 
-def refuse_unshown(data: bytes) -> None:
+def refuse_unsupported(data: bytes) -> None:
     """Raise ApiError for a picture in a format that browsers do not show.
 
     Attaching it as an ordinary file would publish its location and time.
     """
-    name = unshown_format(data)
+    name = unsupported_format(data)
     if name == "HEIC":
         raise ApiError(
             "usage",

@@ -30,9 +30,9 @@ WEBP_PIXELS_MAX: Final = 16_383
 """The longest side that the format allows."""
 PAGE_INCHES: Final = 8.27
 """The width of A4, for the pages of a PDF."""
-MOVING_PIXELS_MAX: Final = 1000
+ANIMATION_PIXELS_MAX: Final = 1000
 """The longer side of an animation."""
-MOVING_UNPACKED_MAX: Final = 100_000_000
+ANIMATION_AREA_MAX: Final = 100_000_000
 """The pixels of all frames together, which are in memory at once at 4 bytes each."""
 PIXELS_MAX: Final = 300_000_000
 """For a photograph that can be decoded at a reduced size; phones produce up to 200 million."""
@@ -45,7 +45,7 @@ BYTES_MAX: Final = 5_000_000
 QUALITY: Final = 85
 KINDS: Final = ("PNG", "JPEG", "GIF", "WEBP", "AVIF")
 MORE_KINDS: Final = (*KINDS, "BMP", "TIFF")
-MOVING_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
+ANIMATED_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
 FRAME_MS: Final = 100
 """The duration of a frame that specifies none, as in browsers."""
 TOO_LARGE: Final = 3
@@ -67,9 +67,9 @@ def shrink(data: bytes) -> bytes:
 
     Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
     with Image.open(BytesIO(data), formats=KINDS) as opened:
-        image = _unpack(opened, SIDE_PIXELS_MAX)
+        image = _decode(opened, SIDE_PIXELS_MAX)
         side = min(*opened.size, SIDE_PIXELS_MAX)
-        square = _made_plain(ImageOps.fit(image, (side, side)), opened)
+        square = _strip(ImageOps.fit(image, (side, side)), opened)
     return _save(square, "PNG" if square.mode == "RGBA" else "JPEG", optimize=True)
 
 
@@ -82,31 +82,31 @@ def shrink_whole(data: bytes) -> bytes:
 
     Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
     with Image.open(BytesIO(data), formats=MORE_KINDS) as opened:
-        if opened.format in MOVING_KINDS and getattr(opened, "n_frames", 1) > 1:
-            return _shrink_moving(opened)
+        if opened.format in ANIMATED_KINDS and getattr(opened, "n_frames", 1) > 1:
+            return _shrink_animation(opened)
         if opened.format == "TIFF" and len(pages := _pages_of(opened)) > 1:
             return _as_pdf(opened, pages)
-        small = _made_small(opened)
+        small = _scale_frame(opened)
         is_drawn = opened.format not in {"JPEG", "MPO"}
-    while len(made := _pack(small, is_drawn=is_drawn)) > BYTES_MAX:
-        small = _scaled(small, 0.9 * (BYTES_MAX / len(made)) ** 0.5)
-    return made
+    while len(result := _encode(small, is_drawn=is_drawn)) > BYTES_MAX:
+        small = _scaled(small, 0.9 * (BYTES_MAX / len(result)) ** 0.5)
+    return result
 
 
-def _made_small(opened: "Image.Image") -> "Image.Image":
+def _scale_frame(opened: "Image.Image") -> "Image.Image":
     """Return the current frame scaled and stripped. A long picture stays wide enough to read."""
-    image = _unpack(opened, PICTURE_PIXELS_MAX)
+    image = _decode(opened, PICTURE_PIXELS_MAX)
     short, long = sorted(image.size)
-    is_tall = (image.height == long) != _is_turned(opened)
+    is_tall = (image.height == long) != _is_rotated(opened)
     if long > short * (TALL_RATIO_MIN if is_tall else WIDE_RATIO_MIN):
         by_area = (LONG_AREA_MAX / (short * long)) ** 0.5
         scale = min(PICTURE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, by_area)
     else:
         scale = PICTURE_PIXELS_MAX / long
-    return _made_plain(_scaled(image, min(scale, 1)), opened)
+    return _strip(_scaled(image, min(scale, 1)), opened)
 
 
-def _is_turned(opened: "Image.Image") -> bool:
+def _is_rotated(opened: "Image.Image") -> bool:
     """Return whether a picture is stored rotated by a quarter turn."""
     with suppress(Exception):  # damaged metadata does not matter
         return opened.getexif().get(_ORIENTATION) in {5, 6, 7, 8}
@@ -117,15 +117,15 @@ def _scaled(image: "Image.Image", scale: float) -> "Image.Image":
     return image.resize((max(round(image.width * scale), 1), max(round(image.height * scale), 1)))
 
 
-def _pack(small: "Image.Image", *, is_drawn: bool) -> bytes:
-    has_gaps = small.mode == "RGBA" and small.getchannel("A").getextrema()[0] != 255
-    if has_gaps and max(small.size) > WEBP_PIXELS_MAX:
+def _encode(small: "Image.Image", *, is_drawn: bool) -> bytes:
+    has_alpha = small.mode == "RGBA" and small.getchannel("A").getextrema()[0] != 255
+    if has_alpha and max(small.size) > WEBP_PIXELS_MAX:
         return _save(small, "PNG")
     if is_drawn:
-        exact = _save(small if has_gaps else small.convert("RGB"), "PNG")
+        exact = _save(small if has_alpha else small.convert("RGB"), "PNG")
         if len(exact) <= DRAWN_BYTES_MAX:
             return exact
-    if has_gaps:
+    if has_alpha:
         return _save(small, "WEBP", quality=QUALITY)
     return _save(small.convert("RGB"), "JPEG", quality=QUALITY, optimize=True)
 
@@ -163,11 +163,11 @@ def _as_page(opened: "Image.Image") -> "Image.Image":
     if opened.mode == "1" and opened.width * opened.height <= UNPACKED_PIXELS_MAX:
         # Black and white is smaller in full size than scaled down to grey.
         return Image.frombytes("1", opened.size, opened.tobytes())
-    small = _made_small(opened).convert("RGBA")
+    small = _scale_frame(opened).convert("RGBA")
     return Image.alpha_composite(Image.new("RGBA", small.size, "white"), small).convert("RGB")
 
 
-def _shrink_moving(opened: "Image.Image") -> bytes:
+def _shrink_animation(opened: "Image.Image") -> bytes:
     """Return an animation with all its frames scaled down."""
     from PIL import ImageOps, ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
 
@@ -175,7 +175,7 @@ def _shrink_moving(opened: "Image.Image") -> bytes:
     if opened.width * opened.height > UNPACKED_PIXELS_MAX:
         raise PictureTooLargeError
     side = min(
-        MOVING_PIXELS_MAX, max(opened.size), int((MOVING_UNPACKED_MAX / frames_count) ** 0.5)
+        ANIMATION_PIXELS_MAX, max(opened.size), int((ANIMATION_AREA_MAX / frames_count) ** 0.5)
     )
     if side < 1:
         raise PictureTooLargeError
@@ -189,17 +189,17 @@ def _shrink_moving(opened: "Image.Image") -> bytes:
     # A GIF without a loop count plays once; 0 means forever in all formats.
     times = opened.info.get("loop", 1 if opened.format == "GIF" else 0)
     while True:
-        made = _save(
+        result = _save(
             frames[0], "WEBP", save_all=True, append_images=frames[1:], duration=durations,
             loop=times, quality=QUALITY, method=2, allow_mixed=True,
         )  # fmt: skip
-        if len(made) <= BYTES_MAX or side < SIDE_PIXELS_MAX // 4:
-            return made
+        if len(result) <= BYTES_MAX or side < SIDE_PIXELS_MAX // 4:
+            return result
         side //= 2
         frames = [ImageOps.contain(frame, (side, side)) for frame in frames]
 
 
-def _unpack(opened: "Image.Image", side: int) -> "Image.Image":
+def _decode(opened: "Image.Image", side: int) -> "Image.Image":
     """Decode a picture into a mode that can be scaled, if it fits the memory limits."""
     pixels = opened.width * opened.height
     # A JPEG can be decoded at an eighth of its size, unless it is progressive.
@@ -207,16 +207,16 @@ def _unpack(opened: "Image.Image", side: int) -> "Image.Image":
     unpacked = pixels if "progressive" in opened.info else opened.width * opened.height
     if pixels > PIXELS_MAX or unpacked > UNPACKED_PIXELS_MAX:
         raise PictureTooLargeError
-    has_gaps = opened.has_transparency_data
+    has_alpha = opened.has_transparency_data
     image = opened
     if image.mode.startswith("I;16"):
         image = image.point(lambda value: value / 256).convert("L")
-    if image.mode not in ({"RGBA"} if has_gaps else {"L", "RGB", "CMYK"}):
-        image = image.convert("RGBA" if has_gaps else "RGB")
+    if image.mode not in ({"RGBA"} if has_alpha else {"L", "RGB", "CMYK"}):
+        image = image.convert("RGBA" if has_alpha else "RGB")
     return image
 
 
-def _made_plain(image: "Image.Image", opened: "Image.Image") -> "Image.Image":
+def _strip(image: "Image.Image", opened: "Image.Image") -> "Image.Image":
     """Return a scaled picture upright, in sRGB and without metadata."""
     from PIL import ImageOps  # noqa: PLC0415 (slow, and rarely needed)
 

@@ -47,7 +47,7 @@ _FLAWS = {
 }
 
 
-def flaw_fault(flaw: Flaw) -> ApiError:
+def flaw_error(flaw: Flaw) -> ApiError:
     """Return the error for a text that is not a usable invite."""
     return ApiError(*_FLAWS[flaw])
 
@@ -64,7 +64,7 @@ def unreachable(error: OSError, hint: str) -> ApiError:
 
 
 @contextmanager
-def asking_room(hint: str) -> Iterator[None]:
+def room_errors(hint: str) -> Iterator[None]:
     """Re-raise the errors of a call to a room as ApiError; ``hint`` is used for a refusal."""
     try:
         yield

@@ -15,7 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.message import FeedId
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.values import to_json
 from lichen.people.circle import BLOCKS, FOLLOWS
 from lichen.store.errors import NotSaved, StoreError
@@ -38,7 +38,7 @@ REFUSALS = {
 """The errors sent to a guest; the last is the text of ssb-invite."""
 
 
-class GivenLink(msgspec.Struct, frozen=True):
+class IssuedLink(msgspec.Struct, frozen=True):
     """An issued link, identified by the key of its seed. Times are Unix times in seconds."""
 
     id: FeedId
@@ -59,7 +59,7 @@ class GivenLink(msgspec.Struct, frozen=True):
         # A link created while the clock was far ahead must not stay open for years.
         return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
 
-    def after_use(self, feed: FeedId) -> "GivenLink":
+    def after_use(self, feed: FeedId) -> "IssuedLink":
         """Return the link after one more person has used it."""
         left = self.uses_left - 1
         link = self.link if left > 0 else ""
@@ -71,9 +71,9 @@ class FriendLinks:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self.given: dict[FeedId, GivenLink] = {}
+        self.given: dict[FeedId, IssuedLink] = {}
         with suppress(msgspec.ValidationError):  # never set
-            saved = msgspec.convert(context.store.local.setting(SETTING), list[GivenLink])
+            saved = msgspec.convert(context.store.local.setting(SETTING), list[IssuedLink])
             self.given = {each.id: each for each in saved}
 
     async def make(
@@ -85,7 +85,7 @@ class FriendLinks:
         name: str,
         note: str,
         days: int,
-    ) -> GivenLink:
+    ) -> IssuedLink:
         """Create a link that leads to this peer at an address."""
         own, seed = PeerAddress(address, self._context.keyring.id), os.urandom(32)
         text = encode_friend_link(FriendLink(own, seed, room, room_invite, name, note))
@@ -93,7 +93,7 @@ class FriendLinks:
             raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
         return await self.add(seed, text, note, days)
 
-    async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> GivenLink:
+    async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> IssuedLink:
         """Register an invite; ``text`` is the link or code that contains its seed."""
         now_s = time.time()
         closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
@@ -102,7 +102,7 @@ class FriendLinks:
         for key in closed[:-CLOSED_LINKS_MAX]:
             del self.given[key]
         key = self._context.keyring.for_invite(seed).id
-        given = self.given[key] = GivenLink(
+        given = self.given[key] = IssuedLink(
             key, text, note, now_s, now_s + days * DAY_S, None, uses
         )
         try:
@@ -111,21 +111,21 @@ class FriendLinks:
             del self.given[key]
             with suppress(NotSaved):
                 await self._save()
-            raise store_fault(error.given_up()) from error
+            raise from_store_error(error.given_up()) from error
         return given
 
-    def find(self, beginning: str) -> GivenLink:
+    def find(self, prefix: str) -> IssuedLink:
         """Return a link by a prefix of its id."""
-        beginning = f"@{beginning.removeprefix('@').removesuffix('…')}"
-        found = [each for each in self.given.values() if each.id.startswith(beginning)]
+        prefix = f"@{prefix.removeprefix('@').removesuffix('…')}"
+        found = [each for each in self.given.values() if each.id.startswith(prefix)]
         if len(found) != 1:
             hint = N_("lichen invite list shows your links.")
             raise ApiError("not-found", N_("No single link has this id."), hint)
         return found[0]
 
-    async def revoke(self, given: GivenLink) -> GivenLink:
+    async def revoke(self, given: IssuedLink) -> IssuedLink:
         """Revoke a link."""
-        return await self._keep(msgspec.structs.replace(given, link=""))
+        return await self._update(msgspec.structs.replace(given, link=""))
 
     def expects(self, key: FeedId) -> bool:
         """Return whether a key belongs to a link."""
@@ -144,20 +144,20 @@ class FriendLinks:
                 raise ApiError("refused", REFUSALS["revoked"])
             follow: JsonValue = {"type": "contact", "contact": feed, "following": True}
             try:
-                await self._keep(given if is_again else given.after_use(feed))
+                await self._update(given if is_again else given.after_use(feed))
                 if relation != FOLLOWS:
                     await context.publish([follow])
             except (ApiError, StoreError) as error:  # their texts are only for the owner
                 raise ApiError("failed", REFUSALS["failed"]) from error
         return b"true"
 
-    async def _keep(self, given: GivenLink) -> GivenLink:
+    async def _update(self, given: IssuedLink) -> IssuedLink:
         self.given[given.id] = given
-        with store_faults():
+        with store_errors():
             await self._save()
         return given
 
     async def _save(self) -> None:
         value, local = to_json([*self.given.values()]), self._context.store.local
         await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
-        self._context.hub.tell("invite")
+        self._context.hub.notify("invite")

@@ -12,7 +12,7 @@ from lichen.node.errors import ApiError
 from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, quoted, unreachable
 from lichen.node.invites.friend_links import REFUSALS
 from lichen.node.invites.guests import INVITE_USE
-from lichen.node.net.dialer import Dialling
+from lichen.node.net.dialer import Dialer
 from lichen.node.net.links import Handshakes, Link, LinkOwner
 from lichen.wire.events import CallEnded, CallKind, MuxrpcEvent, OpenCall
 from lichen.wire.packets import missing_method
@@ -35,7 +35,7 @@ class _Guest(LinkOwner):
     def __init__(self, own: FeedId) -> None:
         self._args = orjson.dumps([{"feed": own}])
         self.link: Link | None = None
-        self.heard: asyncio.Queue[MuxrpcEvent | str] = asyncio.Queue()
+        self.results: asyncio.Queue[MuxrpcEvent | str] = asyncio.Queue()
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         return True
@@ -46,32 +46,32 @@ class _Guest(LinkOwner):
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         if event.call == _CALL:
-            self.heard.put_nowait(event)
+            self.results.put_nowait(event)
 
     def lost(self, link: Link, reason: str) -> None:
-        self.heard.put_nowait(reason)
+        self.results.put_nowait(reason)
 
     def failed(self, _address: str, _peer: FeedId, reason: str) -> None:
-        self.heard.put_nowait(reason)
+        self.results.put_nowait(reason)
 
 
 async def redeem(context: Context, host: PeerAddress, seed: bytes, offline_hint: str) -> None:
     """Ask a pub or a friend to follow us. Raises ApiError."""
     guest, keyring = _Guest(context.keyring.id), context.keyring.for_invite(seed)
-    dialling = Dialling(keyring, guest, Handshakes(), guest.failed, context.shell.transports)
-    dialling.begin(host.address, host.peer)
+    dialer = Dialer(keyring, guest, Handshakes(), guest.failed, context.shell.transports)
+    dialer.begin(host.address, host.peer)
     try:
         async with asyncio.timeout(limits.DIAL_S_MAX + limits.ANSWER_S_MAX):
-            heard = await guest.heard.get()
+            result = await guest.results.get()
     except TimeoutError as error:
         raise unreachable(error, offline_hint) from error
     finally:
-        dialling.stop()
+        dialer.stop()
         if guest.link is not None:
             guest.link.close("stopping")
-    if isinstance(heard, str) and heard != NOT_ACCEPTED:
-        raise unreachable(ConnectionError(heard), offline_hint)
-    refusal = heard.error if isinstance(heard, CallEnded) else heard
+    if isinstance(result, str) and result != NOT_ACCEPTED:
+        raise unreachable(ConnectionError(result), offline_hint)
+    refusal = result.error if isinstance(result, CallEnded) else result
     if refusal == REFUSALS["failed"]:
         raise ApiError("unreachable", N_("The other side cannot publish right now."), TRY_LATER)
     if isinstance(refusal, str) and refusal != "already following":

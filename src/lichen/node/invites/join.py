@@ -19,7 +19,7 @@ from lichen.gossip.calls.rooms import IS_ROOM, METADATA
 from lichen.gossip.connections.staging import local_address
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
-from lichen.node.invites.errors import flaw_fault
+from lichen.node.invites.errors import flaw_error
 from lichen.node.invites.guest_client import redeem
 from lichen.node.invites.rooms import NoRoomError
 from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
@@ -69,7 +69,7 @@ def read_invite(text: str) -> Invite:
     if invite is Flaw.UNKNOWN and is_feed_id(feed := clean_pasted(text)):
         raise id_is_no_address(feed)
     if isinstance(invite, Flaw):
-        raise flaw_fault(invite)
+        raise flaw_error(invite)
     return invite
 
 
@@ -102,17 +102,17 @@ async def _befriend(service: "Service", link: invites.FriendLink) -> Joined:
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
     await _check_pasted(service, friend)
-    room_fault = None
+    room_error = None
     if link.room is not None:
         try:
             await _join_room_of(service, link.room, link.room_invite)
         except ApiError as error:
-            room_fault = error  # the friend may be reachable without the room
+            room_error = error  # the friend may be reachable without the room
     hint = N_("Your friend's Lichen must be running. Use the link again when it is.")
     try:
         await redeem(service.context, friend, link.seed, hint)
     except ApiError as error:
-        raise (room_fault if room_fault and error.slug == "unreachable" else error) from None
+        raise (room_error if room_error and error.slug == "unreachable" else error) from None
     follow: JsonValue = {"type": "contact", "contact": friend.peer, "following": True}
     return await _follow_back(service, friend, [follow], Joined("friend", friend.peer, link.name))
 

@@ -13,7 +13,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.tunnels import tunnel_address
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError
-from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.invites.websites import link_in
 from lichen.node.net.connect import require_running
@@ -56,7 +56,7 @@ class FriendsAlias(msgspec.Struct, frozen=True):
     link: str
 
 
-async def invite_friend(service: "Service", options: LinkOptions) -> GivenLink:
+async def invite_friend(service: "Service", options: LinkOptions) -> IssuedLink:
     """Create a friend link. Raises ApiError."""
     require_running(service.context)
     own, name = service.keyring.id, options.name
@@ -175,8 +175,10 @@ async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
     links = {}
     for stored in sorted(found, key=lambda stored: stored.sequence):
         with suppress(ValueError, RecursionError):
-            said = msgspec.json.decode(stored.data, type=_AliasMessage).content
-            links[stored.feed, said.room, said.alias] = said.action == "registered" and said.link
+            claim = msgspec.json.decode(stored.data, type=_AliasMessage).content
+            links[stored.feed, claim.room, claim.alias] = (
+                claim.action == "registered" and claim.link
+            )
     return {alias: link for alias, link in links.items() if link}
 
 

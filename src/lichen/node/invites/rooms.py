@@ -23,7 +23,7 @@ from lichen.node import limits
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
-from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, asking_room
+from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, room_errors
 from lichen.node.net.connect import reach
 from lichen.node.net.http import HttpClient
 from lichen.node.net.relays import RefusalError
@@ -121,7 +121,7 @@ class Rooms:
         context = self._context
         if self._presence(room.peer) is Presence.AWAY:
             await self._reach(room)
-        with asking_room(TRY_LATER):
+        with room_errors(TRY_LATER):
             async with asyncio.timeout(limits.ANSWER_S_MAX):
                 await context.hub.until(lambda: self._presence(room.peer) is not Presence.ENTERING)
             if self._presence(room.peer) is Presence.AWAY:
@@ -163,7 +163,7 @@ class Rooms:
             raise ApiError("usage", N_("This name cannot be an alias."), hint)
         await self._require(room, "alias")
         signature = self._context.keyring.sign_alias(room.id, alias)
-        with asking_room(N_("Try another name. Only members can have an alias.")), _hyphens(alias):
+        with room_errors(N_("Try another name. Only members can have an alias.")), _hyphens(alias):
             answer = await self._relays.ask(room.id, ("room", "registerAlias"), alias, signature)
         link = websites.link_in(answer) or f"https://{alias}.{room.host}"
         self._change(room.id, aliases={**self.find(room.id).aliases, alias: link})
@@ -174,13 +174,13 @@ class Rooms:
         await self.enter(room)
         kept = {name: link for name, link in self.find(room.id).aliases.items() if name != alias}
         self._change(room.id, aliases=kept)
-        with asking_room(N_("lichen rooms list shows your aliases.")):
+        with room_errors(N_("lichen rooms list shows your aliases.")):
             await self._relays.ask(room.id, ("room", "revokeAlias"), alias)
 
     async def new_invite(self, room: JoinedRoom) -> str:
         """Return a new invite link of a room, or "" if it issues none to us."""
         features = self._context.shell.core.room(room.id).metadata.features or ()
-        with suppress(ApiError), asking_room(""):
+        with suppress(ApiError), room_errors(""):
             if "createInvite" in features:
                 return websites.link_in(await self._relays.ask(room.id, ("room", "createInvite")))
             if "httpInvite" in features:
@@ -214,7 +214,7 @@ class Rooms:
         challenges = request.challenge, _challenge()
         solution = self._context.keyring.sign_in(request.room, *challenges)
         hint = N_("Reload the sign-in page of the room and use its new link.")
-        with asking_room(hint):
+        with room_errors(hint):
             name = ("httpAuth", "sendSolution")
             if await self._relays.ask(request.room, name, *challenges, solution) is not True:
                 raise ApiError("refused", N_("The room did not accept the sign-in."), hint)
@@ -222,7 +222,7 @@ class Rooms:
     async def sign_out(self, room: JoinedRoom) -> None:
         """End the sessions of all browsers on a room's website."""
         await self._require(room, "httpAuth")
-        with asking_room(_MEMBERS_ONLY):
+        with room_errors(_MEMBERS_ONLY):
             await self._relays.ask(room.id, ("httpAuth", "invalidateAllSolutions"))
 
     async def _require(self, room: JoinedRoom, feature: str) -> None:
@@ -242,7 +242,7 @@ class Rooms:
     def _save(self) -> None:
         self._context.store.local.set_setting(SETTING, to_json([*self.joined.values()]))
         self._notify_core()
-        self._context.hub.tell("room")
+        self._context.hub.notify("room")
 
     def _notify_core(self) -> None:
         with_alias = tuple(room.id for room in self.joined.values() if room.aliases)

@@ -19,7 +19,7 @@ from lichen.feed.invites import (
 )
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_fault, quoted
+from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_error, quoted
 from lichen.node.net.http import HttpClient
 from lichen.words import N_
 
@@ -50,12 +50,12 @@ async def look_up(http_client: HttpClient, url: str) -> RoomInvite | Alias:
         alias = parse_alias(fields)
         asked = (parts.netloc.partition(".")[0], parts.path.rstrip("/").rpartition("/")[2])
         if isinstance(alias, Flaw) or alias.name not in map(str.lower, asked):
-            raise flaw_fault(Flaw.FORGED)
+            raise flaw_error(Flaw.FORGED)
         return alias
     code = fields.get("invite")
     if not isinstance(code, str):
         raise _not_a_room()
-    return RoomInvite(code, _link_beside(url, fields.get("postTo")))
+    return RoomInvite(code, _same_origin_link(url, fields.get("postTo")))
 
 
 async def claim(http_client: HttpClient, invite: RoomInvite, own: FeedId) -> PeerAddress:
@@ -74,7 +74,7 @@ async def create_invite(http_client: HttpClient, website: str) -> str:
     link = link_in(answer.get("url")) if isinstance(answer, dict) else ""
     if not urlsplit(link).query:
         raise _not_a_room()
-    return _link_beside(website, link)
+    return _same_origin_link(website, link)
 
 
 def _fields(status: int, answer: JsonValue) -> dict[str, JsonValue]:
@@ -89,8 +89,8 @@ def _fields(status: int, answer: JsonValue) -> dict[str, JsonValue]:
     raise _not_a_room()
 
 
-def _link_beside(url: str, told: JsonValue) -> str:
-    link = link_in(told)
+def _same_origin_link(url: str, answer: JsonValue) -> str:
+    link = link_in(answer)
     if origin_of(link) != origin_of(url):
         raise ApiError(
             "refused",

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.home import HOPS_MAX
-from lichen.node.migration.addresses import take_addresses
+from lichen.node.migration.addresses import import_addresses
 from lichen.node.migration.config import Config, read_config
 from lichen.node.migration.folder import without_server
-from lichen.node.migration.messages import Reading, Report
+from lichen.node.migration.messages import LogImport, Report
 from lichen.node.migration.predecessor import (
     SETTING,
     WAITING,
@@ -38,7 +38,7 @@ BLOBS_AT_ONCE = 64
 """Blobs between two progress reports: at most a second at the usual limit of 5 MB."""
 
 
-class Move:
+class FolderImport:
     """One import of a folder or a single log. ``onlyNew`` skips what an earlier one did."""
 
     def __init__(self, service: "Service", path: Path, options: Mapping[str, JsonValue]) -> None:
@@ -46,21 +46,21 @@ class Move:
         self._is_repeated = not options.get("onlyNew")
         folder = str(path.resolve())
         self._before = service.predecessors.known.get(folder) or Predecessor(folder)
-        self._reading = Reading(service.predecessors, self._before, options.get("verify") == "all")
-        self.report: Report = self._reading.report
+        self._logs = LogImport(service.predecessors, self._before, options.get("verify") == "all")
+        self.report: Report = self._logs.report
 
     async def run(self) -> AsyncGenerator[None, None]:
         """Import, yielding whenever the report changes. Raises ApiError or ``StoreError``."""
         async with self._service.lock(SETTING):
             with without_server(self._path):
                 is_folder = self._path.is_dir()
-                steps = self._folder() if is_folder else self._reading.read([self._path])
+                steps = self._folder() if is_folder else self._logs.read([self._path])
                 try:
                     async for _ in steps:
                         yield
                 finally:
                     with suppress(StoreClosed):
-                        await self._reading.save()
+                        await self._logs.save()
         if self._before.differs_from and self.report.read:
             self._note(
                 N_(
@@ -88,17 +88,17 @@ class Move:
         if is_own:
             service.predecessors.known[before.folder] = before
             await service.predecessors.save(is_durable=True)
-            await self._take_settings(config)
-            self.report.addresses = take_addresses(service, self._path, self._note)
-        async for _ in self._reading.read_folder():
+            await self._import_settings(config)
+            self.report.addresses = import_addresses(service, self._path, self._note)
+        async for _ in self._logs.read_folder():
             yield
-        async for _ in self._take_blobs():
+        async for _ in self._import_blobs():
             yield
         before.is_complete = True
         if is_own:
             await service.predecessors.save(is_durable=True)
 
-    async def _take_settings(self, config: Config) -> None:
+    async def _import_settings(self, config: Config) -> None:
         """Import the settings that the user has not set in Lichen."""
         service, local = self._service, self._service.store.local
         if config.friends.hops is not None and local.setting("hops") is None:
@@ -112,7 +112,7 @@ class Move:
         if names := ", ".join(config.unused):
             self._note(N_("Lichen does not use these settings: {names}", names=names))
 
-    async def _take_blobs(self) -> AsyncIterator[None]:
+    async def _import_blobs(self) -> AsyncIterator[None]:
         service, report, blobs = self._service, self.report, self._service.store.blobs
         with reading_disk():
             found = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])

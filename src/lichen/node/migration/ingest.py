@@ -11,13 +11,13 @@ from lichen.feed.message import FeedId, Rejected
 from lichen.feed.texts import likely_encoding
 from lichen.node import limits
 from lichen.node.context import Context
-from lichen.node.migration.lines import READ_FAULTS, Batch, Block
+from lichen.node.migration.lines import READ_ERRORS, Batch, Block
 from lichen.node.values import finish
 from lichen.store.checking.work import Chained, chain_block, chain_records
 from lichen.store.ingest import IngestResult
 from lichen.words import N_
 
-REJECTED_TOLD_MAX = 100
+REJECTED_LISTED_MAX = 100
 OTHER_ID = N_("the id in the file does not match the text")
 NOT_UTF_8 = N_("the text is not UTF-8; save the file as UTF-8")
 CODE_PAGE = N_(
@@ -26,7 +26,7 @@ CODE_PAGE = N_(
 )
 
 
-class Tally(msgspec.Struct):
+class ImportCounts(msgspec.Struct):
     """The progress of an import, as reported to the caller.
 
     ``unaudited``: messages in the log whose signatures are not verified yet. ``cut``: how often
@@ -46,19 +46,19 @@ class Tally(msgspec.Struct):
 
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
         """Count a rejected message; ``text`` is its line."""
-        told: dict[str, JsonValue] = {"reason": _encoding_fault(text) or rejected.reason.value}
+        entry: dict[str, JsonValue] = {"reason": _encoding_problem(text) or rejected.reason.value}
         if rejected.author is not None:
-            told |= {"author": rejected.author, "sequence": rejected.sequence}
-        self.tell(told, line)
+            entry |= {"author": rejected.author, "sequence": rejected.sequence}
+        self.add_rejection(entry, line)
 
-    def tell(self, told: dict[str, JsonValue], line: int = 0) -> None:
+    def add_rejection(self, entry: dict[str, JsonValue], line: int = 0) -> None:
         """Count a rejection, and list it if it is among the first."""
         self.refused += 1
-        if len(self.rejected) < REJECTED_TOLD_MAX:
-            self.rejected.append(told | {"line": line} if line else told)
+        if len(self.rejected) < REJECTED_LISTED_MAX:
+            self.rejected.append(entry | {"line": line} if line else entry)
 
 
-def _encoding_fault(text: bytes) -> str | None:
+def _encoding_problem(text: bytes) -> str | None:
     """Return the encoding problem of a text, or None."""
     try:
         text.decode()
@@ -67,7 +67,7 @@ def _encoding_fault(text: bytes) -> str | None:
     return None
 
 
-class _Sent(msgspec.Struct):
+class _Pending(msgspec.Struct):
     """A batch that is being ingested; ``last_no`` is the end of the log before it."""
 
     task: asyncio.Task[IngestResult]
@@ -76,56 +76,56 @@ class _Sent(msgspec.Struct):
 
 
 async def ingest_batches(
-    context: Context, batches: AsyncIterator[Batch], tally: Tally, verifies_all: bool
+    context: Context, batches: AsyncIterator[Batch], counts: ImportCounts, verifies_all: bool
 ) -> AsyncIterator[Batch]:
     """Ingest batches, and yield each one once it is counted.
 
     Batches read before one of ``READ_ERRORS`` are ingested before it is raised.
     """
     loop = asyncio.get_running_loop()
-    waiting: list[_Sent] = []
-    fault: Exception | None = None
+    waiting: list[_Pending] = []
+    failure: Exception | None = None
     while True:
         try:
             batch = await anext(batches, None)
-        except READ_FAULTS as error:
-            batch, fault = None, error
+        except READ_ERRORS as error:
+            batch, failure = None, error
         while waiting and (batch is None or len(waiting) > 1):
-            await _settle(context, waiting[0], tally)
+            await _count(context, waiting[0], counts)
             yield waiting.pop(0).batch
         if batch is None:
             break
-        tally.read += batch.read
+        counts.read += batch.read
         work = finish(_ingest(context, batch, verifies_all))
-        waiting.append(_Sent(loop.create_task(work), batch, context.store.log.last_no))
-    if fault is not None:
-        raise fault
+        waiting.append(_Pending(loop.create_task(work), batch, context.store.log.last_no))
+    if failure is not None:
+        raise failure
 
 
 async def chain_blocks(
-    context: Context, blocks: Iterator[Block], tally: Tally
+    context: Context, blocks: Iterator[Block], counts: ImportCounts
 ) -> AsyncIterator[Batch]:
     """Read blocks, and yield their messages, chained, in batches.
 
     Messages read before one of ``READ_ERRORS`` are yielded before it is raised.
     """
     loop = asyncio.get_running_loop()
-    under_way: deque[tuple[Block, asyncio.Future[Chained]]] = deque()
+    in_flight: deque[tuple[Block, asyncio.Future[Chained]]] = deque()
     batch, line = Batch(), 0
-    fault: Exception | None = None
+    failure: Exception | None = None
     is_more = True
-    while is_more or under_way:
-        if is_more and len(under_way) < limits.IMPORT_BLOCKS_AHEAD:
+    while is_more or in_flight:
+        if is_more and len(in_flight) < limits.IMPORT_BLOCKS_AHEAD:
             try:
                 block = await loop.run_in_executor(None, next, blocks, None)
-            except READ_FAULTS as error:
-                block, fault = None, error
+            except READ_ERRORS as error:
+                block, failure = None, error
             is_more = block is not None
             if block is not None:
-                under_way.append((block, _chain_block(context, block)))
+                in_flight.append((block, _chain_block(context, block)))
             continue
-        oldest, chained = under_way.popleft()
-        line += batch.add(oldest, await chained, line, context.format.parse, tally.refuse)
+        oldest, chained = in_flight.popleft()
+        line += batch.add(oldest, await chained, line, context.format.parse, counts.refuse)
         if len(batch.messages) >= min(
             max(line // 2, limits.IMPORT_BATCH_FIRST), limits.IMPORT_BATCH
         ):
@@ -133,8 +133,8 @@ async def chain_blocks(
             batch = Batch()
     if batch.read:
         yield batch
-    if fault is not None:
-        raise fault
+    if failure is not None:
+        raise failure
 
 
 def _chain_block(context: Context, block: Block) -> asyncio.Future[Chained]:
@@ -156,12 +156,12 @@ async def _ingest(context: Context, batch: Batch, verifies_all: bool) -> IngestR
     return result
 
 
-async def _settle(context: Context, sent: _Sent, tally: Tally) -> None:
-    result = await sent.task
-    batch = sent.batch
-    tally.accepted += sum(grown.last - grown.first + 1 for grown in result.progress)
-    tally.duplicates += len(result.duplicates)
-    tally.forks += len(result.forks)
+async def _count(context: Context, pending: _Pending, counts: ImportCounts) -> None:
+    result = await pending.task
+    batch = pending.batch
+    counts.accepted += sum(grown.last - grown.first + 1 for grown in result.progress)
+    counts.duplicates += len(result.duplicates)
+    counts.forks += len(result.forks)
     claimed = batch.claimed
     if result.rejected or result.forks:
         lines = {
@@ -170,16 +170,16 @@ async def _settle(context: Context, sent: _Sent, tally: Tally) -> None:
         }
         for rejected in result.rejected:
             named = (rejected.author or FeedId(""), rejected.sequence)
-            tally.refuse(rejected, lines.get(named, 0))
+            counts.refuse(rejected, lines.get(named, 0))
         refused = {(rejected.author, rejected.sequence) for rejected in result.rejected}
         forked = {fork.first.author for fork in result.forks}
         claimed = {
-            place: key
-            for place, key in claimed.items()
-            if batch.messages[place].author not in forked
-            and (batch.messages[place].author, batch.messages[place].sequence) not in refused
+            index: key
+            for index, key in claimed.items()
+            if batch.messages[index].author not in forked
+            and (batch.messages[index].author, batch.messages[index].sequence) not in refused
         }
-    missing = set(context.store.log.missing(list(claimed.values()), after=sent.last_no))
-    for place, key in claimed.items():
+    missing = set(context.store.log.missing(list(claimed.values()), after=pending.last_no))
+    for index, key in claimed.items():
         if key in missing:
-            tally.tell({"key": key, "reason": str(OTHER_ID)}, batch.lines[place])
+            counts.add_rejection({"key": key, "reason": str(OTHER_ID)}, batch.lines[index])

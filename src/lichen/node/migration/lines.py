@@ -22,7 +22,7 @@ from lichen.node.errors import cannot_read
 from lichen.store.checking.bipf import message_text
 from lichen.store.checking.work import Chained
 
-READ_FAULTS = (OSError, EOFError, zlib.error)
+READ_ERRORS = (OSError, EOFError, zlib.error)
 GZIP_MAGIC = b"\x1f\x8b"
 BLOCK_BYTES = 1 << 20
 """The most that is read and parsed at once: a few thousand lines."""
@@ -65,22 +65,22 @@ class Batch(msgspec.Struct):
             self.read += len(found)
             return len(found)
         lines = [*map(message_text, block.records)] or block.lines.split(b"\n")
-        for place, message in enumerate(found):
+        for index, message in enumerate(found):
             candidate: Candidate | Rejected | None = message
-            key = chained.claimed.get(place)
+            key = chained.claimed.get(index)
             if candidate is None:
-                opened = open_line(lines[place], parse)
+                opened = open_line(lines[index], parse)
                 if opened is None:
                     continue
                 candidate, key = opened
             self.read += 1
             if isinstance(candidate, Rejected):
-                refuse(candidate, numbers[place], lines[place])
+                refuse(candidate, numbers[index], lines[index])
                 continue
             if key:
                 self.claimed[len(self.messages)] = MsgId(key)
             self.messages.append(candidate)
-            self.lines.append(numbers[place])
+            self.lines.append(numbers[index])
         return len(lines)
 
 
@@ -131,7 +131,7 @@ def _gather(pieces: Iterator[bytes]) -> Iterator[bytes]:
             if len(gathered) >= BLOCK_BYTES:
                 yield gathered
                 gathered = b""
-    except READ_FAULTS:
+    except READ_ERRORS:
         yield gathered
         raise
     yield gathered

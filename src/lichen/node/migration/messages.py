@@ -15,7 +15,12 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import Candidate, FeedId, Reason, Rejected
 from lichen.node.errors import cannot_read
 from lichen.node.migration.folder import log_stamps
-from lichen.node.migration.ingest import REJECTED_TOLD_MAX, Tally, chain_blocks, ingest_batches
+from lichen.node.migration.ingest import (
+    REJECTED_LISTED_MAX,
+    ImportCounts,
+    chain_blocks,
+    ingest_batches,
+)
 from lichen.node.migration.lines import Batch
 from lichen.node.migration.logs import LogReader
 from lichen.node.migration.predecessor import Predecessor, Predecessors
@@ -26,7 +31,7 @@ MARK_BYTES = 1024
 """The bytes before an offset that are hashed to detect a rewritten log; they span a signature."""
 
 
-class Report(Tally, rename="camel", dict=True):
+class Report(ImportCounts, rename="camel", dict=True):
     """The progress of a folder's import. ``step`` is ``messages`` or ``blobs``."""
 
     step: str = "messages"
@@ -45,17 +50,17 @@ class Report(Tally, rename="camel", dict=True):
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
         """Record a rejected message; ``line`` is the end offset of its record."""
         if rejected.author is None or not rejected.sequence:
-            self.tell({"reason": rejected.reason.value}, line)
+            self.add_rejection({"reason": rejected.reason.value}, line)
         else:
             reason, last = self.stops.get(rejected.author, (rejected.reason, 0))
             self.stops[rejected.author] = (reason, max(last, rejected.sequence))
 
-    def tell(self, told: dict[str, JsonValue], line: int = 0) -> None:
+    def add_rejection(self, entry: dict[str, JsonValue], line: int = 0) -> None:
         """Count a rejection, and list it with its offset."""
-        super().tell(told | {"byte": line})
+        super().add_rejection(entry | {"byte": line})
 
 
-class Reading:
+class LogImport:
     """One import of logs. Its position is stored in ``before``, and saved for the own folder."""
 
     def __init__(
@@ -101,7 +106,7 @@ class Reading:
                 report.rejected.append(
                     {"reason": reason.value, "author": feed, "sequence": held + 1, "last": last}
                 )
-        del report.rejected[REJECTED_TOLD_MAX:], report.unreadable[REJECTED_TOLD_MAX:]
+        del report.rejected[REJECTED_LISTED_MAX:], report.unreadable[REJECTED_LISTED_MAX:]
 
     async def _read(self, file: BinaryIO, name: str) -> AsyncIterator[None]:
         context, before, report = self._context, self._before, self.report
@@ -111,7 +116,7 @@ class Reading:
         context.store.chainer.start()
         chained = chain_blocks(context, reader.blocks(), report)
         batches = (
-            self._keep_times(self._check_own(batch, reader), reader) async for batch in chained
+            self._pass_times(self._check_own(batch, reader), reader) async for batch in chained
         )
         async for batch in ingest_batches(context, batches, report, self._verifies_all):
             if report.duplicates or report.stops:  # the log has not used their times
@@ -130,7 +135,7 @@ class Reading:
         for first, end in reader.unreadable:
             report.unreadable.append({"file": file.name, "from": first, "to": end})
 
-    def _keep_times(self, batch: Batch, reader: LogReader) -> Batch:
+    def _pass_times(self, batch: Batch, reader: LogReader) -> Batch:
         """Pass the old receive times to the log: the owner's programs resume from them."""
         times = [*map(reader.times.pop, batch.lines)]
         if self._is_own:
@@ -144,24 +149,24 @@ class Reading:
         The other branch may never have reached a peer. Storing it would certainly fork the feed.
         """
         context, before, own = self._context, self._before, self._context.keyring.id
-        places = [place for place, each in enumerate(batch.messages) if each.author == own]
+        indexes = [index for index, each in enumerate(batch.messages) if each.author == own]
         held, dropped = context.store.log.received(own), []
         before.own_sequence = max(
             before.own_sequence,
             reader.skipped_to.get(own, 0),
             self.report.stops.get(own, (None, 0))[1],
-            *(batch.messages[place].sequence for place in places),
+            *(batch.messages[index].sequence for index in indexes),
         )
-        for place in places:
-            message = batch.messages[place]
+        for index in indexes:
+            message = batch.messages[index]
             is_after = 0 < before.differs_from < message.sequence
             if message.sequence <= held and not is_after:
                 self._compare(message)
             if 0 < before.differs_from <= message.sequence:
-                dropped.append(place)
+                dropped.append(index)
         self.report.refused += len(dropped)
-        for place in reversed(dropped):
-            del batch.messages[place], batch.lines[place]
+        for index in reversed(dropped):
+            del batch.messages[index], batch.lines[index]
         batch.claimed = {}  # a changed text fails its signature, and would be reported twice
         return batch
 

@@ -13,7 +13,7 @@ import msgspec
 from lichen.feed.identity import SecretError, parse_secret_file
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.migration.folder import log_stamps, without_server
 from lichen.node.values import to_json
@@ -64,7 +64,7 @@ def owner_of(folder: Path) -> FeedId | None:
     return None
 
 
-def never_again(folder: str) -> Phrase:
+def fork_warning_for(folder: str) -> Phrase:
     """Return the warning for a folder that has the own secret."""
     return N_(
         "Once you publish with Lichen, never start ssb-server or another SSB app on {path} again. "
@@ -89,14 +89,14 @@ class Predecessors:
         known = to_json([*self.known.values()])
         written = self.context.store.local.set_setting(SETTING, known, is_durable=is_durable)
         if is_durable:
-            with store_faults():
+            with store_errors():
                 await asyncio.wrap_future(written)
 
     def fork_warning(self) -> Phrase | None:
         """Return the warning to show before the first message is published, else None."""
         for before in self.known.values():
             if not before.has_published and has_javascript_log(Path(before.folder)):
-                return never_again(before.folder)
+                return fork_warning_for(before.folder)
         return None
 
     async def note_published(self) -> None:
@@ -120,16 +120,16 @@ class Predecessors:
             is_closed = owner is None and not any(stamps.values())
             if not stamps or is_closed or owner not in (own, None):
                 return
-            with without_server(folder), store_faults():
+            with without_server(folder), store_errors():
                 if not before.is_read(self.context):
                     from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
-                    from lichen.node.migration.messages import Reading  # noqa: PLC0415
+                    from lichen.node.migration.messages import LogImport  # noqa: PLC0415
 
                     try:
                         read_config(folder).refuse_other(self.context.home.directory)
                     except WrongNetwork:
                         return  # its messages must not reach this network
-                    async for _ in Reading(self, before).read_folder():
+                    async for _ in LogImport(self, before).read_folder():
                         pass
         if not before.differs_from and self.context.store.log.received(own) < before.own_sequence:
             raise ApiError(

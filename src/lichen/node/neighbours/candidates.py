@@ -1,20 +1,24 @@
 """Supplies the core with peers to dial: saved clocks, addresses of pubs, and related settings."""
 
 import asyncio
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 
 import msgspec
 
+from lichen.feed.addresses import NetAddress, encode_address
+from lichen.feed.content import pub_address_of
 from lichen.feed.message import FeedId
 from lichen.gossip import events
 from lichen.node.context import Context
+from lichen.node.hub import content_of
 from lichen.node.logs import log
 from lichen.node.neighbours.public import PublicRoute
-from lichen.node.neighbours.pubs import Pubs
 from lichen.node.net.endpoints import transports_over
 from lichen.node.net.transports.transport import Transport
 from lichen.store.errors import StoreError
+from lichen.store.log import Stored
 from lichen.store.views.queries import EVERYTHING, Page
 
 METERED, PUBS, FORGOTTEN, STRANGERS = "metered", "pubs", "pubs-forgotten", "tell_strangers"
@@ -25,7 +29,10 @@ EARLY_CLOCK_BYTES_MAX = 1 << 20  # read before the first dial; the rest follows 
 FORGOTTEN_MAX = 1000  # the latest peers whose address the user has removed
 READ_MESSAGES = 200  # pub messages at a time, so that the event loop is not held up
 CALM_S = 5.0  # between two scans of a growing log: a new pub is not urgent
-LOOK_S_MAX = 60.0  # hops, proxy and publishing guard change without a new message
+SCAN_S_MAX = 60.0  # hops, proxy and publishing guard change without a new message
+PER_AUTHOR_MAX = 8  # the latest of each author, so that nobody fills the list alone
+PER_PUB_MAX = 4  # addresses of one pub, as many as the core retains
+OFFERED_MAX = 500  # addresses in all: most pubs in an old log are gone, and each costs dials
 
 _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 
@@ -54,14 +61,14 @@ class Candidates:
         self._context.shell.deliver(events.LinksChanged(is_metered=is_metered))
 
     @property
-    def tells_strangers(self) -> bool:
+    def discloses_to_strangers(self) -> bool:
         """Return whether wanted and stored blobs and group members are disclosed to all peers."""
         return self._local.setting(STRANGERS) is True
 
-    def set_strangers(self, tells_strangers: bool) -> None:
+    def set_strangers(self, discloses_to_strangers: bool) -> None:
         """Disclose these to every peer, or only to confidants, now and in later runs."""
-        self._local.set_setting(STRANGERS, tells_strangers)
-        self._context.shell.deliver(events.DisclosureChanged(tells_all=tells_strangers))
+        self._local.set_setting(STRANGERS, discloses_to_strangers)
+        self._context.shell.deliver(events.DisclosureChanged(tells_all=discloses_to_strangers))
 
     @property
     def may_use_pubs(self) -> bool:
@@ -111,7 +118,7 @@ class Candidates:
         self._context.shell.deliver(events.LinksChanged(is_metered=self.is_metered))
         if settings.tell_strangers is not None:
             self.set_strangers(settings.tell_strangers)
-        elif self.tells_strangers:
+        elif self.discloses_to_strangers:
             self._context.shell.deliver(events.DisclosureChanged(tells_all=True))
         if is_online:
             self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
@@ -132,9 +139,9 @@ class Candidates:
             await asyncio.sleep(0)
         while self.may_use_pubs:
             growth = self._context.hub.growth()
-            if await self.look():
+            if await self.scan():
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(LOOK_S_MAX):  # wait_for can lose a cancellation
+                    async with asyncio.timeout(SCAN_S_MAX):  # wait_for can lose a cancellation
                         await growth.wait()
             await asyncio.sleep(CALM_S)
 
@@ -153,7 +160,7 @@ class Candidates:
             with suppress(msgspec.MsgspecError):
                 self._context.shell.deliver(events.ClockRecalled(peer, _decode_clock(text)))
 
-    async def look(self) -> bool:
+    async def scan(self) -> bool:
         """Read new ``pub`` messages and update the offer; return whether the whole log is read.
 
         It does not hurry the index, and reads nothing while signatures are unverified.
@@ -180,7 +187,7 @@ class Candidates:
             unwanted = {self._context.keyring.id, *self._forgotten()}
             best = self._pubs.best(
                 shell.core.wanted(),
-                lambda place: place.key not in unwanted and self._route.reaches(place),
+                lambda pub: pub.key not in unwanted and self._route.reaches(pub),
             )
         if best == self.offered:
             return
@@ -196,3 +203,43 @@ class Candidates:
                 for address, peer in new.items()
             )
             shell.deliver(events.AddressesOffered(tuple(offers)))
+
+
+class Pubs:
+    """The latest address that each author gave for each pub."""
+
+    def __init__(self) -> None:
+        self._by_author: dict[FeedId, dict[FeedId, NetAddress]] = {}
+
+    def add(self, messages: Iterable[Stored]) -> None:
+        """Add ``pub`` messages in order of receipt. Invite codes are ignored."""
+        for stored in messages:
+            content = content_of(stored)
+            pub = pub_address_of(content) if isinstance(content, dict) else None
+            if pub is None or pub.seed is not None:
+                continue
+            named = self._by_author.setdefault(stored.feed, {})
+            named.pop(pub.key, None)
+            named[pub.key] = pub
+            if len(named) > PER_AUTHOR_MAX:
+                del named[next(iter(named))]
+
+    def best(
+        self, authors: Iterable[FeedId], is_usable: Callable[[NetAddress], bool]
+    ) -> dict[str, FeedId]:
+        """Return the pubs of these authors by address. Earlier authors have precedence."""
+        pubs = dict.fromkeys(
+            pub
+            for author in authors
+            if author in self._by_author
+            for pub in reversed(self._by_author[author].values())
+        )
+        found: dict[str, FeedId] = {}
+        counts: Counter[FeedId] = Counter()
+        for pub in pubs:
+            if len(found) == OFFERED_MAX:
+                break
+            if counts[pub.key] < PER_PUB_MAX and is_usable(pub):
+                counts[pub.key] += 1
+                found[encode_address(pub)] = pub.key
+        return found

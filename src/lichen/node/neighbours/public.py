@@ -9,7 +9,7 @@ from ipaddress import ip_address
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, is_ip, is_onion_host
 from lichen.node.home import Settings
-from lichen.node.net.http import is_public, own_addresses
+from lichen.node.net.http import interface_addresses, is_public
 from lichen.node.net.transports.route import Route, Socket
 
 NOT_PUBLIC = "not-public"
@@ -66,7 +66,7 @@ class PublicRoute(Route):
         """Return the sockets of a host if all are public. Raises OSError or ValueError."""
         if not self._admits(host, port):
             raise ValueError(NOT_PUBLIC)
-        sockets, own = await self._route.find(host, port), own_addresses()
+        sockets, own = await self._route.find(host, port), interface_addresses()
         for each in sockets:
             if not is_public(each.target.sockaddr[0], own, allows_loopback=self._allows_loopback):
                 raise ValueError(NOT_PUBLIC)

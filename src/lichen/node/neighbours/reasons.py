@@ -12,9 +12,9 @@ __all__ = [
     "Choices",
     "advice",
     "advice_for",
-    "carried_words",
-    "met_words",
-    "places_words",
+    "describe_feeds",
+    "describe_slots",
+    "describe_source",
 ]
 
 RELIABLE_LINKS_MIN = 3  # with fewer, one loss leaves a single link or none
@@ -35,7 +35,7 @@ REASONS: Mapping[Why, str] = {
     "dismissed": N_("You disconnected this peer."),
     "blocked": N_("You block this peer."),
 }
-_MET = {
+_SOURCES = {
     "lan": N_("on this Wi-Fi"),
     "called-us": N_("incoming"),
     "invite": N_("by invite"),
@@ -44,12 +44,12 @@ _MET = {
 }
 
 
-def met_words(source: str) -> str:
+def describe_source(source: str) -> str:
     """Describe where the address of a peer came from."""
-    return _MET.get(source, N_("by address"))
+    return _SOURCES.get(source, N_("by address"))
 
 
-def carried_words(choice: Choice) -> list[str]:
+def describe_feeds(choice: Choice) -> list[str]:
     """Return sentences about the feeds that a peer has."""
     count = choice.carries
     if choice.why in {"room", "blocked"} or (choice.is_estimate and not count):
@@ -73,7 +73,7 @@ def carried_words(choice: Choice) -> list[str]:
     return [carried, scarce] if choice.scarce else [carried]
 
 
-def places_words(choices: Choices) -> str:
+def describe_slots(choices: Choices) -> str:
     """Describe how many of the slots for outgoing connections are in use."""
     return N_(
         "Outgoing connections: {count}. Lichen chooses up to {most}.",
@@ -92,7 +92,7 @@ def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
     """Return the advice that would help this peer most, or a sentence that all is well."""
     links = [each for each in choices.links if each.why != "room"]
     if not links:
-        return _advice_alone(choices, has_nearby=has_nearby)
+        return _advice_unconnected(choices, has_nearby=has_nearby)
     if not any(each.is_friend for each in links):
         return N_("Nobody you follow is connected. Follow a peer you know, or invite a friend.")
     if not is_heard:
@@ -114,7 +114,7 @@ def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
     return N_("If one of them disconnects, new messages still reach you.")
 
 
-def _advice_alone(choices: Choices, *, has_nearby: bool) -> str:
+def _advice_unconnected(choices: Choices, *, has_nearby: bool) -> str:
     if has_nearby:
         return N_("Somebody is nearby. Connect to them, or use an invite.")
     if choices.links:

@@ -7,7 +7,7 @@ rest, those of the people farthest away in the follow graph go first.
 
 import asyncio
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal
 
 import msgspec
@@ -18,7 +18,7 @@ from lichen.gossip.exchange.blob_room import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node import limits
 from lichen.node.context import Context
-from lichen.node.net.blobs import ADDED, BEGUN, PINNED, SENT, SORTED
+from lichen.node.net.blobs import ADDED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
 from lichen.node.replication import held_blobs
 from lichen.store.log import link_mark
@@ -33,15 +33,15 @@ FREED_SHARE = 0.05
 """The share of the quota that each eviction frees, so that evictions are rare."""
 OTHERS_SHARE = 0.1
 """The share of the quota that is always available for the files of others."""
-LINKS_LOOKED_AT_MAX = 20
+LINKS_SEARCHED_MAX = 20
 """How many of the messages that link a blob are searched for the nearest author."""
-BEGUN_S_MAX = 90 * 86_400.0
+UNSENT_S_MAX = 90 * 86_400.0
 """After this time, a file whose message was never published can be evicted."""
 _PAGE = 500
 
 Kind = Literal["own", "pinned", "private", "followed", "near", "others"]
 KINDS: tuple[Kind, ...] = ("own", "pinned", "private", "followed", "near", "others")
-NEVER: frozenset[Kind] = frozenset({"own", "pinned", "private"})
+PROTECTED: frozenset[Kind] = frozenset({"own", "pinned", "private"})
 """The kinds that are never evicted."""
 
 
@@ -98,7 +98,7 @@ class BlobQuota:
             if total <= quota or not await _is_folded(context):
                 return 0
             uses = await asyncio.to_thread(survey, context)
-            evictable = [use.held for use in uses if use.kind not in NEVER]
+            evictable = [use.held for use in uses if use.kind not in PROTECTED]
             taken = sum(held.size for held in evictable)
             # Even if own files fill the quota, some space remains for the files of others.
             left = max(
@@ -119,7 +119,7 @@ class BlobQuota:
             return True
         if not await _is_folded(self._context):
             return False
-        self._memberships.written()
+        self._memberships.refresh()
         await self._memberships.caught_up()
         private = await asyncio.to_thread(_private, self._context)
         for blob in blobs.earlier:
@@ -167,9 +167,9 @@ def survey(context: Context) -> list[BlobUse]:
     marks = {blob: link_mark(blob) for blob in arrivals}
     linking = _linking(context, list(marks.values()))
     own, private = _own_numbers(context), _private(context)
-    looked_at = {number for each in linking.values() for number in each[:LINKS_LOOKED_AT_MAX]}
-    looked_at.update(number for mark in marks.values() for number in private.get(mark, ()))
-    hops, feeds = context.shell.core.hops(), dict(_feeds(context, sorted(looked_at)))
+    searched = {number for each in linking.values() for number in each[:LINKS_SEARCHED_MAX]}
+    searched.update(number for mark in marks.values() for number in private.get(mark, ()))
+    hops, feeds = context.shell.core.hops(), dict(_feeds(context, sorted(searched)))
     relations = context.shell.core.graph.edges(context.keyring.id) | {context.keyring.id: FOLLOW}
     held, uses = held_blobs(context), []
     for blob, (size, arrived_s) in arrivals.items():
@@ -194,22 +194,17 @@ def survey(context: Context) -> list[BlobUse]:
 
 def _is_own(mark: str | None, arrived_s: float) -> bool:
     """Return whether a blob was added here, and is not left over from an abandoned draft."""
-    return mark in (ADDED, SENT) or (mark == BEGUN and time.time() < arrived_s + BEGUN_S_MAX)
+    return mark in (ADDED, SENT) or (mark == UNSENT and time.time() < arrived_s + UNSENT_S_MAX)
 
 
 def _linking(context: Context, marks: Sequence[int]) -> dict[int, list[int]]:
     """Return the numbers of the public messages that link each blob, by its mark."""
-    linking: dict[int, list[int]] = {}
     ask = (
         "SELECT DISTINCT target, received_no FROM json_each(?) JOIN links ON target = value"
         " ORDER BY received_no"
     )
-    for start in range(0, len(marks), _PAGE):
-        asked = orjson.dumps(marks[start : start + _PAGE]).decode()
-        for mark, number in context.store.views.read(ask, (asked,)):
-            if isinstance(mark, int) and isinstance(number, int):
-                linking.setdefault(mark, []).append(number)
-    return linking
+    pages = (orjson.dumps(marks[at : at + _PAGE]).decode() for at in range(0, len(marks), _PAGE))
+    return _by_mark(row for page in pages for row in context.store.views.read(ask, (page,)))
 
 
 def _own_numbers(context: Context) -> frozenset[int]:
@@ -228,6 +223,10 @@ def _private(context: Context) -> dict[int, list[int]]:
     """Return the numbers of the private messages that link each blob, by its mark."""
     tables = context.store.further.get(PRIVATE_FILE)
     rows = [] if tables is None else tables.read("SELECT target, received_no FROM private_files")
+    return _by_mark(rows)
+
+
+def _by_mark(rows: Iterable[Sequence[object]]) -> dict[int, list[int]]:
     linking: dict[int, list[int]] = {}
     for mark, number in rows:
         if isinstance(mark, int) and isinstance(number, int):

@@ -40,11 +40,11 @@ class BlobSharing:
 
     async def start(self) -> None:
         """Report the existing blobs, and then those of each new own message."""
-        self._shell.on_own_messages = self._hear
+        self._shell.on_own_messages = self._on_own_messages
         self._offer()
-        self._begin(self._read(1, self._context.store.log.received(self._context.keyring.id)))
+        self._spawn(self._read(1, self._context.store.log.received(self._context.keyring.id)))
         if self._context.shell.blobs.earlier:
-            self._begin(self._offer_earlier())
+            self._spawn(self._offer_earlier())
         await asyncio.wait(self._tasks, timeout=START_S_MAX)
 
     async def close(self) -> None:
@@ -54,7 +54,7 @@ class BlobSharing:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    def _begin(self, work: Coroutine[None, None, None]) -> None:
+    def _spawn(self, work: Coroutine[None, None, None]) -> None:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
@@ -65,10 +65,7 @@ class BlobSharing:
             holder, _, blob = name.removeprefix(HELD).rpartition(" ")
             if name.startswith(HELD):
                 offered[holder].append(BlobId(blob))
-            elif (name, value) == (
-                MARK + blob,
-                ADDED,
-            ) and blob not in self._context.shell.blobs.earlier:
+            elif (name, value) == (MARK + blob, ADDED) and blob not in self._shell.blobs.earlier:
                 offered[ADDED].append(BlobId(blob))
         for holder, blobs in offered.items():
             self._shell.deliver(events.BlobsOffered(holder, tuple(blobs)))
@@ -81,18 +78,18 @@ class BlobSharing:
             log.warning("earlier-blobs", reason=str(error))
         self._offer()
 
-    def _hear(self, first: int, last: int) -> None:
+    def _on_own_messages(self, first: int, last: int) -> None:
         """Read a few new messages at once: a peer may ask for their blobs right away."""
         if last - first < OWN_AT_ONCE:
             first, named = self._read_run(first, last)
-            self._tell(named)
+            self._report(named)
         if first <= last:
-            self._begin(self._read(first, last))
+            self._spawn(self._read(first, last))
 
     async def _read(self, first: int, last: int) -> None:
         while first <= last:
             first, named = await asyncio.to_thread(self._read_run, first, last)
-            self._tell(named)
+            self._report(named)
 
     def _read_run(self, first: int, last: int) -> tuple[int, events.BlobsNamed]:
         """Read a run of own messages; return the next sequence and the blobs that they name."""
@@ -103,7 +100,7 @@ class BlobSharing:
             log.warning("own-feed-unreadable", reason=str(error))
         return (run[-1].sequence if run else last) + 1, _named_in(keyring, run)
 
-    def _tell(self, named: events.BlobsNamed) -> None:
+    def _report(self, named: events.BlobsNamed) -> None:
         if named.public or named.private:
             self._shell.deliver(named)
 

@@ -15,7 +15,7 @@ from lichen.gossip import events
 from lichen.gossip.effects import DropBlob, FinishBlob, SavePush, WriteBlob
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
-from lichen.node.errors import ApiError, cannot_read, store_faults
+from lichen.node.errors import ApiError, cannot_read, store_errors
 from lichen.node.values import finish
 from lichen.store.blobs import EMPTY_BLOB, Draft
 from lichen.store.errors import BlobMissing, BlobRefused, StoreError
@@ -34,7 +34,7 @@ RAISE_LIMIT = N_(
 MARK = "blob "
 """The prefix of the settings that protect a blob from eviction; its id follows."""
 ADDED = "added"
-BEGUN = "begun"
+UNSENT = "begun"
 PINNED = "pinned"
 SENT = "sent"
 SORTED = "private-files-sorted"
@@ -90,10 +90,10 @@ class PeerBlobs:
 
     async def _add(self, data: bytes, *, is_shared: bool) -> BlobId:
         blobs = self._store.blobs
-        with store_faults():
+        with store_errors():
             blob = await self._loop.run_in_executor(None, blobs.add, data, self.bytes_max)
         if blob != EMPTY_BLOB and (is_shared or self.mark(blob) is None):
-            self.set_mark(blob, ADDED if is_shared else BEGUN)
+            self.set_mark(blob, ADDED if is_shared else UNSENT)
         if is_shared:
             self.share(blob)
         return blob
@@ -129,7 +129,7 @@ class PeerBlobs:
         """Announce a blob that was added here, and push it to other peers."""
         size = self.size(blob)
         if size:
-            if self.mark(blob) == BEGUN:
+            if self.mark(blob) == UNSENT:
                 self.set_mark(blob, SENT)
             self.report(events.BlobStored(blob, size))
             self._deliver(events.BlobPushed(blob))
@@ -163,7 +163,7 @@ class PeerBlobs:
 
         Reading a private file marks it as opened. Raises ApiError if the disk cannot be read.
         """
-        with store_faults(), suppress(BlobMissing):
+        with store_errors(), suppress(BlobMissing):
             data = await self._loop.run_in_executor(None, self._store.blobs.read, blob, start, end)
             if not start and await asyncio.to_thread(self._is_private, blob):
                 self.set_opened(blob)
@@ -193,7 +193,7 @@ class PeerBlobs:
 
     async def remove(self, blob: BlobId) -> bool:
         """Delete a blob, and return whether it was stored. Raises ApiError."""
-        with store_faults():
+        with store_errors():
             was_here = await self._loop.run_in_executor(None, self._store.blobs.remove, blob)
         if self.mark(blob) is not None:
             self.set_mark(blob, None)

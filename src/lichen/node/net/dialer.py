@@ -17,11 +17,11 @@ from lichen.node import limits
 from lichen.node.keyring import Keyring
 from lichen.node.net.endpoints import dial_reason, find_parts
 from lichen.node.net.links import Handshakes, Link, LinkOwner
-from lichen.node.net.transports.transport import AnyAddress, Place, Transport
+from lichen.node.net.transports.transport import AnyAddress, Endpoint, Transport
 
 _OVERTAKEN = "overtaken"
 """The close reason of a link when another endpoint answered first. It is never reported."""
-_LEAST_TELLING = (NO_ANSWER, "unknown-host", NO_WAY)
+_VAGUE = (NO_ANSWER, "unknown-host", NO_WAY)
 """Vague reasons, reported only if no endpoint has a better one; the vaguest is last."""
 
 
@@ -32,7 +32,7 @@ class _Candidate(Link):
         super().__init__(dial, keyring.open_connection(peer), is_client=True)
         self.address = address
         self.peer = peer
-        self.fate: asyncio.Future[str] = asyncio.get_running_loop().create_future()
+        self.outcome: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         """The failure reason, or "" once the link is ready."""
         self._dial: Dial | None = dial
 
@@ -47,11 +47,11 @@ class _Candidate(Link):
 class Dial(LinkOwner):
     """One dial of one address. It owns its links until one of them is ready."""
 
-    def __init__(self, address: str, peer: FeedId, dialling: "Dialling") -> None:
+    def __init__(self, address: str, peer: FeedId, dialer: "Dialer") -> None:
         self.address = address
         self.peer = peer
         self.task: asyncio.Task[None]
-        self._dialling = dialling
+        self._dialer = dialer
         self._links: dict[_Candidate, None] = {}
         self._first: _Candidate | None = None
         """The link that has answered."""
@@ -72,36 +72,37 @@ class Dial(LinkOwner):
     async def _try_all(self, parts: list[tuple[Transport, AnyAddress]]) -> list[str]:
         """Return the failure reason of each endpoint, or an empty list if a link is ready."""
         reasons: list[str] = []
-        left: deque[Place] = deque()
-        room = limits.PLACES_MAX
+        left: deque[Endpoint] = deque()
+        quota = limits.ENDPOINTS_MAX
         lookups = {
-            asyncio.ensure_future(transport.look_up(part)): None for transport, part in parts[:room]
+            asyncio.ensure_future(transport.look_up(part)): None
+            for transport, part in parts[:quota]
         }
-        tries: dict[asyncio.Future[str], Place] = {}
+        tries: dict[asyncio.Future[str], Endpoint] = {}
         try:
             while left or lookups or tries:
                 if left and self._first is None:
-                    place = left.popleft()
-                    tries[asyncio.ensure_future(self._try(place))] = place
+                    endpoint = left.popleft()
+                    tries[asyncio.ensure_future(self._try(endpoint))] = endpoint
                 is_more = bool(left) and self._first is None
-                under_way: set[asyncio.Future[Any]] = {*lookups, *tries}
-                timeout = limits.NEXT_PLACE_S if is_more else None
-                await asyncio.wait(under_way, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+                pending: set[asyncio.Future[Any]] = {*lookups, *tries}
+                timeout = limits.NEXT_ENDPOINT_S if is_more else None
+                await asyncio.wait(pending, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
                 for lookup in [each for each in lookups if each.done()]:
                     del lookups[lookup]
                     try:
-                        found = lookup.result()[:room]
+                        found = lookup.result()[:quota]
                     except (OSError, ValueError) as error:
                         reasons.append(dial_reason(error))
                         continue
-                    room -= len(found)
+                    quota -= len(found)
                     left += found
                 for done in [each for each in tries if each.done()]:
-                    place, reason = tries.pop(done), done.result()
+                    endpoint, reason = tries.pop(done), done.result()
                     if not reason:
                         return []
                     if reason == _OVERTAKEN:
-                        left.append(place)
+                        left.append(endpoint)
                     else:
                         reasons.append(reason)
             return reasons
@@ -111,21 +112,21 @@ class Dial(LinkOwner):
             for each in tries:
                 each.cancel()
 
-    async def _try(self, place: Place) -> str:
+    async def _try(self, endpoint: Endpoint) -> str:
         """Return the failure reason of an endpoint, or "" if a link to it is ready."""
         try:
-            link = await place.connect(self._begin_link)
+            link = await endpoint.connect(self._begin_link)
         except OSError as error:
             return dial_reason(error)
-        return _OVERTAKEN if link is None else await link.fate
+        return _OVERTAKEN if link is None else await link.outcome
 
     def _begin_link(self) -> _Candidate | None:
         """Return the link for a connected socket, or None if another endpoint has answered."""
         if self._first is not None:
             return None
-        link = _Candidate(self, self.address, self.peer, self._dialling.keyring)
+        link = _Candidate(self, self.address, self.peer, self._dialer.keyring)
         self._links[link] = None
-        self._dialling.handshakes.begin(link)
+        self._dialer.handshakes.begin(link)
         return link
 
     def answered(self, first: _Candidate) -> None:
@@ -137,36 +138,36 @@ class Dial(LinkOwner):
         """Close every link that is not ready, except ``kept``."""
         for link in list(self._links):
             if link is not kept:
-                self._dialling.handshakes.complete(link)
+                self._dialer.handshakes.complete(link)
                 link.abort(_OVERTAKEN)
 
     # LinkOwner
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Ask the dialer's owner."""
-        return self._dialling.owner.identified(link, peer)
+        return self._dialer.owner.identified(link, peer)
 
     def ready(self, link: Link) -> None:
         """Hand the link over to the dialer's owner."""
         assert isinstance(link, _Candidate), "a dial has no other links"
         del self._links[link]
-        link.fate.set_result("")
-        link.owner = self._dialling.owner
-        self._dialling.reached(self.peer)
+        link.outcome.set_result("")
+        link.owner = self._dialer.owner
+        self._dialer.reached(self.peer)
         link.owner.ready(link)
 
     def lost(self, link: Link, reason: str) -> None:
         """Record the failure. If this link had answered, the other endpoints are retried."""
         assert isinstance(link, _Candidate), "a dial has no other links"
-        self._dialling.handshakes.fail(link, reason)
+        self._dialer.handshakes.fail(link, reason)
         self._links.pop(link, None)
         if self._first is link:
             self._first = None
-        if not link.fate.done():
-            link.fate.set_result(reason)
+        if not link.outcome.done():
+            link.outcome.set_result(reason)
 
 
-class Dialling:
+class Dialer:
     """The dials of one peer that are in progress."""
 
     def __init__(
@@ -193,7 +194,7 @@ class Dialling:
         """
         if self._is_stopped:  # the core tries to replace the links that are being closed
             return
-        self._give_up(address)
+        self._cancel(address)
         dial = self._dials[address] = Dial(address, peer, self)
         dial.task = asyncio.get_running_loop().create_task(self._run(dial, only))
 
@@ -204,7 +205,7 @@ class Dialling:
             if reason:
                 self._failed(dial.address, dial.peer, reason)
 
-    def is_under_way(self, peer: FeedId) -> bool:
+    def is_dialling(self, peer: FeedId) -> bool:
         """Return whether a peer is being dialled at any address."""
         return any(dial.peer == peer for dial in self._dials.values())
 
@@ -212,15 +213,15 @@ class Dialling:
         """Cancel the remaining dials to a peer."""
         for dial in list(self._dials.values()):
             if dial.peer == peer:
-                self._give_up(dial.address)
+                self._cancel(dial.address)
 
     def stop(self) -> None:
         """Cancel all dials, and refuse new ones."""
         self._is_stopped = True
         for address in list(self._dials):
-            self._give_up(address)
+            self._cancel(address)
 
-    def _give_up(self, address: str) -> None:
+    def _cancel(self, address: str) -> None:
         dial = self._dials.pop(address, None)
         if dial is not None:
             dial.close()
@@ -228,4 +229,4 @@ class Dialling:
 
 
 def _rank(reason: str) -> int:
-    return _LEAST_TELLING.index(reason) + 1 if reason in _LEAST_TELLING else 0
+    return _VAGUE.index(reason) + 1 if reason in _VAGUE else 0

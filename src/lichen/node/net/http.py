@@ -6,7 +6,6 @@ a proxy, names are not resolved here and are checked as written. Only tests allo
 """
 
 import asyncio
-import socket
 from codecs import BOM_UTF8
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
@@ -30,7 +29,7 @@ from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.transports.https import Request, Response, exchange, tls_context
-from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket
+from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket, open_any
 from lichen.words import N_
 
 REQUEST_S_MAX = 30.0  # for a request with all its redirects, perhaps through Tor
@@ -67,11 +66,11 @@ class HttpClient:
         authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
         data = b"" if body is None else orjson.dumps(body)
         request = Request(method, host, authority, target, data)
-        async with _in_words(host):
+        async with _request_errors(host):
             context = await tls_context()
             sockets = await self._find_public(host, port)
             for _ in range(REDIRECTS_MAX + 1):
-                response = await exchange(await _open_any(sockets), context, request)
+                response = await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
                 if response.status not in _REDIRECTS or not response.location:
                     return response.status, _parse_json(response.body)
                 request = _follow(request, port, response)
@@ -87,19 +86,19 @@ class HttpClient:
         ends_at = asyncio.get_running_loop().time() + REQUEST_S_MAX
         for part in parts:
             if isinstance(part, NetAddress) and not is_onion_host(part.host):
-                async with _in_words(part.host), asyncio.timeout_at(ends_at):
+                async with _request_errors(part.host), asyncio.timeout_at(ends_at):
                     await self._find_public(part.host, part.port)
 
     async def _find_public(self, host: str, port: int) -> list[Socket]:
         sockets = await self._route.find(host, port)
-        own = own_addresses()
+        own = interface_addresses()
         if not all(self._is_allowed(each.target.sockaddr[0], own) for each in sockets):
             raise ApiError(
                 "refused",
                 N_("{host} is an address of this computer or of a private network.", host=host),
                 N_("Invites and aliases must lead to a public server."),
             )
-        return sockets[: limits.PLACES_MAX]
+        return sockets[: limits.ENDPOINTS_MAX]
 
     def _is_allowed(self, host: str, own: set[str]) -> bool:
         return is_public(host, own, allows_loopback=self._allows_loopback)
@@ -124,7 +123,7 @@ def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> boo
     return address.is_global and not is_special and str(address) not in own
 
 
-def own_addresses() -> set[str]:
+def interface_addresses() -> set[str]:
     """Return the addresses of the interfaces of this machine, of which some may be public."""
     import psutil  # noqa: PLC0415 (slow, and only for who uses an invite)
 
@@ -132,7 +131,7 @@ def own_addresses() -> set[str]:
 
 
 @asynccontextmanager
-async def _in_words(host: str) -> AsyncIterator[None]:
+async def _request_errors(host: str) -> AsyncIterator[None]:
     """Apply the timeout, and raise ApiError on failure. Links may be secret: name only the host."""
     try:
         async with asyncio.timeout(REQUEST_S_MAX):
@@ -147,14 +146,6 @@ async def _in_words(host: str) -> AsyncIterator[None]:
         why = _FAILURES.get(reason) or explain_failure(reason)
         words = N_("No connection to {address}: {reason}.", address=host, reason=why)
         raise ApiError("unreachable", words, hint) from error
-
-
-async def _open_any(sockets: list[Socket]) -> socket.socket:
-    for each in sockets[:-1]:
-        with suppress(OSError):
-            async with asyncio.timeout(ADDRESS_S_MAX):
-                return await each.open()
-    return await sockets[-1].open()
 
 
 def _parse_url(url: str) -> tuple[str, int, str]:

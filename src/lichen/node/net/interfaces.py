@@ -17,7 +17,7 @@ class Network(msgspec.Struct, frozen=True):
     broadcast: str
 
 
-class _Own(Protocol):
+class _InterfaceAddress(Protocol):
     """An address of an interface, as psutil reports it."""
 
     family: int
@@ -43,15 +43,21 @@ def own_networks() -> list[Network]:
     return find_networks(addresses, able)
 
 
-def find_networks(addresses: Mapping[str, Sequence[_Own]], names: Iterable[str]) -> list[Network]:
+def find_networks(
+    addresses: Mapping[str, Sequence[_InterfaceAddress]], names: Iterable[str]
+) -> list[Network]:
     """Return the private IPv4 networks of the named interfaces, without loopback."""
     found = []
     for name in names:
         for own in addresses.get(name, ()):
             if own.family != socket.AF_INET or not own.netmask:
                 continue
-            place = IPv4Interface(f"{own.address}/{own.netmask}")
-            if not place.is_private or place.is_loopback or place.network.prefixlen > 30:
+            interface = IPv4Interface(f"{own.address}/{own.netmask}")
+            if (
+                not interface.is_private
+                or interface.is_loopback
+                or interface.network.prefixlen > 30
+            ):
                 continue
-            found.append(Network(own.address, str(place.network.broadcast_address)))
+            found.append(Network(own.address, str(interface.network.broadcast_address)))
     return found

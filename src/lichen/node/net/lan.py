@@ -67,11 +67,11 @@ class Lan:
         self._context = context
         self._listeners = listeners
         self._host = host
-        self._plain = _Port(plain_port, parse_plain, self._heard)
-        self._signed = _Port(signed_port, context.keyring.read_announcement, self._heard)
+        self._plain = _Port(plain_port, parse_plain, self._on_announcement)
+        self._signed = _Port(signed_port, context.keyring.read_announcement, self._on_announcement)
         self._announcing: asyncio.Task[None] | None = None
         self._failures: dict[str, str] = {}
-        self._steering = asyncio.Lock()
+        self._lock = asyncio.Lock()
         self._is_closed = False
 
     @property
@@ -94,15 +94,15 @@ class Lan:
 
     async def set_mode(self, mode: str) -> None:
         """Open or close the sockets, and start or stop announcing."""
-        async with self._steering:
-            self._fall_silent()
+        async with self._lock:
+            self._stop_announcing()
             for port in (self._plain, self._signed):
                 if mode == OFF or self._is_closed:
                     port.close()
                 elif not port.is_open:
                     await port.open(self._host)
                     if port.problem:
-                        self._context.hub.tell("lan-failed", detail=port.problem)
+                        self._context.hub.notify("lan-failed", detail=port.problem)
             if mode == ANNOUNCE and not self._is_closed:
                 self._announcing = asyncio.get_running_loop().create_task(self._announce())
 
@@ -111,13 +111,13 @@ class Lan:
         self._is_closed = True
         await self.set_mode(OFF)
 
-    def _fall_silent(self) -> None:
+    def _stop_announcing(self) -> None:
         if self._announcing is not None:
             self._announcing.cancel()
         self._announcing = None
         self._failures = {}
 
-    def _heard(self, announcement: Announcement) -> None:
+    def _on_announcement(self, announcement: Announcement) -> None:
         for address in announcement.addresses:
             self._context.shell.deliver(
                 events.PeerSeen(
@@ -176,11 +176,11 @@ class _Port(asyncio.DatagramProtocol):
         self,
         number: int,
         parse: Callable[[bytes], Announcement | None],
-        hear: Callable[[Announcement], None],
+        deliver: Callable[[Announcement], None],
     ) -> None:
         self._number = number
         self._parse = parse
-        self._hear = hear
+        self._deliver = deliver
         self._throttle = Throttle()
         self._socket: socket.socket | None = None
         self._transport: asyncio.DatagramTransport | None = None
@@ -229,7 +229,7 @@ class _Port(asyncio.DatagramProtocol):
             return
         announcement = self._parse(data)
         if announcement is not None:
-            self._hear(announcement)
+            self._deliver(announcement)
 
     def error_received(self, exc: Exception) -> None:
         """Log an error about a sent datagram."""

@@ -120,7 +120,7 @@ class Link(asyncio.Protocol):
             self.address = f"{name[0]}:{name[1]}" if isinstance(name, tuple) else ""
         loop = asyncio.get_running_loop()
         self._timer = loop.call_later(limits.HANDSHAKE_S_MAX, self.close, "handshake-timeout")
-        self._hear(self._connection.receive_data(b""))
+        self._handle(self._connection.receive_data(b""))
         self.flush()
 
     def data_received(self, data: bytes) -> None:
@@ -130,10 +130,10 @@ class Link(asyncio.Protocol):
         try:
             events = self._connection.receive_data(data)
         except RemoteProtocolError as error:
-            self._hear(error.events)
+            self._handle(error.events)
             self.close(error.reason)
             return
-        self._hear(events)
+        self._handle(events)
         self.flush()
         if self.acknowledges_at_once:
             self._set_tcp_option("TCP_QUICKACK", 1)  # the kernel resets this option
@@ -144,7 +144,7 @@ class Link(asyncio.Protocol):
     def eof_received(self) -> bool:
         """Record whether the peer said goodbye before it hung up; the socket then closes."""
         try:
-            self._hear(self._connection.receive_eof())
+            self._handle(self._connection.receive_eof())
         except RemoteProtocolError as error:
             self._reason = self._reason or error.reason
         self._reason = self._reason or "closed-by-peer"
@@ -230,7 +230,7 @@ class Link(asyncio.Protocol):
         loop = asyncio.get_running_loop()
         self._timer = loop.call_later(limits.CLOSE_S_MAX, self.transport.abort)
 
-    def _hear(self, events: list[WireEvent]) -> None:
+    def _handle(self, events: list[WireEvent]) -> None:
         for event in events:
             if type(event) is CallReceived:  # numbers of the peer's calls count down
                 self._may_reuse_numbers |= event.call >= self._remote_call_last
@@ -253,7 +253,7 @@ class Link(asyncio.Protocol):
         self.peer = peer
         if self.owner.identified(self, peer):
             if not self.is_client:
-                self._hear(list(self._connection.accept()))
+                self._handle(list(self._connection.accept()))
         else:
             if not self.is_client:
                 self._connection.refuse()

@@ -10,7 +10,7 @@ from weakref import WeakSet
 from lichen.node.context import Context
 from lichen.node.home import make_private_directory
 from lichen.node.net.links import Link, LinkOwner
-from lichen.node.net.transports.transport import Entrance
+from lichen.node.net.transports.transport import Listener
 from lichen.wire.connection import Connection
 
 PRIVATE_MODE = 0o600
@@ -21,7 +21,7 @@ class Listeners:
 
     def __init__(self, context: Context, new_session: Callable[[], LinkOwner]) -> None:
         self._context = context
-        self._entrances: list[Entrance] = []
+        self._listeners: list[Listener] = []
         self._program_server: asyncio.Server | None = None
         self._programs: WeakSet[Link] = WeakSet()
         self._is_closed = False
@@ -29,14 +29,14 @@ class Listeners:
 
     async def open(self) -> None:
         """Listen. Raises ApiError if a port is in use."""
-        self._context.shell.accept_local = self._welcome_own
+        self._context.shell.accept_local = self._accept_own
         settings = self._context.settings
         for transport in self._context.shell.transports:
             port = transport.port_of(settings)
-            if transport.make_entrance is not None and port is not None:
-                entrance = transport.make_entrance()
-                self._entrances.append(entrance)
-                await entrance.open(self._new_peer, settings.host, port)
+            if transport.make_listener is not None and port is not None:
+                listener = transport.make_listener()
+                self._listeners.append(listener)
+                await listener.open(self._new_peer, settings.host, port)
         loop = asyncio.get_running_loop()
         path = self._context.home.socket
         make_private_directory(path.parent)
@@ -48,8 +48,8 @@ class Listeners:
     async def close(self) -> None:
         """Stop listening, and close the connections of local programs."""
         self._is_closed = True
-        for entrance in self._entrances:
-            entrance.close()
+        for listener in self._listeners:
+            listener.close()
         if self._program_server is not None:
             self._program_server.close()
         for link in list(self._programs):
@@ -59,35 +59,35 @@ class Listeners:
     @property
     def port(self) -> int:
         """Return the port of the first listener, or 0 before it is open."""
-        return next((entrance.port for entrance in self._entrances), 0)
+        return next((listener.port for listener in self._listeners), 0)
 
     def is_reached_at(self, host: str) -> bool:
         """Return whether peers can connect at an own IPv4 address."""
-        return any(entrance.is_reached_at(host) for entrance in self._entrances)
+        return any(listener.is_reached_at(host) for listener in self._listeners)
 
     def addresses(self) -> list[str]:
         """Return the multiserver addresses at which this peer can be reached, nearest first."""
         own = self._context.keyring.id
-        return [each for entrance in self._entrances for each in entrance.addresses(own)]
+        return [each for listener in self._listeners for each in listener.addresses(own)]
 
     def _new_peer(self) -> asyncio.BaseProtocol:
         shell = self._context.shell
         if self._is_closed or shell.is_crowded:
             shell.handshakes.count("stopping" if self._is_closed else "too-many-connections")
-            return _TurnedAway()
+            return _Refused()
         link = Link(shell, self._context.keyring.open_connection(None), is_client=False)
         shell.handshakes.begin(link)
         return link
 
     def _new_program(self) -> asyncio.BaseProtocol:
         if self._is_closed:
-            return _TurnedAway()
+            return _Refused()
         session = self._new_session()
         link = _LocalLink(session, Connection.plain(), is_client=False)
         self._programs.add(link)
         return link
 
-    def _welcome_own(self, link: Link) -> None:
+    def _accept_own(self, link: Link) -> None:
         link.acknowledges_at_once = True
         link.owner = self._new_session()
         self._programs.add(link)
@@ -103,7 +103,7 @@ class _LocalLink(Link):
             self.abort("other-user")
 
 
-class _TurnedAway(asyncio.Protocol):
+class _Refused(asyncio.Protocol):
     """Aborts a connection that cannot be accepted."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:

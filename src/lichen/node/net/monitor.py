@@ -46,76 +46,76 @@ def read_clocks() -> Clocks:
 class NetworkMonitor:
     """Polls clocks and routes, and reports changes."""
 
-    def __init__(self, tell: Callable[[Event], None], hosts: Callable[[], Iterable[str]]) -> None:
+    def __init__(self, report: Callable[[Event], None], hosts: Callable[[], Iterable[str]]) -> None:
         """``hosts`` returns the IP addresses of the connected peers."""
-        self._tell = tell
+        self._report = report
         self._hosts = hosts
         self._clocks = read_clocks()
         self._known_s = self._clocks.wall - self._clocks.loop
         """The wall clock's offset from the loop's clock, as the core knows it."""
-        self._ways: dict[str, str] = {}
+        self._routes: dict[str, str] = {}
         self._is_online = True
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
         """Record the routes, so that a change before the first check counts, and start polling."""
-        self._ways = find_ways(())
+        self._routes = find_routes(())
         self._arm()
 
     def _arm(self) -> None:
-        self._timer = asyncio.get_running_loop().call_later(limits.WATCH_S, self._look_again)
+        self._timer = asyncio.get_running_loop().call_later(limits.MONITOR_S, self._poll)
 
-    def _look_again(self) -> None:
+    def _poll(self) -> None:
         self._arm()
-        self.look()
+        self.check()
 
     def stop(self) -> None:
         """Stop polling."""
         if self._timer is not None:
             self._timer.cancel()
 
-    def look(self) -> None:
+    def check(self) -> None:
         """Report what has changed since the last check."""
         before, self._clocks = self._clocks, read_clocks()
         self._compare_clocks(before, self._clocks)
-        ways, self._ways = self._ways, find_ways(self._hosts())
-        self._compare_ways(ways, self._ways)
+        routes, self._routes = self._routes, find_routes(self._hosts())
+        self._compare_routes(routes, self._routes)
 
     def _compare_clocks(self, before: Clocks, now: Clocks) -> None:
         start_s = now.wall - now.loop
         if abs(start_s - self._known_s) >= limits.CLOCK_ERROR_S:
             self._known_s = start_s
-            self._tell(events.ClockSet(start_s * 1000))
+            self._report(events.ClockSet(start_s * 1000))
         # In a paused virtual machine, only the wall clock shows the gap.
         passed_s = max(now.boot - before.boot, now.wall - before.wall)
-        if passed_s >= limits.WATCH_S + limits.STANDSTILL_S:
+        if passed_s >= limits.MONITOR_S + limits.SUSPENDED_S_MIN:
             log.info("stood-still", seconds=round(passed_s))
-            self._tell(events.Resumed())
+            self._report(events.Resumed())
 
-    def _compare_ways(self, before: dict[str, str], now: dict[str, str]) -> None:
+    def _compare_routes(self, before: dict[str, str], now: dict[str, str]) -> None:
         is_online = has_network(now)
-        has_changed = any(before.get(host, way) != way for host, way in now.items())
+        has_changed = any(before.get(host, source) != source for host, source in now.items())
         if has_changed or is_online != self._is_online:
             self._is_online = is_online
             log.info("network-changed", online=is_online)
-            self._tell(events.NetworkChanged(is_online))
+            self._report(events.NetworkChanged(is_online))
 
 
-def find_ways(hosts: Iterable[str]) -> dict[str, str]:
+def find_routes(hosts: Iterable[str]) -> dict[str, str]:
     """Return the source address towards each host and the internet; "" if there is no route."""
-    ways = {host: way_to(host) for host in (*WORLD, *hosts)}
-    if not any(ways[host] for host in WORLD):
-        ways[HERE] = " ".join(network.host for network in own_networks())
-    return ways
+    routes = {host: source_address(host) for host in (*WORLD, *hosts)}
+    if not any(routes[host] for host in WORLD):
+        routes[HERE] = " ".join(network.host for network in own_networks())
+    return routes
 
 
-def has_network(ways: dict[str, str]) -> bool:
+def has_network(routes: dict[str, str]) -> bool:
     """Return whether there is a route to anywhere but this machine."""
-    own = (way for host, way in ways.items() if host != HERE and way)
-    return bool(ways.get(HERE)) or not all(ip_address(way).is_loopback for way in own)
+    own = (source for host, source in routes.items() if host != HERE and source)
+    return bool(routes.get(HERE)) or not all(ip_address(source).is_loopback for source in own)
 
 
-def way_to(host: str) -> str:
+def source_address(host: str) -> str:
     """Return the source address towards a host, or "" if there is no route."""
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:

@@ -94,10 +94,10 @@ class Relays:
     async def ask(self, peer: FeedId, name: tuple[str, ...], *args: JsonValue) -> JsonValue:
         """Call a connected peer. Raises ``RefusalError``, ``ConnectionError``, ``TimeoutError``."""
         call = self.open(peer, name, CallKind.ASYNC, *args)
-        heard: asyncio.Queue[MuxrpcEvent | None] = asyncio.Queue()
-        call.hear = heard.put_nowait
+        received: asyncio.Queue[MuxrpcEvent | None] = asyncio.Queue()
+        call.hear = received.put_nowait
         try:
-            answer = await asyncio.wait_for(heard.get(), limits.ANSWER_S_MAX)
+            answer = await asyncio.wait_for(received.get(), limits.ANSWER_S_MAX)
         finally:
             call.drop()
         if answer is None:

@@ -56,19 +56,19 @@ def _read_messages(store: Store, run: SendMessages) -> list[bytes]:
 
     A peer would blame us for sending it, and a run must have no gaps.
     """
-    place = (run.feed, run.first, run.last, limits.RUN_BYTES_MAX)
+    span = (run.feed, run.first, run.last, limits.RUN_BYTES_MAX)
     if run.form is MessageForm.VALUE:
-        texts = store.log.run_texts(*place)
-        return [data for _, data in texts[: _count_sound(store, run.feed, texts)]]
-    stored = store.log.run(*place)
+        texts = store.log.run_texts(*span)
+        return [data for _, data in texts[: _count_intact(store, run.feed, texts)]]
+    stored = store.log.run(*span)
     texts = [(msg_key_bytes(message.key), message.data) for message in stored]
-    sound = stored[: _count_sound(store, run.feed, texts)]
+    intact = stored[: _count_intact(store, run.feed, texts)]
     if run.form is MessageForm.KEY:
-        return [message.key.encode() for message in sound]
-    return [encode_key_value(message) for message in sound]
+        return [message.key.encode() for message in intact]
+    return [encode_key_value(message) for message in intact]
 
 
-def _count_sound(store: Store, feed: FeedId, texts: Sequence[tuple[bytes, bytes]]) -> int:
+def _count_intact(store: Store, feed: FeedId, texts: Sequence[tuple[bytes, bytes]]) -> int:
     """Return how many of the leading texts still match their ids."""
     if not texts:
         return 0

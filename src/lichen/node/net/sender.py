@@ -33,7 +33,7 @@ class Remote:
         self.is_sending_run = False
 
 
-class Sending:
+class Sender:
     """Passes commands and runs to links, and reports to the core what was sent."""
 
     def __init__(

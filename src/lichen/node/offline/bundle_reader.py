@@ -19,7 +19,7 @@ from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip import events
 from lichen.gossip.limits import INGEST_BATCH_MAX
-from lichen.node.offline.clock import kept_feeds, missing_blobs
+from lichen.node.offline.clock import missing_blobs, replicated_feeds
 from lichen.node.offline.formats import Blob, BrokenBundleError, Head, read_pieces
 from lichen.node.offline.steps import in_threads
 from lichen.node.values import finish
@@ -27,11 +27,11 @@ from lichen.node.values import finish
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-FAULTS_TOLD_MAX = 100
+REJECTIONS_LISTED_MAX = 100
 """For how many feeds the first rejection is listed; all are counted."""
 
 
-class Fault(msgspec.Struct, frozen=True):
+class Rejection(msgspec.Struct, frozen=True):
     """The first rejected message of a feed."""
 
     author: FeedId | None
@@ -39,7 +39,7 @@ class Fault(msgspec.Struct, frozen=True):
     reason: str
 
 
-class Unpacked(msgspec.Struct, rename="camel"):
+class ReadReport(msgspec.Struct, rename="camel"):
     """The progress of reading a bundle; docs/offline.md explains the members."""
 
     file: str
@@ -51,7 +51,7 @@ class Unpacked(msgspec.Struct, rename="camel"):
     gaps: int = 0
     refused: int = 0
     forks: int = 0
-    rejected: list[Fault] = []
+    rejected: list[Rejection] = []
     blobs: int = 0
     blobs_refused: int = 0
     blobs_too_large: int = 0
@@ -60,33 +60,33 @@ class Unpacked(msgspec.Struct, rename="camel"):
     paused: JsonValue = None
 
 
-class Unpacking:
+class BundleReader:
     """Imports one bundle."""
 
     def __init__(self, service: "Service", path: Path, head: Head) -> None:
         self._service = service
         self._path = path
         self._taken: set[FeedId] = set()
-        self._faulty: set[FeedId | None] = set()
+        self._rejected: set[FeedId | None] = set()
         self._has_blobs = False
-        self.tally = Unpacked(str(path), head.clock.id, head.recipient)
+        self.tally = ReadReport(str(path), head.clock.id, head.recipient)
 
-    async def run(self) -> AsyncGenerator[Unpacked, None]:
+    async def run(self) -> AsyncGenerator[ReadReport, None]:
         """Import what is valid and wanted, yielding progress. Raises ApiError, ``StoreError``."""
         service = self._service
-        kept = frozenset(await kept_feeds(service))
-        while feeds := kept - self._taken:
+        replicated = frozenset(await replicated_feeds(service))
+        while feeds := replicated - self._taken:
             self._taken |= feeds
             async with aclosing(in_threads(self._batches(feeds))) as batches:
                 async for batch in batches:
                     if batch:
                         await finish(self._ingest(batch))
                     yield self.tally
-            kept = frozenset(await kept_feeds(service))
+            replicated = frozenset(await replicated_feeds(service))
             if not self.tally.unwanted:
                 break
         if self._has_blobs:
-            async with aclosing(in_threads(self._store_blobs(kept))) as blobs:
+            async with aclosing(in_threads(self._store_blobs(replicated))) as blobs:
                 async for stored in blobs:
                     service.blobs.report(stored)
                     yield self.tally
@@ -134,14 +134,16 @@ class Unpacking:
         tally.refused += len(result.rejected)
         tally.forks += len(result.forks)
         for each in result.rejected:
-            if each.author not in self._faulty and len(self._faulty) < FAULTS_TOLD_MAX:
-                self._faulty.add(each.author)
-                tally.rejected.append(Fault(each.author, each.sequence, each.reason.value))
+            if each.author not in self._rejected and len(self._rejected) < REJECTIONS_LISTED_MAX:
+                self._rejected.add(each.author)
+                tally.rejected.append(Rejection(each.author, each.sequence, each.reason.value))
 
-    def _store_blobs(self, kept: frozenset[FeedId]) -> Generator[events.BlobStored, None, None]:
+    def _store_blobs(
+        self, replicated: frozenset[FeedId]
+    ) -> Generator[events.BlobStored, None, None]:
         """Store the linked blobs, searching the log only as far back as needed."""
         blobs, bytes_max = self._service.store.blobs, self._service.blobs.bytes_max
-        missing = missing_blobs(self._service, kept)
+        missing = missing_blobs(self._service, replicated)
         linked: set[BlobId] = set()
         with closing(self._pieces()) as pieces:
             for piece in pieces:

@@ -19,7 +19,7 @@ from lichen.feed.refs import msg_key_bytes
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW, FollowGraph
 from lichen.node import limits
 from lichen.node.net.blob_sharing import blobs_in
-from lichen.node.net.blobs import BEGUN
+from lichen.node.net.blobs import UNSENT
 from lichen.node.offline.clock import own_clock
 from lichen.node.offline.formats import Blob, Clock, Head, new_file, write_bundle
 from lichen.node.private.boxes import unseal
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 
-class Packed(msgspec.Struct):
+class WriteReport(msgspec.Struct):
     """The progress of writing a bundle."""
 
     file: str
@@ -43,29 +43,31 @@ class Packed(msgspec.Struct):
     done: bool = False
 
 
-class Packing:
+class BundleWriter:
     """Writes one bundle."""
 
-    def __init__(self, service: "Service", path: Path, friend: Clock, kept: list[FeedId]) -> None:
+    def __init__(
+        self, service: "Service", path: Path, friend: Clock, replicated: list[FeedId]
+    ) -> None:
         self._service = service
         self._path = path
         self._friend = friend
         graph = service.shell.core.graph
-        self._shared = [feed for feed in kept if graph.value(feed, friend.id) != BLOCK]
+        self._shared = [feed for feed in replicated if graph.value(feed, friend.id) != BLOCK]
         self._blobs: dict[BlobId, None] = {}
-        self._packed = Packed(str(path), friend.id)
+        self._report = WriteReport(str(path), friend.id)
 
-    def run(self, *, has_blobs: bool, is_replacing: bool) -> Generator[Packed, None, None]:
+    def run(self, *, has_blobs: bool, is_replacing: bool) -> Generator[WriteReport, None, None]:
         """Write the file, yielding progress. Blocks. Raises ApiError, ``StoreError``."""
         with new_file(self._path, is_replacing=is_replacing) as file:
             head = Head(self._friend.id, own_clock(self._service, self._shared))
             steps = write_bundle(file, head, self._pieces(has_blobs=has_blobs))
             with closing(steps):
                 for _ in steps:
-                    yield self._packed
-            self._packed.bytes = file.tell()
-        self._packed.done = True
-        yield self._packed
+                    yield self._report
+            self._report.bytes = file.tell()
+        self._report.done = True
+        yield self._report
 
     def _feeds(self) -> list[FeedId]:
         """Return the feeds that the friend wants or will want, and may have."""
@@ -90,7 +92,7 @@ class Packing:
     def _runs(self, feed: FeedId) -> Iterator[list[bytes]]:
         store = self._service.store
         first, last = self._friend.feeds.get(feed, 0) + 1, store.log.audited(feed)
-        self._packed.feeds += first <= last
+        self._report.feeds += first <= last
         while first <= last:
             run = store.log.run(feed, first, last, limits.RUN_BYTES_MAX)
             has_key = self._service.format.has_key
@@ -99,7 +101,7 @@ class Packing:
             for stored in run:
                 self._blobs |= dict.fromkeys(self._linked(stored))
             first += len(run)
-            self._packed.messages += len(run)
+            self._report.messages += len(run)
             yield [stored.data for stored in run]
 
     def _linked(self, stored: Stored) -> list[BlobId]:
@@ -115,11 +117,11 @@ class Packing:
     def _read_blobs(self) -> Iterator[Blob]:
         blobs = self._service.blobs
         for blob in self._blobs | dict.fromkeys(self._friend.blobs):
-            if not 0 < (blobs.size(blob) or 0) <= blobs.bytes_max or blobs.mark(blob) == BEGUN:
+            if not 0 < (blobs.size(blob) or 0) <= blobs.bytes_max or blobs.mark(blob) == UNSENT:
                 continue
             try:
                 data = self._service.store.blobs.read(blob)
             except BlobMissing:
                 continue
-            self._packed.blobs += 1
+            self._report.blobs += 1
             yield Blob(blob, data)

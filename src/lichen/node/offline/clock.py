@@ -23,11 +23,11 @@ BLOBS_ASKED_MAX = 10_000
 _PAGE = 500
 
 
-async def kept_feeds(service: "Service") -> list[FeedId]:
+async def replicated_feeds(service: "Service") -> list[FeedId]:
     """Return the replicated feeds, nearest first, after applying the whole log."""
     memberships = service.groups.memberships
     await memberships.private.folded()
-    memberships.written()
+    memberships.refresh()
     await memberships.caught_up()
     # The core applies new contacts after a delay, but at once when the hops are set.
     service.shell.deliver(events.HopsChanged(service.hops_max))

@@ -81,16 +81,16 @@ def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
                 N_("The file {path} already exists.", path=path),
                 N_("Choose another name, or replace it with --force."),
             )
-        descriptor, scratch = tempfile.mkstemp(".new", ".lichen-", path.parent)
+        descriptor, temporary = tempfile.mkstemp(".new", ".lichen-", path.parent)
         try:
             with os.fdopen(descriptor, "wb") as file:
                 yield file
                 file.flush()
                 flush(descriptor)
-            Path(scratch).replace(path)
+            Path(temporary).replace(path)
             flush_folder(path.parent)
         finally:
-            Path(scratch).unlink(missing_ok=True)
+            Path(temporary).unlink(missing_ok=True)
     except OSError as error:
         slug = "limit" if reason_of(error) == DISK_FULL else "failed"
         raise cannot_write(path, error, slug) from error
@@ -164,9 +164,9 @@ def read_head(path: Path) -> Head:
                     raise ApiError("invalid", words)
                 head = msgspec.json.decode(packed.readline(CLOCK_BYTES_MAX), type=Head)
         except (*_BROKEN, ValueError, msgspec.DecodeError, RecursionError) as error:
-            raise broken_fault(path, "invalid") from error
+            raise broken_error(path, "invalid") from error
     if not all(map(is_feed_id, (head.recipient, head.clock.id))):
-        raise broken_fault(path, "invalid")
+        raise broken_error(path, "invalid")
     return head
 
 
@@ -201,7 +201,7 @@ def _no_bundle(path: Path) -> ApiError:
     )
 
 
-def broken_fault(path: Path, slug: str) -> ApiError:
+def broken_error(path: Path, slug: str) -> ApiError:
     """Return the error for a truncated or damaged bundle."""
     return ApiError(
         slug,

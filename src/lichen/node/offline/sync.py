@@ -29,7 +29,7 @@ from lichen.words import N_
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-LOOK_S = 0.1
+POLL_S = 0.1
 """How often the core is polled."""
 QUIET_S = 1.0
 """The quiet period, for follow-up work: feeds of new contacts, dials to the people in a room."""
@@ -76,7 +76,7 @@ class Report(msgspec.Struct, frozen=True, rename="camel"):
     limited_feeds: list[FeedId] = []
 
 
-class Once:
+class SyncRun:
     """One sync of a peer that is online."""
 
     def __init__(self, service: "Service", goal: Goal) -> None:
@@ -98,7 +98,7 @@ class Once:
         self._broken_off: set[FeedId] = set()
         """Peers that left in the middle of the exchange."""
         self._activity: object = None
-        self._wishes: list[object] = []
+        self._app_answers: list[object] = []
         self._has_asked = False
         self._unanswered: set[events.ConnectionId] = set()
 
@@ -119,30 +119,30 @@ class Once:
         try:
             self._dial()
             await self._apps_want_more()
-            told = None
+            report = None
             while True:
-                self._look()
+                self._poll()
                 is_over = self._is_over() and not await self._apps_want_more()
                 if is_over or self._now() >= self._began + self._goal.timeout:
                     yield self._report(is_done=True, is_timed_out=not is_over)
                     return
-                if told != (told := self._report()):
-                    yield told
-                await asyncio.sleep(LOOK_S)
+                if report != (report := self._report()):
+                    yield report
+                await asyncio.sleep(POLL_S)
         finally:
             self._service.shell.deliver(events.LinksChanged(dials_all=False))
 
     async def _apps_want_more(self) -> bool:
         """Call each app's ``on_sync``; return whether any answer has changed."""
-        service, before, self._wishes = self._service, self._wishes, []
+        service, before, self._app_answers = self._service, self._app_answers, []
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._began + self._goal.timeout):
                 for app in service.apps:
                     if app.on_sync is not None:
-                        self._wishes.append(await app.on_sync(service.peer_for(app.name)))
-        if self._wishes != before:
+                        self._app_answers.append(await app.on_sync(service.peer_for(app.name)))
+        if self._app_answers != before:
             self._activity, self._has_asked = None, False
-        return self._wishes != before
+        return self._app_answers != before
 
     def _dial(self) -> None:
         """Test the open connections, and dial all addresses without waiting for their back-off."""
@@ -162,7 +162,7 @@ class Once:
             if address.address not in under_way:
                 shell.deliver(events.AddressAdded(address))
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         shell = self._service.shell
         status = shell.core.snapshot()
         self._broken_off |= {
@@ -172,7 +172,7 @@ class Once:
         for each in self._open:
             self._seen.setdefault(each.peer, {})[each.connection] = each
             self._broken_off.discard(each.peer)
-        self._look_at_dials(status)
+        self._poll_dials(status)
         awaited = self._awaited()
         moved = [(each.connection, each.has_begun, each.received, each.sent) for each in awaited]
         activity = (moved, status.feeds_wanted, self._service.store.blobs.count)
@@ -188,7 +188,7 @@ class Once:
         if not self._has_asked or self._unanswered or not all(each.has_begun for each in awaited):
             self._quiet_since = self._now()
 
-    def _look_at_dials(self, status: NodeStatus) -> None:
+    def _poll_dials(self, status: NodeStatus) -> None:
         """Record the pending dials. An address that has failed once is not waited for."""
         self._dialled = set()
         for each in status.addresses:
@@ -223,8 +223,8 @@ class Once:
         is_storing = any(self._state(each.peer) == "behind" for each in self._open)
         if self._dialled or (is_storing and (not is_met or quiet_s < STRAGGLERS_S_MAX)):
             return False
-        has_heard_lan = self._now() - self._began > limits.LAN_ANNOUNCE_S + QUIET_S
-        return has_heard_lan or not self._service.lan.is_open
+        has_waited_for_lan = self._now() - self._began > limits.LAN_ANNOUNCE_S + QUIET_S
+        return has_waited_for_lan or not self._service.lan.is_open
 
     def _state(self, peer: FeedId) -> State:
         seen = self._seen.get(peer, {}).values()

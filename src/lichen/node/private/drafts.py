@@ -21,7 +21,7 @@ from lichen.store.desk import DRAFT_BYTES_MAX, Desk
 from lichen.store.errors import DraftRefused
 from lichen.store.views.rows import decode_value
 
-_PLACE_FIRST: Final = "sealed "
+_PREFIX: Final = "sealed "
 """The prefix of the names of encrypted drafts; no form uses it."""
 _NONCE_BYTES: Final = 24
 _SEALED_BYTES_MAX: Final = DRAFT_BYTES_MAX * 3 // 4 - _NONCE_BYTES - 16
@@ -55,16 +55,16 @@ class PrivateDrafts:
         """Return all drafts, the most recently saved first."""
         key = self._key(_DRAFTS)
         opened = [
-            _open(key, kept.text, kept.saved_ms)
-            for place, kept in self._desk.drafts().items()
-            if place.startswith(_PLACE_FIRST)
+            _open(key, saved.text, saved.saved_ms)
+            for place, saved in self._desk.drafts().items()
+            if place.startswith(_PREFIX)
         ]
         return [draft for draft in opened if draft is not None]
 
     def get(self, place: str) -> PrivateDraft | None:
         """Return the draft with this name, or None."""
-        kept = self._desk.draft(self._sealed_place(place))
-        return None if kept is None else _open(self._key(_DRAFTS), kept.text, kept.saved_ms)
+        saved = self._desk.draft(self._sealed_place(place))
+        return None if saved is None else _open(self._key(_DRAFTS), saved.text, saved.saved_ms)
 
     def save(self, place: str, value: JsonValue, now_ms: float) -> Future[None]:
         """Save a draft under a name. Raises ``DraftRefused`` if it is too long."""
@@ -89,7 +89,7 @@ class PrivateDrafts:
 
     def _sealed_place(self, place: str) -> str:
         # A plain hash would let anybody confirm a guess of the recipients.
-        return _PLACE_FIRST + hmac.digest(self._key(_DRAFTS), place.encode(), "sha256").hex()
+        return _PREFIX + hmac.digest(self._key(_DRAFTS), place.encode(), "sha256").hex()
 
     def _key(self, purpose: bytes) -> bytes:
         return derive_key(self._keyring, purpose)
@@ -106,5 +106,5 @@ def _open(key: bytes, text: str, saved_ms: float) -> PrivateDraft | None:
         plain = crypto_secretbox_open_easy(box[_NONCE_BYTES:], box[:_NONCE_BYTES], key)
     except (ValueError, CryptoError):
         return None  # of another identity, or damaged
-    kept = decode_value(plain)
-    return PrivateDraft(str(kept["place"]), kept["value"], saved_ms)
+    saved = decode_value(plain)
+    return PrivateDraft(str(saved["place"]), saved["value"], saved_ms)

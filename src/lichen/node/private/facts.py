@@ -64,9 +64,8 @@ class FactsView:
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
             kind, name = content.get("kind"), content.get("name")
-            is_fact = content.get("type") == TYPE and read_recps(content.get("recps")) == (
-                row.feed,
-            )
+            recps = read_recps(content.get("recps"))
+            is_fact = content.get("type") == TYPE and recps == (row.feed,)
             if is_fact and isinstance(kind, str) and isinstance(name, str):
                 value = _encode(content.get("value"))
                 found.append((feed_mark(row.feed), kind, name, row.sequence, value))

@@ -38,7 +38,7 @@ from lichen.feed.formats.sealing import Letter, OwnContent, Sequel
 from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, from_store_error
 from lichen.node.private.memberships import Membership, Memberships, Offer
 from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
@@ -133,7 +133,7 @@ class Groups:
     async def folded(self) -> None:
         """Wait briefly until groups and invitations reflect the newest messages."""
         await self.memberships.private.folded("groups")
-        await self.memberships.keys_used()
+        await self.memberships.wait_for_keys()
 
     async def create(
         self,
@@ -154,12 +154,15 @@ class Groups:
         slots = [Recipient(key, GROUP_SCHEME), *context.keyring.slots([own])]
 
         def adding(made: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
-            group, tips = _begun(made, key), Tips([made[-1].key], [each.key for each in made[1:2]])
+            group, tips = (
+                _created(made, key),
+                Tips([made[-1].key], [each.key for each in made[1:2]]),
+            )
             return self._letter(encode_add_member(group, feeds, tips, text), group, feeds)
 
         def named(made: Sequence[Message]) -> Letter:
             assert naming is not None, "only then it is called"
-            group = _begun(made, key)
+            group = _created(made, key)
             data = encode_for_group(naming(group.root), group, Tips([made[-1].key]))
             return self._letter(data, group, ())
 
@@ -170,14 +173,14 @@ class Groups:
         letters += [named] if naming else []
         letters += [partial(adding, feeds=people, text=text)] if people else []
         made = await context.publisher.publish_sealed(letters)
-        return await self._take_up(_begun(made, key), made)
+        return await self._adopt(_created(made, key), made)
 
-    async def _take_up(self, group: Group, made: Sequence[Message]) -> GroupInfo:
+    async def _adopt(self, group: Group, made: Sequence[Message]) -> GroupInfo:
         """Start using a new group's key; its first messages may have been folded without it."""
         context = self._context
         context.keyring.add_group(group)
         stored = [each for message in made if (each := context.store.log.get(message.key))]
-        self.memberships.hear(stored[1])
+        self.memberships.add_own(stored[1])
         note = partial(note_read, groups=[group.id])  # no older message can be for it
         numbers = [each.received_no for each in stored]
         await asyncio.wrap_future(context.store.read_again(PRIVATE_FILE, numbers, note))
@@ -257,7 +260,7 @@ class Groups:
             await self._answer(join)
             joined = Membership(join.group, join.creator, join.invited_by)
             self._context.keyring.add_group(join.group)
-            self.memberships.written()
+            self.memberships.refresh()
         await self.memberships.caught_up()
         return self._info(joined)
 
@@ -290,7 +293,7 @@ class Groups:
             found, own = await self._own_group(group), self._context.keyring.id
             content = encode_exclude_member(found, [own], await self._tips(found))
             await self._send(content, found)
-            self.memberships.hear_left(found.id)
+            self.memberships.mark_left(found.id)
         await self.folded()
 
     async def publish(self, content: dict[str, JsonValue], group: str) -> Stored:
@@ -309,8 +312,8 @@ class Groups:
         found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
         if found is None:
             raise ApiError("not-found", N_("You are not in this group."))
-        said: dict[str, JsonValue] = {**content, "recps": [group]}
-        data = encode_for_group(said, found.group, await self._tips(found.group), ())
+        addressed: dict[str, JsonValue] = {**content, "recps": [group]}
+        data = encode_for_group(addressed, found.group, await self._tips(found.group), ())
         return await self._send(data, found.group)
 
     async def seal(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[OwnContent]:
@@ -333,7 +336,7 @@ class Groups:
                 check_publishable(content, own)
             except ContentError as error:
                 reason = Phrase(error.template, error.values)
-                raise store_fault(ContentRefused(index, reason)) from error
+                raise from_store_error(ContentRefused(index, reason)) from error
             group, feeds = await self._own_group(named), recipients_of(content, own)
             data = encode_for_group(content, group, await self._tips(group), feeds)
             sealed.append(self._letter(data, group, feeds))
@@ -390,7 +393,9 @@ class Groups:
 
     async def _answer(self, answer: Join | Decline) -> None:
         own = self._context.keyring.id
-        self.memberships.hear(await self.memberships.private.publish(encode_answer(answer), [own]))
+        self.memberships.add_own(
+            await self.memberships.private.publish(encode_answer(answer), [own])
+        )
 
     def _letter(self, data: bytes, group: Group, feeds: Collection[FeedId]) -> Letter:
         return Letter(data, [group.recipient, *self._context.keyring.slots(feeds)])
@@ -404,7 +409,7 @@ class Groups:
         return stored
 
 
-def _begun(made: Sequence[Message], key: bytes) -> Group:
+def _created(made: Sequence[Message], key: bytes) -> Group:
     group = identify_group(made[0], key)
     assert group is not None, "it was just made"
     return group

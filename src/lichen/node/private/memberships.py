@@ -39,9 +39,9 @@ from lichen.store.views.rows import decode_row
 
 MEMBERS_MAX: Final = 1_000
 """Members of a group that are listed; their feeds are fetched."""
-OFFERS_KEPT_MAX: Final = 1_000
+OFFERS_CACHED_MAX: Final = 1_000
 """Decrypted invitations that are cached: decrypting one tries the keys of all groups."""
-LOOKED_AT: Final = 500
+SCANNED_AT_ONCE: Final = 500
 """Private messages that are scanned for box2 envelopes at a time."""
 Work = Callable[[], Coroutine[None, None, None]]
 _ENVELOPE: Final = f'{BoxKind.BOX2.value}"'.encode()
@@ -70,7 +70,7 @@ class Memberships:
     def __init__(self, context: Context) -> None:
         self._context = context
         self.private = PrivateMessages(context)
-        self._said: dict[int, AddMember | Join | Decline | None] = {}
+        self._own_contents: dict[int, AddMember | Join | Decline | None] = {}
         self._lock = Lock()
         self._seen_changes = -1
         self._left: set[GroupId] = set()
@@ -86,27 +86,29 @@ class Memberships:
     def joined(self) -> dict[GroupId, Membership]:
         """Return the groups that the owner has joined, including those left; oldest first."""
         found: dict[GroupId, Membership] = {}
-        for said in self._own_words():
-            if isinstance(said, Join):
-                membership = Membership(said.group, said.creator, said.invited_by)
-                found.setdefault(said.group.id, membership)
-            elif isinstance(said, AddMember):
-                root = self._context.store.log.get(said.group.root)
+        for content in self._own_history():
+            if isinstance(content, Join):
+                membership = Membership(content.group, content.creator, content.invited_by)
+                found.setdefault(content.group.id, membership)
+            elif isinstance(content, AddMember):
+                root = self._context.store.log.get(content.group.root)
                 creator = self._context.keyring.id if root is None else root.feed
-                found.setdefault(said.group.id, Membership(said.group, creator, None))
+                found.setdefault(content.group.id, Membership(content.group, creator, None))
         return found
 
     def declined(self) -> set[GroupId]:
         """Return the groups that the owner has declined, also those joined later."""
-        return {said.group for said in self._own_words() if isinstance(said, Decline)}
+        return {content.group for content in self._own_history() if isinstance(content, Decline)}
 
     def is_declined(self, offer: Offer) -> bool:
         """Return whether the owner has declined this invitation, not just an earlier one."""
-        self._read_news()
+        self._read_new()
         return any(
-            offer.stored.key in said.invitations if said.invitations else self._is_older(offer, no)
-            for no, said in self._said.items()
-            if isinstance(said, Decline) and said.group == offer.group.id
+            offer.stored.key in content.invitations
+            if content.invitations
+            else self._is_older(offer, no)
+            for no, content in self._own_contents.items()
+            if isinstance(content, Decline) and content.group == offer.group.id
         )
 
     def _is_older(self, offer: Offer, received_no: int) -> bool:
@@ -117,21 +119,21 @@ class Memberships:
             for own in self._context.store.log.at_numbers([received_no])
         )
 
-    def hear(self, stored: Stored) -> None:
+    def add_own(self, stored: Stored) -> None:
         """Add an own message that was just published, before it is folded."""
         self._add([stored])
 
-    def _own_words(self) -> Iterator[AddMember | Join | Decline]:
-        self._read_news()
-        return (said for _, said in sorted(self._said.items()) if said is not None)
+    def _own_history(self) -> Iterator[AddMember | Join | Decline]:
+        self._read_new()
+        return (content for _, content in sorted(self._own_contents.items()) if content is not None)
 
-    def _read_news(self) -> None:
+    def _read_new(self) -> None:
         views = self.private.views
         changes = views.changes("groups")
         if changes == self._seen_changes:
             return
         numbers = tables.answers_of(views, self._context.keyring.id)
-        new = [number for number in numbers if number not in self._said]
+        new = [number for number in numbers if number not in self._own_contents]
         self._add(self._context.store.log.at_numbers(new))
         self._seen_changes = changes
 
@@ -139,7 +141,7 @@ class Memberships:
         new = {stored.received_no: self._parse(stored) for stored in messages}
         with self._lock:
             # Copy, since other threads may be iterating.
-            self._said = {**self._said, **new}
+            self._own_contents = {**self._own_contents, **new}
 
     def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
         own = self._context.keyring.id
@@ -149,8 +151,8 @@ class Memberships:
         answer = parse_answer(unsealed.content.value)
         if answer is not None:
             return answer
-        said = parse_group_content(unsealed.content.value)
-        return said if isinstance(said, AddMember) and own in said.members else None
+        content = parse_group_content(unsealed.content.value)
+        return content if isinstance(content, AddMember) and own in content.members else None
 
     # The messages of others
 
@@ -164,7 +166,7 @@ class Memberships:
             return True
         return tables.is_excluded(self.private.views, group, feed or self._context.keyring.id)
 
-    def hear_left(self, group: GroupId) -> None:
+    def mark_left(self, group: GroupId) -> None:
         """Record that the owner has just left a group, before that is folded."""
         self._left.add(group)
 
@@ -177,31 +179,31 @@ class Memberships:
     def _offer(self, stored: Stored) -> Offer | None:
         offered, number = self._offered, stored.received_no
         if number not in offered:
-            if len(offered) >= OFFERS_KEPT_MAX:
+            if len(offered) >= OFFERS_CACHED_MAX:
                 offered = self._offered = {}
             offered[number] = self._parse_offer(stored)
-        said = offered[number]
-        if said is None:
+        content = offered[number]
+        if content is None:
             return None
-        root = self._context.store.log.get(said.group.root)
+        root = self._context.store.log.get(content.group.root)
         init = None if root is None else self._context.format.chain_text(root.data)
         if not isinstance(init, ChainedMessage) or root is None:
             return None
-        if identify_group(init, said.group.key) != said.group:
+        if identify_group(init, content.group.key) != content.group:
             return None
-        return Offer(stored, said.group, root.feed, said.text or "")
+        return Offer(stored, content.group, root.feed, content.text or "")
 
     def _parse_offer(self, stored: Stored) -> AddMember | None:
         own = self._context.keyring.id
         unsealed = unseal(self._context.keyring, stored)
-        said = None if unsealed is None else parse_group_content(unsealed.content.value)
-        if stored.feed != own and isinstance(said, AddMember) and own in said.members:
-            return said
+        content = None if unsealed is None else parse_group_content(unsealed.content.value)
+        if stored.feed != own and isinstance(content, AddMember) and own in content.members:
+            return content
         return None
 
     # Keys and replication
 
-    def begin(self) -> None:
+    def load_keys(self) -> None:
         """Give the keyring all known group keys, before any message is decrypted."""
         try:
             joined = self.joined()
@@ -216,15 +218,15 @@ class Memberships:
         """Return the groups whose keys have not been tried on the log yet."""
         return self.joined().keys() - tables.groups_read(self.private.views)
 
-    def written(self) -> None:
+    def refresh(self) -> None:
         """Process changes of private.db in the background. Call it in the event loop."""
-        self._begin("catch up", self._catch_up)
+        self._schedule("catch up", self._catch_up)
 
-    async def keys_used(self) -> None:
+    async def wait_for_keys(self) -> None:
         """Wait briefly, once, for the messages of groups found after a crash or restore."""
         groups = await asyncio.to_thread(self._unread)
         if not groups <= self._waited_for:
-            self.written()
+            self.refresh()
             await self.caught_up()
             self._waited_for |= groups
 
@@ -245,7 +247,7 @@ class Memberships:
         if self._tasks:
             await asyncio.wait(self._tasks.values())
 
-    def _begin(self, name: str, work: Work) -> None:
+    def _schedule(self, name: str, work: Work) -> None:
         """Run work in the background, or once more afterwards if it is already running."""
         self._due.add(name)
         if name not in self._tasks or self._tasks[name].done():
@@ -267,7 +269,7 @@ class Memberships:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))
         # This can take long, and new members must not wait for it.
-        self._begin("read", self._read_old)
+        self._schedule("read", self._read_old)
 
     async def _read_old(self) -> None:
         """Try the key of each new group on the whole log, once."""
@@ -283,7 +285,9 @@ class Memberships:
     def _envelopes(self) -> Iterator[int]:
         """Yield the ``received_no`` of every message that may be for a group."""
         views, after = self._context.store.views, 0
-        while page := views.by_type(PRIVATE, Page(LOOKED_AT, after=after, newest_first=False)):
+        while page := views.by_type(
+            PRIVATE, Page(SCANNED_AT_ONCE, after=after, newest_first=False)
+        ):
             yield from (each.received_no for each in page if _ENVELOPE in each.data)
             after = page[-1].received_no
 

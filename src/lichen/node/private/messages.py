@@ -58,7 +58,7 @@ class PrivateMessages:
     def __init__(
         self, context: Context, views: Collection[str] = (), path_of: PathOf | None = None
     ) -> None:
-        """``views`` are the names of the app's own private views."""
+        """Take the names of the app's own private views."""
         self._path_of = path_of
         self._context = context
         self._allowed = {*BASE_VIEWS, *views}

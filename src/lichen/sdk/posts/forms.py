@@ -13,7 +13,7 @@ from contextlib import suppress
 import msgspec
 
 from lichen.node.attachments.files import attach_files
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, from_store_error
 from lichen.node.page import Moved, Sent, Visit, digest_of
 from lichen.people.mentioning import Resolved
 from lichen.sdk.mentions import choices_in
@@ -94,7 +94,7 @@ class TextForm(msgspec.Struct, frozen=True):
                 people = {each.name: each.feed for each in said.named}
                 back = await publish({**typed.fields, "people": {**people}})
         except StoreError as error:
-            fault = store_fault(error)
+            fault = from_store_error(error)
         except ApiError as error:
             fault = error
             with suppress(DraftRefused):  # the form comes back whole in any case

@@ -21,7 +21,7 @@ from lichen.api.health import health_of
 from lichen.api.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.node.app import Binary, Item, Method
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.page import OwnVisit
 from lichen.web.data.fetching import read_body
 from lichen.web.data.twins import ask_for_token, bearer_of, fault_response, json_response
@@ -150,7 +150,7 @@ class _Answer(Response):
         """Send a line for each item; return the refusal if there is one."""
         count, piece = 0, {"type": "http.response.body", "more_body": True}
         try:
-            with store_faults():
+            with store_errors():
                 async with aclosing(self._items):
                     async for item in self._items:
                         if self._is_revoked():

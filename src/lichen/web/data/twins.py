@@ -22,7 +22,7 @@ from starlette.responses import Response
 
 from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.net.runs import encode_for_program
 from lichen.node.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
 from lichen.store.log import Stored
@@ -139,7 +139,7 @@ def _plain(value: object, visit: Visit) -> object:
 
 def _members(value: object) -> Mapping[str, object] | None:
     """Return the members of what becomes an object, None for anything else."""
-    if isinstance(value, GivenLink):
+    if isinstance(value, IssuedLink):
         # The owner follows whoever uses the link: that is more than reading.
         return msgspec.structs.asdict(value) | {"link": None}
     if isinstance(value, msgspec.Struct):

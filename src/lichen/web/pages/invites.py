@@ -10,7 +10,7 @@ from lichen.feed.addresses import parse_net_address
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.invites import join, rendezvous
-from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.invites.qr import qr_svg
 from lichen.node.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
 from lichen.node.paths import segment_of
@@ -156,7 +156,7 @@ async def revoke_link(visit: OwnVisit) -> Answer:
     return Moved("/network#invites")
 
 
-def _given(visit: OwnVisit) -> GivenLink:
+def _given(visit: OwnVisit) -> IssuedLink:
     return visit.service.friend_links.find(feed_named(visit, "link"))
 
 

@@ -12,7 +12,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
 from lichen.feed.tunnels import room_of
 from lichen.node.errors import ApiError
-from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.invites.join import joined_in, outcome
 from lichen.node.neighbours import reasons
 from lichen.node.neighbours.reasons import Choice, Choices
@@ -98,7 +98,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             # Functions, which no JSON twin shows: reasons tell of private follows and blocks.
             "why": lambda peer: _why(chosen.get(peer), visit.words),
             "advice": lambda: advice,
-            "outgoing": visit.words.tell(reasons.places_words(choices)),
+            "outgoing": visit.words.tell(reasons.describe_slots(choices)),
             "is_metered": choices.is_metered,
             "may_use_pubs": service.candidates.may_use_pubs,
             "uses_pubs": service.candidates.uses_pubs,
@@ -137,7 +137,7 @@ def _why(choice: Choice | None, words: Words) -> str:
         return ""
     is_told = choice.why in {"dialling", "failed", choice.last_error}
     reason = [] if is_told else [reasons.REASONS[choice.why]]
-    return " ".join(map(words.tell, [*reason, *reasons.carried_words(choice)]))
+    return " ".join(map(words.tell, [*reason, *reasons.describe_feeds(choice)]))
 
 
 def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
@@ -170,7 +170,7 @@ def _staged(visit: OwnVisit) -> list[Attendant]:
     return sorted(found.values(), key=lambda each: each.reason)[:STAGED_SHOWN_MAX]
 
 
-def _given(visit: OwnVisit) -> list[GivenLink]:
+def _given(visit: OwnVisit) -> list[IssuedLink]:
     """Return all open friend links and the latest others."""
     latest = enumerate(reversed(visit.service.friend_links.given.values()))
     return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
@@ -245,7 +245,7 @@ def _ways(words: Words) -> list[tuple[str, str]]:
 
 
 def _met(source: str, words: Words) -> str:
-    return words.tell(reasons.met_words(source))
+    return words.tell(reasons.describe_source(source))
 
 
 async def watch_network(visit: OwnVisit) -> JsonValue:

@@ -41,7 +41,7 @@ async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
             "language": local.setting(LANGUAGE_SETTING) or "",
             "looks": {name: local.setting(name) or choices[0] for name, choices in CHOICES.items()},
             "lan": service.lan.mode,
-            "strangers": "on" if service.candidates.tells_strangers else "off",
+            "strangers": "on" if service.candidates.discloses_to_strangers else "off",
             "proxy": service.route.shown,
             "proxy_problem": problem
             and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),

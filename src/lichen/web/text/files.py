@@ -12,7 +12,7 @@ from typing import Protocol
 from urllib.parse import parse_qs
 
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.files import Facts, file_links
+from lichen.node.attachments.files import FileInfo, file_links
 from lichen.node.attachments.kinds import RARELY_PLAYED, is_shown
 from lichen.node.paths import blob_of, segment_of
 from lichen.text.pieces import readable_pieces
@@ -31,7 +31,7 @@ _KINDS = ("audio", "video")
 class Files(Protocol):
     """What is known of files while a page is made. For any thread."""
 
-    def find(self, blob: BlobId, unbox: str) -> Facts | None:
+    def find(self, blob: BlobId, unbox: str) -> FileInfo | None:
         """Return what a file is, None if it is not here."""
         ...
 
@@ -98,7 +98,7 @@ _URL_SAFE = str.maketrans("+/=", "-_~")
 _PLAIN = str.maketrans("-_~", "+/=")
 
 
-def _shown(path: str, label: str, facts: Facts, words: Words) -> str:
+def _shown(path: str, label: str, facts: FileInfo, words: Words) -> str:
     kind = facts.type.partition("/")[0]
     label = _without_kind(label)
     if kind == "image":
@@ -113,7 +113,7 @@ def _shown(path: str, label: str, facts: Facts, words: Words) -> str:
     return _saved(path, label, facts, words)
 
 
-def _saved(path: str, label: str, facts: Facts, words: Words) -> str:
+def _saved(path: str, label: str, facts: FileInfo, words: Words) -> str:
     """Return a link to what is no picture, with the name it is saved by."""
     said = html.escape(label, quote=False)
     if is_shown(facts.type) and facts.type not in RARELY_PLAYED:

@@ -9,9 +9,9 @@ import pytest
 
 from lichen.apps.social import holding
 from lichen.apps.social.pages import drafts
+from lichen.node.apps import run_app_work
 from lichen.node.paths import segment_of
 from lichen.node.service import Service
-from lichen.node.work import at_work
 from lichen.store.errors import StoreError
 
 Visit = Callable[[Any], None]
@@ -108,7 +108,7 @@ def test_a_form_sent_twice_holds_one_text(visit: Visit) -> None:
 
 def test_after_a_restart_it_is_a_draft(visit: Visit) -> None:
     async def before(house: Any) -> None:
-        async with at_work(house.service):
+        async with run_app_work(house.service):
             await hold(house)
             (held,) = holding.holds_of(house.service.peer_for("social")).values()
         assert not held.is_pending

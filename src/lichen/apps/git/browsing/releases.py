@@ -17,7 +17,7 @@ from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.files import facts_of, shown_name
+from lichen.node.attachments.files import file_info, shown_name
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import RAISE_LIMIT
 from lichen.node.page import Upload
@@ -81,7 +81,7 @@ def _release(peer: Peer, said: Said) -> Release:
     for each in listed(said.content.get("mentions"))[:FILES_MAX]:
         if isinstance(each, dict) and is_blob_id(blob := each.get("link")):
             unbox = _text(each.get("query"), "unbox")
-            facts = facts_of(peer.blobs, blob, unbox)
+            facts = file_info(peer.blobs, blob, unbox)
             name = shown_name(_text(each, "name"))
             link = f"{blob}?unbox={unbox}" if unbox else blob
             files.append(Asset(name, link, facts.size if facts else None))

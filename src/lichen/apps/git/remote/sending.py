@@ -21,7 +21,7 @@ from lichen.apps.git.repos.telling import MORE_ROOM
 from lichen.apps.git.running import lines_of, read_git
 from lichen.feed.boxes.blobs import box_blob
 from lichen.node.errors import ApiError
-from lichen.node.net.blobs import BEGUN
+from lichen.node.net.blobs import UNSENT
 from lichen.node.peer import Peer
 from lichen.words import N_
 
@@ -58,7 +58,7 @@ async def send(peer: Peer, push: Push) -> None:
             await reading.folded(peer)
     except ApiError:
         for file in files:
-            if peer.blobs.mark(file.link) == BEGUN:
+            if peer.blobs.mark(file.link) == UNSENT:
                 await peer.blobs.remove(file.link)
         raise
 

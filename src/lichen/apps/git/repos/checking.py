@@ -19,7 +19,7 @@ from lichen.apps.git.running import complaint_of, lines_of, read_git, run_git
 from lichen.feed.boxes.blobs import unbox_blob
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.processes import Ended
+from lichen.node.processes import ProcessResult
 from lichen.store.disk import flush_folder
 from lichen.words import N_
 
@@ -105,7 +105,7 @@ def _close(joined: Path, count: int) -> int:
         return file.tell()
 
 
-async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> Ended:
+async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> ProcessResult:
     return await run_git(
         path,
         # Git streams files above this threshold, and its limit on allocations would miss them.

@@ -20,7 +20,7 @@ from lichen.apps.git.repos.refs import Decided, History, Referee
 from lichen.apps.git.repos.wanting import Delivery
 from lichen.feed.boxes.blobs import BLOB_BYTES_MAX
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.node.net.blobs import BEGUN, PINNED, PeerBlobs
+from lichen.node.net.blobs import PINNED, UNSENT, PeerBlobs
 from lichen.node.peer import Peer
 
 MIRRORS_MAX = 64
@@ -130,7 +130,7 @@ class Filler:
         for update in updates:
             if update.author == peer.id and update.key not in self.record.taken:
                 for file in (*update.packs, *update.indexes):
-                    if peer.blobs.mark(file.link) == BEGUN:
+                    if peer.blobs.mark(file.link) == UNSENT:
                         peer.blobs.share(file.link)
 
     def _read(self, peer: Peer, repo: Repo) -> _Facts:

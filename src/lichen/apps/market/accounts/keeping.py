@@ -9,7 +9,7 @@ from lichen.apps.market.accounts import reading
 from lichen.apps.market.accounts.gaps import feeds_to_settle
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.peer import Peer
 
 LOOK_S = 5.0
@@ -18,7 +18,7 @@ LOOK_S = 5.0
 
 async def keep_feeds(peer: Peer) -> set[FeedId] | None:
     """Ask for these feeds, and return them; None while the books cannot be read."""
-    with suppress(ApiError), store_faults():
+    with suppress(ApiError), store_errors():
         await reading.folded(peer)
         feeds = await asyncio.to_thread(feeds_to_settle, peer)
         peer.further.keep_feeds(dict.fromkeys(feeds, inf), is_private=True)

@@ -28,7 +28,7 @@ from lichen.apps.market.offers.reading import open_offer
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import BlobId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.files import facts_of
+from lichen.node.attachments.files import file_info
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.times import parse_day
@@ -188,7 +188,7 @@ def _amount(
 
 
 def _picture(peer: Peer, link: str) -> BlobId:
-    facts = facts_of(peer.blobs, link) if is_blob_id(link) else None
+    facts = file_info(peer.blobs, link) if is_blob_id(link) else None
     if facts is None or not facts.type.startswith("image/"):
         raise ApiError(
             "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")

@@ -24,7 +24,7 @@ from lichen.apps.social.service import vote
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, normalize_channel
-from lichen.node.attachments.files import attach_files, file_mentions, text_in
+from lichen.node.attachments.files import attach_files, file_mentions, form_text
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import message_of, segment_of
@@ -317,7 +317,7 @@ async def save_draft(visit: Visit) -> Answer:
     purpose = drafts.purpose_in(visit.form)
     place = drafts.place_in(visit, purpose)
     root = MsgId(purpose) if is_msg_id(purpose) else None
-    sent = msgspec.structs.replace(visit, form={**visit.form, "text": await text_in(visit)})
+    sent = msgspec.structs.replace(visit, form={**visit.form, "text": await form_text(visit)})
     if await asyncio.to_thread(find_said, sent, root) is None and not find_held(sent, root):
         drafts.keep(visit, place, visit.form)
     else:

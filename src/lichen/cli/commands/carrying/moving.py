@@ -30,7 +30,7 @@ from lichen.node.home import (
 )
 from lichen.node.migration.config import read_config, served_folder
 from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
-from lichen.node.migration.predecessor import WAITING, never_again, owner_of
+from lichen.node.migration.predecessor import WAITING, fork_warning_for, owner_of
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
 
@@ -60,7 +60,7 @@ def warn_at_start(out: Output, service: Service) -> None:
     served, home = service.settings.ssb_folder, service.home
     first = service.predecessors.fork_warning()
     # A served folder has the secret, also if ssb-server never ran there.
-    if warning := first or (served and never_again(served)):
+    if warning := first or (served and fork_warning_for(served)):
         warn_or_log(out, WORDS.tell(warning))
     if service.shell.is_guarded:
         words = _("Publishing waits until two peers have been asked for this feed.")

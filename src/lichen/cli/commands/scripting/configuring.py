@@ -12,7 +12,7 @@ from lichen.cli.session import Session, connect
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, Plain, Setting
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import store_faults
+from lichen.node.errors import store_errors
 from lichen.node.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.blobs import BLOBS_FOLDER, written_folder
@@ -137,7 +137,7 @@ def _find(name: str) -> Setting:
 
 async def _change(session: Session, setting: Setting, value: Plain) -> None:
     name, directory = setting.name, session.home.directory
-    with store_faults():
+    with store_errors():
         is_saved = name in SAVED and read_binding(directory) is not None
     change_config(directory, {name: value}, adds=not is_saved)
     if is_saved:
@@ -158,7 +158,7 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
 def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
     """Return for each setting the value of the next start, the kind of its origin, and its name."""
     context, directory = click.get_current_context(), session.home.directory
-    with store_faults():
+    with store_errors():
         saved, bound = read_saved(directory), read_binding(directory)
     saved["lan"] = LAN_WORDS.get(str(saved.get("lan")))
     found: dict[str, tuple[Plain, str, str]] = {}

@@ -30,15 +30,15 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
         self._web = WSConnection(side)
         self._buffer = memoryview(bytearray(READ_BYTES))
         self._socket: asyncio.Transport
-        self._speaker = asyncio.Protocol()
+        self._protocol = asyncio.Protocol()
         self._is_full = False
         self._decided = asyncio.Event()
         """Set when the server has agreed, or the connection is lost."""
 
-    def attach(self, speaker: asyncio.BaseProtocol) -> None:
+    def attach(self, protocol: asyncio.BaseProtocol) -> None:
         """Attach the protocol that runs on top of the WebSocket."""
-        self._speaker = cast("asyncio.Protocol", speaker)
-        speaker.connection_made(self)
+        self._protocol = cast("asyncio.Protocol", protocol)
+        protocol.connection_made(self)
 
     @property
     def _is_open(self) -> bool:
@@ -53,18 +53,18 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
         data = bytearray()
         try:
             self._web.receive_data(bytes(self._buffer[:nbytes]))
-            goes_on = all(self._hear(event, data) for event in self._web.events())
+            continues = all(self._handle(event, data) for event in self._web.events())
         except (ProtocolError, ValueError):  # ValueError: a header in no known encoding
-            goes_on = False
+            continues = False
             if not self._web.client:
                 self._socket.write(_ONLY_WEB_SOCKETS)
         if data:
-            self._speaker.data_received(bytes(data))
-        if not goes_on:
+            self._protocol.data_received(bytes(data))
+        if not continues:
             self.eof_received()
             self.close()
 
-    def _hear(self, event: events.Event, data: bytearray) -> bool:
+    def _handle(self, event: events.Event, data: bytearray) -> bool:
         """Answer an event or add its bytes to ``data``; return whether the connection continues."""
         match event:
             case events.BytesMessage():
@@ -85,19 +85,19 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
 
     def eof_received(self) -> None:
         if not self.is_closing():
-            self._speaker.eof_received()
+            self._protocol.eof_received()
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._decided.set()
-        self._speaker.connection_lost(exc)
+        self._protocol.connection_lost(exc)
 
     def pause_writing(self) -> None:
         self._is_full = True
-        self._speaker.pause_writing()
+        self._protocol.pause_writing()
 
     def resume_writing(self) -> None:
         self._is_full = False
-        self._speaker.resume_writing()
+        self._protocol.resume_writing()
 
     def write(self, data: "bytes | bytearray | memoryview[int]") -> None:
         if self._is_open:
@@ -160,9 +160,9 @@ class ClientFrames(_Frames):
 class ServerFrames(_Frames):
     """The server end."""
 
-    def __init__(self, speaker: asyncio.BaseProtocol) -> None:
+    def __init__(self, protocol: asyncio.BaseProtocol) -> None:
         super().__init__(ConnectionType.SERVER)
-        self._waiting = speaker
+        self._waiting = protocol
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Attach the link at once, so that the handshake limits also cover the HTTP upgrade."""

@@ -31,12 +31,12 @@ class Response(NamedTuple):
 
 async def tls_context() -> ssl.SSLContext:
     """Return the default context of the system. Reading its certificates is slow."""
-    places = os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")
-    return await asyncio.to_thread(_context_for, places)
+    locations = os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")
+    return await asyncio.to_thread(_context_for, locations)
 
 
 @lru_cache(maxsize=1)
-def _context_for(_places: tuple[str | None, str | None]) -> ssl.SSLContext:
+def _context_for(_locations: tuple[str | None, str | None]) -> ssl.SSLContext:
     return ssl.create_default_context()
 
 
@@ -54,7 +54,7 @@ async def exchange(sock: socket.socket, context: ssl.SSLContext, request: Reques
         sock=sock, ssl=context, server_hostname=request.host.rstrip(".")
     )
     http = h11.Connection(h11.CLIENT)
-    status, location, body, room = 0, b"", bytearray(), ANSWER_BYTES_MAX
+    status, location, body, bytes_left = 0, b"", bytearray(), ANSWER_BYTES_MAX
     try:
         head = h11.Request(method=request.method, target=request.target, headers=headers)
         writer.write(http.send(head) + http.send(h11.Data(request.body)))
@@ -62,8 +62,8 @@ async def exchange(sock: socket.socket, context: ssl.SSLContext, request: Reques
             if event is h11.NEED_DATA:
                 await asyncio.sleep(0)
                 data = await reader.read(READ_BYTES)
-                room -= len(data)
-                if room < 0:
+                bytes_left -= len(data)
+                if bytes_left < 0:
                     raise ValueError("answer-too-long")
                 http.receive_data(data)
             elif isinstance(event, h11.Response):

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.net.monitor import WORLD, way_to
+from lichen.node.net.monitor import WORLD, source_address
 from lichen.node.net.transports.route import Route
-from lichen.node.net.transports.transport import AnyAddress, Place, Transport
+from lichen.node.net.transports.transport import AnyAddress, Endpoint, Transport
 from lichen.words import N_
 
 EVERY_IPV4 = "0.0.0.0"  # noqa: S104 (a peer must be reachable)
@@ -27,14 +27,14 @@ def net_over(route: Route) -> Transport:
             and route.reaches(address)
         )
 
-    async def look_up(address: AnyAddress) -> list[Place]:
+    async def look_up(address: AnyAddress) -> list[Endpoint]:
         assert isinstance(address, NetAddress), "no other address is dialled"
         return [*await route.find(address.host, address.port)]
 
-    return Transport(dials, look_up, Port)
+    return Transport(dials, look_up, TcpListener)
 
 
-class Port:
+class TcpListener:
     """Listens on a TCP port, on one interface or all."""
 
     kind = "net"
@@ -46,7 +46,9 @@ class Port:
         self._hosts: list[str] = []
         self._servers: list[asyncio.Server] = []
 
-    async def open(self, welcome: Callable[[], asyncio.BaseProtocol], host: str, port: int) -> None:
+    async def open(
+        self, new_protocol: Callable[[], asyncio.BaseProtocol], host: str, port: int
+    ) -> None:
         """Listen. For port 0, the first host chooses the port for all."""
         hosts = [host or EVERY_IPV4]
         if not host and socket.has_dualstack_ipv6():
@@ -55,9 +57,9 @@ class Port:
         loop = asyncio.get_running_loop()
         for each in hosts:
             try:
-                server = await loop.create_server(welcome, each, self.port, backlog=128)
+                server = await loop.create_server(new_protocol, each, self.port, backlog=128)
             except OSError as error:
-                raise self._fault(each, error) from error
+                raise self._error(each, error) from error
             self._servers.append(server)
             self._hosts.append(each)
             self.port = server.sockets[0].getsockname()[1]
@@ -76,11 +78,11 @@ class Port:
         hosts: dict[str, None] = {}
         for host in self._hosts:
             is_every = host in {EVERY_IPV4, EVERY_IPV6}
-            found = [way_to(WORLD[0]), "127.0.0.1"] if is_every else [host]
+            found = [source_address(WORLD[0]), "127.0.0.1"] if is_every else [host]
             hosts.update(dict.fromkeys(filter(None, found)))
         return [encode_address(NetAddress(host, self.port, own, None, self.kind)) for host in hosts]
 
-    def _fault(self, host: str, error: OSError) -> ApiError:
+    def _error(self, host: str, error: OSError) -> ApiError:
         port = str(self.port)
         if error.errno == errno.EADDRINUSE:
             words = N_("Port {port} is in use by another program.", port=port)

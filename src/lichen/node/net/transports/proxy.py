@@ -4,7 +4,7 @@ import asyncio
 
 from lichen.gossip import events
 from lichen.node.context import Context
-from lichen.node.errors import store_faults
+from lichen.node.errors import store_errors
 from lichen.node.net.transports.route import open_proxy
 from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
 
@@ -31,7 +31,7 @@ async def set_proxy(context: Context, text: str) -> None:
 
 async def _save(context: Context, text: str) -> None:
     # Durable: a peer that forgot its proxy in a power cut would dial directly.
-    with store_faults():
+    with store_errors():
         await asyncio.wrap_future(context.store.local.set_setting(SETTING, text, is_durable=True))
 
 

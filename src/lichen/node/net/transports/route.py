@@ -7,7 +7,7 @@ for (RFC 7686).
 
 import asyncio
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import chain, zip_longest
 from threading import Thread
@@ -18,7 +18,7 @@ from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
 from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
-from lichen.node.net.transports.transport import Speaker
+from lichen.node.net.transports.transport import AnyProtocol
 
 GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
 PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial may take
@@ -48,11 +48,11 @@ class Route:
         for link in list(self._links):
             link.abort(PROXY_CHANGED)
 
-    def keep(self, speaker: Speaker | None) -> Speaker | None:
+    def track(self, protocol: AnyProtocol | None) -> AnyProtocol | None:
         """Track the protocol of a connection that was opened here, and return it."""
-        if isinstance(speaker, Link):
-            self._links.add(speaker)
-        return speaker
+        if isinstance(protocol, Link):
+            self._links.add(protocol)
+        return protocol
 
     def reaches(self, address: NetAddress) -> bool:
         """Return whether an address can be dialled now."""
@@ -61,11 +61,11 @@ class Route:
     async def find(self, host: str, port: int) -> list["Socket"]:
         """Return the sockets that lead to a host. Raises OSError or ValueError."""
         if self.proxy is not None:
-            return [Socket(self, self.proxy, Endpoint(socket.AF_UNSPEC, (host, port)))]
+            return [Socket(self, self.proxy, SocketAddress(socket.AF_UNSPEC, (host, port)))]
         return [Socket(self, None, each) for each in await _look_up(host, port)]
 
 
-class Endpoint(NamedTuple):
+class SocketAddress(NamedTuple):
     """An address family and a socket address, as ``getaddrinfo`` returns them."""
 
     family: int
@@ -89,7 +89,7 @@ class Socket(NamedTuple):
 
     route: Route
     proxy: Proxy | None
-    target: Endpoint
+    target: SocketAddress
 
     def require_current(self) -> None:
         """Raise OSError if the proxy was changed meanwhile."""
@@ -110,22 +110,22 @@ class Socket(NamedTuple):
             raise
         return sock
 
-    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
+    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
         """Connect, and attach the protocol that ``begin`` returns; hang up if that is None."""
         sock = await self.open()
-        speaker = self.route.keep(begin())
-        if speaker is None:
+        protocol = self.route.track(begin())
+        if protocol is None:
             sock.close()
         else:
-            await asyncio.get_running_loop().create_connection(lambda: speaker, sock=sock)
-        return speaker
+            await asyncio.get_running_loop().create_connection(lambda: protocol, sock=sock)
+        return protocol
 
 
 async def open_proxy(proxy: Proxy) -> socket.socket:
     """Return a socket to a proxy that is ready for a request. Raises ``ProxyError``."""
     try:
         async with asyncio.timeout(GREETING_S_MAX):
-            sock = await _open_any(await _look_up(proxy.host, proxy.port))
+            sock = await open_any(await _look_up(proxy.host, proxy.port))
             try:
                 await greet(sock, proxy)
             except BaseException:
@@ -138,14 +138,18 @@ async def open_proxy(proxy: Proxy) -> socket.socket:
     return sock
 
 
-async def _open_any(endpoints: list[Endpoint]) -> socket.socket:
-    for endpoint in endpoints[:-1]:
+async def open_any(
+    targets: Sequence[SocketAddress | Socket], timeout_s: float | None = None
+) -> socket.socket:
+    """Return a socket to the first target that connects. The last one has no extra timeout."""
+    for target in targets[:-1]:
         with suppress(OSError):
-            return await endpoint.open()
-    return await endpoints[-1].open()
+            async with asyncio.timeout(timeout_s):
+                return await target.open()
+    return await targets[-1].open()
 
 
-async def _look_up(host: str, port: int) -> list[Endpoint]:
+async def _look_up(host: str, port: int) -> list[SocketAddress]:
     """Resolve a host to its socket addresses, alternating between IPv6 and IPv4.
 
     A name is resolved in a daemon thread of its own. In the shared pool, unanswered queries would
@@ -154,34 +158,34 @@ async def _look_up(host: str, port: int) -> list[Endpoint]:
     if is_onion_host(host):
         raise ValueError(NEEDS_TOR)
     if is_ip(host):
-        return _ask_system(host, port)
+        return _getaddrinfo(host, port)
     loop = asyncio.get_running_loop()
-    answer: asyncio.Future[list[Endpoint]] = loop.create_future()
+    answer: asyncio.Future[list[SocketAddress]] = loop.create_future()
 
-    def tell(places: list[Endpoint], error: Exception | None) -> None:
+    def resolve(addresses: list[SocketAddress], error: Exception | None) -> None:
         if answer.done():
             return
         if error is None:
-            answer.set_result(places)
+            answer.set_result(addresses)
         else:
             answer.set_exception(error)
 
     def ask() -> None:
-        places, fault = [], None
+        addresses, failure = [], None
         try:
-            places = _ask_system(host, port)
+            addresses = _getaddrinfo(host, port)
         except (OSError, ValueError) as error:
-            fault = error
+            failure = error
         with suppress(RuntimeError):  # the loop has ended meanwhile
-            loop.call_soon_threadsafe(tell, places, fault)
+            loop.call_soon_threadsafe(resolve, addresses, failure)
 
     Thread(target=ask, name="look-up", daemon=True).start()
     return await answer
 
 
-def _ask_system(host: str, port: int) -> list[Endpoint]:
+def _getaddrinfo(host: str, port: int) -> list[SocketAddress]:
     found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    places = [Endpoint(family, sockaddr) for family, _, _, _, sockaddr in found]
-    first = [place for place in places if place.family == places[0].family]
-    others = [place for place in places if place.family != places[0].family]
-    return [place for place in chain(*zip_longest(first, others)) if place is not None]
+    addresses = [SocketAddress(family, sockaddr) for family, _, _, _, sockaddr in found]
+    first = [address for address in addresses if address.family == addresses[0].family]
+    others = [address for address in addresses if address.family != addresses[0].family]
+    return [address for address in chain(*zip_longest(first, others)) if address is not None]

@@ -14,13 +14,13 @@ from lichen.feed.message import FeedId
 from lichen.node.home import Settings
 
 AnyAddress = NetAddress | OtherAddress
-Speaker = TypeVar("Speaker", bound=asyncio.BaseProtocol)
+AnyProtocol = TypeVar("AnyProtocol", bound=asyncio.BaseProtocol)
 
 
-class Place(Protocol):
+class Endpoint(Protocol):
     """Something that can be dialled; an address may resolve to several."""
 
-    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
+    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
         """Connect, and attach the protocol that ``begin`` returns; hang up if that is None.
 
         Raises OSError.
@@ -28,12 +28,14 @@ class Place(Protocol):
         ...
 
 
-class Entrance(Protocol):
+class Listener(Protocol):
     """Accepts incoming connections. ``port`` is 0 until it is open."""
 
     port: int
 
-    async def open(self, welcome: Callable[[], asyncio.BaseProtocol], host: str, port: int) -> None:
+    async def open(
+        self, new_protocol: Callable[[], asyncio.BaseProtocol], host: str, port: int
+    ) -> None:
         """Listen; an empty host means all interfaces. Raises ApiError."""
         ...
 
@@ -55,9 +57,9 @@ class Transport(NamedTuple):
 
     dials: Callable[[AnyAddress], bool]
     """Returns whether this transport supports an address."""
-    look_up: Callable[[AnyAddress], Awaitable[list[Place]]]
+    look_up: Callable[[AnyAddress], Awaitable[list[Endpoint]]]
     """Resolves such an address to endpoints. Raises OSError or ValueError."""
-    make_entrance: Callable[[], Entrance] | None = None
+    make_listener: Callable[[], Listener] | None = None
     """None for a transport that does not listen."""
     port_of: Callable[[Settings], int | None] = lambda settings: settings.port
     """Returns the listener's port, or None if it stays closed in this run."""

@@ -13,7 +13,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.tunnels import room_of
 from lichen.node import limits
 from lichen.node.net.links import Link
-from lichen.node.net.transports.transport import AnyAddress, Place, Speaker, Transport
+from lichen.node.net.transports.transport import AnyAddress, AnyProtocol, Endpoint, Transport
 from lichen.wire.events import BodyType, ItemsReceived, MuxrpcEvent, SendItems
 
 if TYPE_CHECKING:
@@ -33,8 +33,8 @@ class Tunnel(asyncio.Transport):
         self._held = bytearray()
         self._unsent_bytes = 0
         """The bytes written since the room's socket became full."""
-        self._is_paused = self._is_closed = self._has_heard = False
-        call.hear, call.drained = self._hear, self._drained
+        self._is_paused = self._is_closed = self._has_received = False
+        call.hear, call.drained = self._on_event, self._drained
         link.connection_made(self)
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
@@ -60,17 +60,17 @@ class Tunnel(asyncio.Transport):
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
         """Do nothing: the limits of the room's socket apply."""
 
-    def _hear(self, event: MuxrpcEvent | None) -> None:
+    def _on_event(self, event: MuxrpcEvent | None) -> None:
         if isinstance(event, ItemsReceived):
-            self._has_heard = True
+            self._has_received = True
             self._held += b"".join(event.items)
-            self._hand_on()
+            self._deliver()
             return
         self._is_paused = False
-        self._hand_on()
+        self._deliver()
         if event is None:
             self._link.abort(ROOM_AWAY)
-        elif self._link.is_client and not self._has_heard:
+        elif self._link.is_client and not self._has_received:
             self._link.abort(NOT_IN_ROOM)
         elif self._link.peer is not None and self._link.is_open:
             self._link.abort("closed-by-peer")
@@ -78,7 +78,7 @@ class Tunnel(asyncio.Transport):
             self._link.eof_received()
         self.close()
 
-    def _hand_on(self) -> None:
+    def _deliver(self) -> None:
         if self._held and not self._is_paused:
             data, self._held = bytes(self._held), bytearray()
             self._link.data_received(data)
@@ -91,7 +91,7 @@ class Tunnel(asyncio.Transport):
     def resume_reading(self) -> None:
         """Deliver the buffered data."""
         self._is_paused = False
-        asyncio.get_running_loop().call_soon(self._hand_on)
+        asyncio.get_running_loop().call_soon(self._deliver)
 
     def close(self) -> None:
         """End the call after sending what was written."""
@@ -111,7 +111,7 @@ class _Attendant(NamedTuple):
     room: FeedId
     peer: FeedId
 
-    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
+    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
         call = self.relays.open_tunnel(self.room, self.peer)
         link = begin()
         if isinstance(link, Link):
@@ -124,7 +124,7 @@ class _Attendant(NamedTuple):
 def tunnel_transport(relays: "Relays") -> Transport:
     """Return the transport through the rooms of one peer."""
 
-    async def look_up(address: AnyAddress) -> list[Place]:
+    async def look_up(address: AnyAddress) -> list[Endpoint]:
         room = room_of(encode_address(address))
         return [_Attendant(relays, room, address.key)] if room and address.key else []
 

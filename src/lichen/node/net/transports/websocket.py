@@ -10,9 +10,9 @@ from typing import NamedTuple
 from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
 from lichen.node import limits
 from lichen.node.net.transports.https import tls_context
-from lichen.node.net.transports.net import Port
+from lichen.node.net.transports.net import TcpListener
 from lichen.node.net.transports.route import Route, Socket
-from lichen.node.net.transports.transport import AnyAddress, Place, Speaker, Transport
+from lichen.node.net.transports.transport import AnyAddress, AnyProtocol, Endpoint, Transport
 from lichen.words import N_
 
 
@@ -22,7 +22,7 @@ class WebSocket(NamedTuple):
     below: Socket
     address: NetAddress
 
-    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
+    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
         """Connect, and attach the protocol once the server has accepted the upgrade."""
         from lichen.node.net.transports.frames import ClientFrames  # noqa: PLC0415 (slow)
 
@@ -30,7 +30,7 @@ class WebSocket(NamedTuple):
         context = await tls_context() if kind == "wss" else None
         frames = ClientFrames(join_host(host, port).removesuffix(f":{WEB_PORTS[kind]}"))
         sock = await self.below.open()
-        speaker = None
+        protocol = None
         async with asyncio.timeout(limits.HANDSHAKE_S_MAX):
             await asyncio.get_running_loop().create_connection(
                 lambda: frames,
@@ -41,26 +41,28 @@ class WebSocket(NamedTuple):
             try:
                 await frames.opened()
                 self.below.require_current()
-                speaker = self.below.route.keep(begin())
+                protocol = self.below.route.track(begin())
             finally:
-                if speaker is None:
+                if protocol is None:
                     frames.abort()
-        if speaker is not None:
-            frames.attach(speaker)
-        return speaker
+        if protocol is not None:
+            frames.attach(protocol)
+        return protocol
 
 
-class WebPort(Port):
+class WebSocketListener(TcpListener):
     """Listens for WebSocket connections."""
 
     kind = "ws"
     if_taken = if_unusable = N_("Choose another --ws-port (above 1024).")
 
-    async def open(self, welcome: Callable[[], asyncio.BaseProtocol], host: str, port: int) -> None:
+    async def open(
+        self, new_protocol: Callable[[], asyncio.BaseProtocol], host: str, port: int
+    ) -> None:
         """Listen."""
         from lichen.node.net.transports.frames import ServerFrames  # noqa: PLC0415 (slow)
 
-        await super().open(lambda: ServerFrames(welcome()), host, port)
+        await super().open(lambda: ServerFrames(new_protocol()), host, port)
 
 
 def websocket_over(route: Route) -> Transport:
@@ -73,8 +75,8 @@ def websocket_over(route: Route) -> Transport:
             and route.reaches(address)
         )
 
-    async def look_up(address: AnyAddress) -> list[Place]:
+    async def look_up(address: AnyAddress) -> list[Endpoint]:
         assert isinstance(address, NetAddress), "no other address is dialled"
         return [WebSocket(each, address) for each in await route.find(address.host, address.port)]
 
-    return Transport(dials, look_up, WebPort, lambda settings: settings.ws_port)
+    return Transport(dials, look_up, WebSocketListener, lambda settings: settings.ws_port)

@@ -1,0 +1,159 @@
+"""Which files a real peer serves to strangers, and which private files it retains."""
+
+import asyncio
+import os
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager
+from typing import Any
+
+import pytest
+
+from lichen.api.client import OfflineClient
+from lichen.feed.message import BlobId
+from lichen.gossip.events import DisclosureChanged
+from lichen.node.attachments.files import attach, share_files
+from lichen.node.net import blob_quota
+from lichen.node.net.blobs import ADDED, OPENED, SORTED
+from lichen.node.page import Upload
+from lichen.node.service import Service
+
+OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
+
+
+async def follow(one: Service, other: Service, **more: bool) -> None:
+    await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True, **more}])
+
+
+async def send(service: Service, to: Service | None = None, *, is_draft: bool = False) -> BlobId:
+    """Write a message with a file, a public one if it is for nobody; return the blob."""
+    peer = service.peer_for("")
+    made = await attach(peer, Upload("a.txt", os.urandom(1000)), is_private=to is not None)
+    if not is_draft:
+        recps: dict[str, Any] = {} if to is None else {"recps": [peer.id, to.keyring.id]}
+        await peer.publish([{"type": "post", "text": made.markdown(), **recps}])
+        share_files(peer.blobs, made.markdown())
+    return BlobId(made.link.partition("?")[0])
+
+
+async def given(asker: Service, holder: Service, blobs: dict[str, BlobId]) -> set[str]:
+    answers = await asker.shell.relays.ask(holder.keyring.id, ("blobs", "has"), [*blobs.values()])
+    assert isinstance(answers, list)
+    return {name for name, has in zip(blobs, answers, strict=True) if has}
+
+
+def test_what_a_stranger_gets_in_this_run_and_the_next(
+    open_peer: OpenPeer, link_up: Any, until: Any
+) -> None:
+    public = {"public", "added", "mirrored", "for the stranger"}
+
+    async def run() -> None:
+        async with open_peer("stranger") as stranger:
+
+            async def gets(expected: set[str]) -> None:
+                async def is_so() -> bool:
+                    return await given(stranger, anna, blobs) == expected
+
+                await until(is_so)
+
+            async with open_peer("anna") as anna:
+                await link_up(stranger, anna)
+                blobs = {
+                    "public": await send(anna),
+                    "private": await send(anna, anna),
+                    "for the stranger": await send(anna, stranger),
+                    "draft": await send(anna, is_draft=True),
+                    "added": await anna.blobs.add(b"added"),
+                    "mirrored": anna.store.blobs.add(b"mirrored", 100),
+                    "seen": anna.store.blobs.add(b"seen", 100),
+                }
+                anna.peer_for("test").further.hold_blobs({blobs["mirrored"]})
+                assert await given(stranger, anna, blobs) == public
+                await stranger.blobs.wait(blobs["public"])
+            async with open_peer("anna") as anna:
+                await link_up(stranger, anna)
+                await gets(public)
+                await OfflineClient(anna).call("lichen.saveSetting", "tell_strangers", True)
+                assert await given(stranger, anna, blobs) == set(blobs)
+            async with open_peer("anna") as anna:
+                await link_up(stranger, anna)
+                assert await given(stranger, anna, blobs) == set(blobs)
+                assert await OfflineClient(anna).call("lichen.tellStrangers", False) is False
+                await gets(public)
+
+    asyncio.run(run())
+
+
+def test_files_reach_an_absent_friend_through_a_pub(
+    open_peer: OpenPeer, link_up: Any, until: Any
+) -> None:
+    async def run() -> None:
+        async with open_peer("pub") as pub, open_peer("bert") as bert:
+            pub.shell.deliver(DisclosureChanged(offers_all=True))
+            async with open_peer("anna") as anna:
+                for member in (anna, bert):
+                    await follow(pub, member)
+                    await follow(member, pub)
+                blobs = [await send(anna), await send(anna, bert)]
+                await link_up(anna, pub)
+                await until(lambda: all(map(pub.blobs.size, blobs)))
+            await link_up(bert, pub)
+            for blob in blobs:
+                await bert.blobs.wait(blob)
+
+    asyncio.run(run())
+
+
+def test_unopened_private_files_of_people_one_does_not_follow_are_evicted(
+    open_peer: OpenPeer, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(blob_quota, "OTHERS_SHARE", 0.0)
+
+    async def run() -> None:
+        async with open_peer("anna") as anna, open_peer("bert") as bert, open_peer("far") as far:
+            await follow(anna, bert)
+            await follow(bert, far)
+            own, friends = await send(anna, far), await send(bert, anna)
+            opened, unopened = await send(far, anna), await send(far, anna)
+            await link_up(anna, bert)
+            await link_up(anna, far)
+            await until(lambda: anna.store.log.received(far.keyring.id) == 2)
+            await until(lambda: anna.store.log.received(bert.keyring.id) == 2)
+            for blob in (friends, opened, unopened):
+                await anna.blobs.wait(blob)
+            await anna.peer_for("").private.folded()
+            assert await anna.blobs.read(opened)
+            await anna.blob_quota.change(1)
+            assert set(anna.store.blobs.sizes()) == {own, friends, opened}
+            await follow(anna, bert, following=False, blocking=True)
+            await until(lambda: set(anna.store.blobs.sizes()) == {own, opened})
+
+    asyncio.run(run())
+
+
+def test_private_files_of_an_earlier_release_are_kept_and_not_given_away(
+    open_peer: OpenPeer, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(blob_quota, "OTHERS_SHARE", 0.0)
+
+    async def run() -> None:
+        async with open_peer("far") as far:
+            async with open_peer("anna") as anna:
+                await follow(anna, far)
+                await link_up(anna, far)
+                earlier = await send(far, anna)
+                await anna.blobs.wait(earlier)
+                await until(lambda: anna.store.log.received(far.keyring.id) == 1)
+                await follow(anna, far, following=False)
+                blobs = {"private": await send(anna, anna), "added": await anna.blobs.add(b"x")}
+                anna.blobs.set_mark(blobs["private"], ADDED)
+                anna.store.local.set_setting(SORTED, None)
+            async with open_peer("anna") as anna, open_peer("stranger") as stranger:
+                await until(lambda: not anna.blobs.earlier)
+                await link_up(stranger, anna)
+                assert await given(stranger, anna, blobs) == {"added"}
+                await anna.blob_quota.change(1)
+                assert set(anna.store.blobs.sizes()) == {earlier, *blobs.values()}
+                await anna.blobs.remove(earlier)
+                assert anna.store.local.setting(OPENED + earlier) is None
+
+    asyncio.run(run())

@@ -1,0 +1,117 @@
+"""The choice of neighbours in a real peer: what survives a restart, and how it is explained."""
+
+import asyncio
+import json
+from typing import Any, get_args
+
+import pytest
+
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
+from lichen.cli.main import run
+from lichen.feed.message import FeedId
+from lichen.gossip import events
+from lichen.gossip.choices import Choice, Choices, Why
+from lichen.node.errors import ApiError
+from lichen.node.home import Settings
+from lichen.node.neighbours.reasons import REASONS, advice
+from lichen.node.service import Service
+from lichen.people.abouts import encode_follow
+from lichen.store.local import SavedAddress
+
+
+def link(why: Why = "covers", *, is_friend: bool = True) -> Choice:
+    return Choice(FeedId("@a"), "", "address", why, is_friend, 1, 1, is_estimate=False, brought=0)
+
+
+def test_every_reason_has_a_description() -> None:
+    assert set(REASONS) == set(get_args(Why))
+
+
+@pytest.mark.parametrize(
+    ("choices", "words"),
+    [
+        (Choices((link("room"),)), "sent with your next connection"),
+        (Choices(candidates=(link("failed"),)), "No known peer answers"),
+        (Choices((link(is_friend=False),) * 3), "Nobody you follow"),
+        (Choices((link(),) * 2), "very few"),
+        (
+            Choices((link(),) * 3, feeds_uncovered=2, feeds_single=1),
+            "2 feeds that you want have no",
+        ),
+        (Choices((link(),) * 3, feeds_single=1), "1 feed reaches you through one peer"),
+        (Choices((link(),) * 3), "still reach you"),
+    ],
+)
+def test_advice(choices: Choices, words: str) -> None:
+    assert words in advice(choices, has_nearby=False)
+
+
+def test_advice_for_somebody_whom_nobody_follows() -> None:
+    assert "follow you" in advice(Choices((link(),)), has_nearby=False, is_heard=False)
+
+
+def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> None:
+    feeds = [author(number).id for number in range(3)]
+
+    async def scene() -> None:
+        async with open_peer("other") as other:
+            async with open_peer(is_metered=True, listens=False) as own:
+                await own.publish([encode_follow(feed) for feed in feeds])
+                local = own.store.local
+                local.save_address(SavedAddress(other.listeners.addresses()[0], other.keyring.id))
+                local.save_clock(other.keyring.id, dict.fromkeys(feeds, 1)).result()
+                local.save_clock(feeds[0], {"damaged": "clock"}).result()
+                local.distrust_clocks()
+                with pytest.raises(ApiError, match="true or false"):
+                    await OfflineClient(own).call("lichen.metered", "yes")
+            own = Service(own.home, Settings(), (), LOCAL_API)
+            await own.open(is_online=True)
+            choices = own.shell.core.choices(0)
+            await own.close()
+            assert choices.dialled_max == 4
+            assert [(each.carries, each.is_estimate) for each in choices.candidates] == [(3, False)]
+
+    asyncio.run(scene())
+
+
+def test_page_and_switch(visit: Any, open_peer: Any, until: Any) -> None:
+    async def scene(house: Any) -> None:
+        async with open_peer() as friend:
+            await friend.publish([{"type": "post", "text": "hello"}] * 3)
+            await house.service.publish([encode_follow(friend.keyring.id)])
+            shell = house.service.shell
+            address = events.Address(friend.listeners.addresses()[0], friend.keyring.id)
+            shell.deliver(events.AddressAdded(address))
+            await until(lambda: [each.brought for each in shell.core.choices(0).links] == [3])
+            page = (await house.get("/network")).text
+            assert "You asked for this connection." in page
+            assert 'data-word="New messages">3<' in page
+            assert "Outgoing connections: 1. Lichen chooses up to 8." in page
+            for sent, most in (("on", 4), ("nonsense", 4), ("off", 8)):
+                await house.post("/network/neighbours", {"metered": sent})
+                assert f"chooses up to {most}." in (await house.get("/network")).text
+
+    visit(scene)
+
+
+def test_in_the_terminal(start: Any, open_peer: Any, capfd: pytest.CaptureFixture[str]) -> None:
+    own = start("own", "--metered", "--no-web")
+
+    async def lichen(*arguments: str) -> str:
+        capfd.readouterr()
+        assert await asyncio.to_thread(run, [*arguments, "--home", str(own.home.directory)]) == 0
+        return capfd.readouterr().out
+
+    async def scene() -> None:
+        assert await lichen("metered") == "on\n"
+        assert await lichen("metered", "OFF") == "off\n"
+        async with open_peer() as other:
+            await lichen("connect", other.listeners.addresses()[0])
+            told = await lichen("peers", "--why")
+            assert "You asked for this connection. New messages: 0." in told
+            assert "up to 8.\nNobody you follow is connected." in told
+            row = json.loads(await lichen("peers", "--why", "--json"))
+            assert (row["peer"], row["why"]) == (other.keyring.id, "asked")
+
+    asyncio.run(scene())
