@@ -102,7 +102,7 @@ class Service:
         self.home, self.settings, self.apps = home, settings, apps
         self.hub, self.route, self.lock = context.hub, context.route, context.lock
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
-        self.groups = Groups(context, self._unsettled)
+        self.groups = Groups(self)
         self.blob_quota = BlobQuota(context, self.groups.memberships)
         self.listeners: Listeners | None = None
         self.started_at = time.time()
@@ -322,7 +322,8 @@ class Service:
                 log.exception("app-ties-failed", app=app.name)
         return found
 
-    async def _unsettled(self, group: str) -> list[Phrase]:
+    async def unsettled(self, group: str) -> list[Phrase]:
+        """Collect the owner's open matters in a group from all apps."""
         return [
             sentence
             for app in self.apps

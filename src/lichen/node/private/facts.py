@@ -82,10 +82,10 @@ class Facts:
 
     __slots__ = ("_context", "_own", "_tables")
 
-    def __init__(self, context: Context, tables: Callable[[], Views]) -> None:
-        self._context = context
+    def __init__(self, service: Context, tables: Callable[[], Views]) -> None:
+        self._context: Context = getattr(service, "context", service)  # released: a ``Service``
         self._tables = tables
-        self._own = feed_mark(context.keyring.id)
+        self._own = feed_mark(self._context.keyring.id)
 
     def get(self, kind: str, name: str) -> JsonValue:
         """Return a fact, or None if it is unset. Raises ApiError."""

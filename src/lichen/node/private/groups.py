@@ -10,9 +10,9 @@ The format is that of ssb-tribes 4, version 1 of private-group-spec. It is imple
 
 import asyncio
 import os
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import partial
-from typing import Final
+from typing import Final, Protocol
 
 import msgspec
 
@@ -87,17 +87,21 @@ class Invitation(Hidden, frozen=True):
     is_declined: bool = False
 
 
+class _Service(Protocol):
+    context: Context
+
+    async def unsettled(self, group: str) -> list[Phrase]: ...
+
+
 class Groups:
     """The owner's private groups, as ``peer.groups``. Reading is thread-safe."""
 
-    __slots__ = ("_context", "_unsettled", "memberships")
+    __slots__ = ("_context", "_service", "memberships")
 
-    def __init__(
-        self, context: Context, unsettled: Callable[[str], Awaitable[list[Phrase]]]
-    ) -> None:
-        self._unsettled = unsettled
-        self._context = context
-        self.memberships = Memberships(context)
+    def __init__(self, service: _Service) -> None:
+        self._service = service
+        self._context = service.context
+        self.memberships = Memberships(service.context)
 
     def all(self) -> list[GroupInfo]:
         """Return the groups that the owner has joined, including those left; oldest first."""
@@ -281,7 +285,7 @@ class Groups:
 
     async def unsettled(self, group: str) -> list[Phrase]:
         """Return a sentence for each of the owner's open matters in a group, such as a debt."""
-        return await self._unsettled(group)
+        return await self._service.unsettled(group)
 
     async def leave(self, group: str) -> None:
         """Leave a group permanently: nobody can be added a second time. Raises ApiError.
