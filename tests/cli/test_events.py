@@ -150,9 +150,11 @@ def test_events_are_reported_in_german(
         monkeypatch.setattr(module, "_", german.gettext)
     hub, notices = Hub(), []
     hub.listen(notices.append)
-    hub.tell("disconnected", peer=ANNA, detail="closed-by-peer")
-    hub.tell("store-failed", detail=StoreWriteFailed(DISK_FULL).message)
-    hub.tell("lan-failed", detail=N_("UDP port {port} was lost: {words}.", port="8008", words="x"))
+    hub.notify("disconnected", peer=ANNA, detail="closed-by-peer")
+    hub.notify("store-failed", detail=StoreWriteFailed(DISK_FULL).message)
+    hub.notify(
+        "lan-failed", detail=N_("UDP port {port} was lost: {words}.", port="8008", words="x")
+    )
     tell(client, notices)
     assert told(capfd) == [
         "getrennt von @AQEBAQ…: er hat die Verbindung beendet",

@@ -165,7 +165,7 @@ def test_what_a_peer_cannot_read_is_reported_with_the_command_that_repairs_it(
     assert peer.end() == Exit.DONE
 
 
-def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
+def stop_for_repair(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
     """Make the peer release its folder to a process that then idles, and return that."""
     script = (
         "import asyncio, sys, time; from pathlib import Path;"
@@ -185,7 +185,7 @@ def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
 
 
 def test_a_peer_comes_back_when_its_repairer_dies(peer: Peer, lichen: Lichen) -> None:
-    healer = step_aside(peer, lichen)
+    healer = stop_for_repair(peer, lichen)
     try:
         with pytest.raises(Exception, match="in use"):
             DirectoryLock(peer.home, REPAIR_LOCK_FILE)
@@ -201,7 +201,7 @@ def test_a_peer_comes_back_when_its_repairer_dies(peer: Peer, lichen: Lichen) ->
 
 
 def test_a_peer_that_is_paused_for_repair_can_be_stopped(peer: Peer, lichen: Lichen) -> None:
-    healer = step_aside(peer, lichen)
+    healer = stop_for_repair(peer, lichen)
     try:
         assert peer.end() == Exit.DONE
     finally:

@@ -1,6 +1,6 @@
-"""A private text that is looked for everywhere: it lies in private.db, and is told to its owner.
+"""A canary text must appear only in private.db and in answers to its owner.
 
-Every method, page and command is found by listing them, so that new ones are asked, too.
+Methods, pages and commands are enumerated, so that new ones are covered, too.
 """
 
 import asyncio
@@ -47,21 +47,21 @@ from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceive
 FRIEND = generate_identity(b"\2" * 32)
 STRANGER = generate_identity(b"\3" * 32)
 ENEMY = generate_identity(b"\4" * 32).id
-"""Whom the owner blocks in secret."""
+"""A feed that the owner blocks privately."""
 CANARY = "xylophone-canary"
 LOUD = "for-everybody"
 READ_BYTES = 1 << 16
 OPEN_CALLS = 4
 TELLING = ("private.", "groups.")
-"""How the methods begin that are asked for private messages."""
+"""The prefixes of the methods that are meant to return private messages."""
 QUERIES = {"query.read", "backlinks.read", "links2.read"}
 """These decrypt without being asked, as in ssb-server: but only a ``.box``, none with a channel,
 and no fact, group key, deal, private block or private name."""
 LETTER = "zither-letter"
-"""Stands in the one private message that they may give."""
+"""The text of the one private message that they may return."""
 PRIVATE_PAGES = ("/private", "/groups")
 ENDLESS = {"lichen.hear", "lichen.stepAside"}
-"""Methods that go on for ever, or end the peer."""
+"""Methods that never end, or that stop the peer."""
 ENDLESS |= {"blobs.changes", "gossip.changes", "replicate.changes"}
 ENDLESS |= {"blobs.createWants", "friends.stream", "createSequenceStream"}
 FOR_PEERS = {"whoami", "manifest", "createHistoryStream"}
@@ -72,7 +72,7 @@ NO_DATA = {"service", "demo", "start", "open", "lab"}
 
 
 class Texts:
-    """Keeps whole private messages, as an app may do."""
+    """A view that stores whole private messages, as an app's may."""
 
     name = "texts"
     version = 1
@@ -99,7 +99,7 @@ def holding(folder: Path) -> set[str]:
 
 
 async def write_some(service: Service) -> tuple[str, str]:
-    """Write a private message and receive another one; return key and private text of the first."""
+    """Write a private message and receive one; return the key and ciphertext of the first."""
     own = service.keyring.id
     await service.publish([{"type": "contact", "contact": FRIEND.id, "following": True}])
     await service.publish([{"type": "post", "text": LOUD}])
@@ -183,7 +183,7 @@ def calls_of_all(service: Service, key: str, text: str) -> list[tuple[str, CallK
 
 
 async def ask_everything(service: Service, key: str) -> dict[str, str]:
-    """Call every method as programs do that do not ask for private messages."""
+    """Call every method like a program that does not ask for private messages."""
     client, answers = OfflineClient(service), {}
     own: Any = service.keyring.id
     arguments: list[Any] = [None, own, key, {"id": own}, {"id": key}, {"type": "post"}]
@@ -228,7 +228,7 @@ async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[
         listener.close()
 
 
-def test_private_text_is_told_to_nobody_else(tmp_path: Path) -> None:
+def test_private_text_is_revealed_to_nobody_else(tmp_path: Path) -> None:
     async def run() -> None:
         service = Service(
             Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1", lan="off"), APPS, LOCAL_API
@@ -330,7 +330,7 @@ def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -
 
 
 def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
-    """Yield every command that works on a data directory, by its words."""
+    """Yield the path of every command that works on a data directory."""
     context = click.Context(group)
     for name in group.list_commands(context):
         found = group.get_command(context, name)
@@ -343,7 +343,7 @@ def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tupl
         yield (*path, name, *(each.human_readable_name for each in wanted if each.required))
 
 
-def test_no_command_tells_or_writes_private_text(
+def test_no_command_prints_or_writes_private_text(
     tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     home = tmp_path / "peer"
@@ -380,7 +380,7 @@ def test_no_command_tells_or_writes_private_text(
     assert holding(tmp_path) == set(), "conversations hold no texts"
 
 
-def test_readers_beside_the_holder_copy_nothing_private(
+def test_readers_while_the_folder_is_locked_copy_nothing_private(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scratch = tmp_path / "scratch"

@@ -1,4 +1,4 @@
-"""Programs that apps run: what they may do, and what ends them."""
+"""External programs that apps run, and their limits."""
 
 import asyncio
 import gc
@@ -16,7 +16,7 @@ def python(program: str) -> list[str]:
     return [sys.executable, "-c", program]
 
 
-def test_it_gets_what_it_reads_and_gives_what_it_writes(tmp_path: Path) -> None:
+def test_input_and_output_are_passed(tmp_path: Path) -> None:
     program = "import os, sys; sys.stderr.write(os.getcwd()); print(sys.stdin.read().upper())"
     ended = asyncio.run(run_limited(python(program), data=b"abc", folder=tmp_path))
     assert (ended.code, ended.output) == (0, b"ABC\n")
@@ -25,7 +25,7 @@ def test_it_gets_what_it_reads_and_gives_what_it_writes(tmp_path: Path) -> None:
 
 def test_it_need_not_read_everything(caplog: pytest.LogCaptureFixture) -> None:
     assert asyncio.run(run_limited(["true"], data=b"x" * (1 << 22))).code == 0
-    gc.collect()  # asyncio then logs the errors that nobody took
+    gc.collect()  # asyncio then logs unretrieved errors
     assert caplog.records == []
 
 
@@ -43,7 +43,7 @@ def test_a_program_that_fails_says_so() -> None:
     ],
     ids=["computes", "sleeps", "writes"],
 )
-def test_without_end_it_is_ended(program: str, limits: dict[str, int]) -> None:
+def test_an_endless_program_is_killed(program: str, limits: dict[str, int]) -> None:
     assert asyncio.run(run_limited(python(program), **limits)).code is None  # type: ignore[arg-type]
 
 
@@ -60,14 +60,14 @@ def _wait_for_text(file: Path) -> None:
 
 
 @pytest.mark.parametrize("turns", [2, 50])
-def test_what_it_started_ends_with_a_caller_who_gives_up(tmp_path: Path, turns: int) -> None:
+def test_its_children_are_killed_when_the_caller_is_cancelled(tmp_path: Path, turns: int) -> None:
     told = tmp_path / "pid"
 
     async def run() -> None:
         work = asyncio.create_task(run_limited(["sh", "-c", f"sleep 600 & echo $! > {told}; wait"]))
         for _ in range(turns):
             await asyncio.sleep(0)
-        _wait_for_text(told)  # holds the loop: after two turns it is still connecting the pipes
+        _wait_for_text(told)  # blocks the loop while it is still connecting the pipes
         work.cancel()
         with pytest.raises(asyncio.CancelledError):
             await work
@@ -85,7 +85,7 @@ def _is_running(pid: int) -> bool:
         os.kill(pid, 0)
     except ProcessLookupError:
         return False
-    try:  # whoever takes care of orphans may be slow
+    try:  # the process that reaps orphans may be slow
         return Path(f"/proc/{pid}/stat").read_text().split()[2] != "Z"
     except OSError:
         return False

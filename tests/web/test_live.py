@@ -164,10 +164,10 @@ def test_a_flood_is_reported_in_big_steps(visit: Play, monkeypatch: pytest.Monke
         waiting = asyncio.ensure_future(line.receive())
         await asyncio.sleep(0.01)
         monkeypatch.setattr(live.asyncio, "sleep", sleep)  # type: ignore[attr-defined]
-        house.service.hub.tell("message")
-        house.service.hub.tell("messages", count=300)
+        house.service.hub.notify("message")
+        house.service.hub.notify("messages", count=300)
         for _ in range(50):
-            house.service.hub.tell("messages", count=300)
+            house.service.hub.notify("messages", count=300)
         while not pauses:
             await asyncio.wait([waiting], timeout=0.001)
         assert counter.count == 1
@@ -187,7 +187,7 @@ def test_only_another_answer_is_reported(visit: Play) -> None:
             ("same", {"text": "same"}),
             ("count", 1),
         ]
-        house.service.hub.tell("connected")
+        house.service.hub.notify("connected")
         assert await line.receive() == ("count", 2)
         assert same.count == 2
         await line.close()
@@ -223,7 +223,7 @@ def test_a_watch_that_fails_is_left_out(visit: Play) -> None:
         line = EventStream(lines_of(house, bad=bad, good=good), house, "bad", "good")
         assert await line.receive() == ("good", 1)
         bad.answer = "mended"
-        house.service.hub.tell("connected")
+        house.service.hub.notify("connected")
         assert [await line.receive(), await line.receive()] == [("bad", "mended"), ("good", 2)]
         await line.close()
 
@@ -236,7 +236,7 @@ def test_a_stream_ends_with_its_session(visit: Play) -> None:
         line = EventStream(lines_of(house, count=counter), house, "count")
         assert await line.receive() == ("count", 1)
         line.is_let_in = False
-        house.service.hub.tell("connected")
+        house.service.hub.notify("connected")
         assert await line.is_over()
 
     visit(scene)

@@ -223,7 +223,7 @@ async def _wait_writable() -> None:
 
 def print_error(error: ApiError, *, is_json: bool, code: int | None = None) -> None:
     """Print an error on standard error: as text, or as an object with ``--json``."""
-    message, hint = error.told(WORDS)
+    message, hint = error.translate(WORDS)
     if not is_json:
         _print_message(_("Error: {message}").format(message=message))
         if hint:

@@ -81,7 +81,7 @@ class Session:
                 self.reconfigure(name, LAN_WORDS[str(value)] if name == "lan" else plain(value))
             except ApiError as error:
                 words = _("The next start may undo this change of {name}.").format(name=name)
-                self.out.alert(f"{words} {error.told(WORDS)[0]}")
+                self.out.alert(f"{words} {error.translate(WORDS)[0]}")
 
     def settings_in(self, home: "Home") -> "Settings":
         """Return the settings for a run in a data directory. Raises ApiError."""

@@ -59,7 +59,7 @@ def _check_proxy(text: str) -> str:
     try:
         parse_proxy(text)
     except ApiError as error:
-        raise click.BadParameter(" ".join(error.told(WORDS))) from error
+        raise click.BadParameter(" ".join(error.translate(WORDS))) from error
     return text
 
 

@@ -1,4 +1,4 @@
-"""The place of a peer on disk, and what may be set about a run of it.
+"""The data directory of a peer, its secret file, and the settings of a run.
 
 One directory holds everything: the secret, the log and its views, the lock and the local socket.
 """
@@ -24,7 +24,7 @@ from lichen.feed.identity import (
 )
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.store.lock import DirectoryLock
@@ -39,19 +39,21 @@ HOPS_MAX = 8
 HOPS_DEFAULT = 2
 BLOB_LIMIT_DEFAULT = 5
 BLOB_LIMIT_MAX = 128
-"""In MiB. A blob is held in memory whole while it is added, opened or shown."""
-# The address of a Unix socket has room for 108 bytes on Linux, 104 elsewhere.
+"""In MiB. A whole blob is held in memory while it is added, decrypted or shown."""
+# The path of a Unix socket can have 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
-_SCRATCH = ".new"
+_TEMPORARY = ".new"
 _NO_PERMISSIONS = {errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EROFS}
 _NO_LINKS = {errno.EPERM, *_NO_PERMISSIONS}
-BEING_MADE = "identity-being-made"
-"""The setting that names an identity from before its secret is written until the log is bound to
-it: nobody else can have published with it."""
+NEW_IDENTITY = "identity-being-made"
+"""The setting that names a new identity until the log is bound to it.
+
+It is saved before the secret, and proves that nobody else can have published with that key.
+"""
 
 
 class Settings(msgspec.Struct, frozen=True):
-    """What a person set for this run; None: as the data directory remembers, else the default."""
+    """The settings of one run. None means the saved value, or else the default."""
 
     port: int = PORT_DEFAULT
     host: str = ""
@@ -60,31 +62,31 @@ class Settings(msgspec.Struct, frozen=True):
     hmac_key: bytes | None = None
     hops: int | None = None
     verify: Literal["chain", "all"] = "chain"
-    """Which signatures are checked on receipt: those that cannot wait for the audit, or all."""
+    """Which signatures are verified on receipt: those that cannot wait for the audit, or all."""
     has_lan: bool = False
-    """Open the sockets of the local network; only a peer that a person starts does."""
+    """Open the sockets for the local network. Only set for a peer that the user starts."""
     lan: str | None = None
-    """``announce``, ``listen`` or ``off``; remembered."""
+    """``announce``, ``listen`` or ``off``; saved."""
     ws_port: int | None = None
-    """Port for peers that come with a web socket; None: there is none."""
+    """The port for WebSocket connections; None for none."""
     proxy: str | None = None
-    """The address of a SOCKS5 proxy, ``tor`` or ``off``; remembered."""
+    """The address of a SOCKS5 proxy, ``tor`` or ``off``; saved."""
     allows_loopback: bool = msgspec.field(
         default_factory=lambda: os.environ.get("LICHEN_ALLOW_LOOPBACK") == "1"
     )
     """Invites and ``pub`` messages may lead to this machine; for tests."""
     is_metered: bool | None = None
-    """Dial fewer neighbours; remembered."""
+    """Dial fewer neighbours; saved."""
     has_pubs: bool = False
-    """Read ``pub`` messages for addresses; only a peer that a person starts does."""
+    """Read addresses from ``pub`` messages. Only set for a peer that the user starts."""
     uses_pubs: bool | None = None
-    """Dial those addresses; remembered."""
+    """Dial those addresses; saved."""
     ssb_folder: str | None = None
     """The folder in which programs find this peer as their ssb-server."""
     tell_strangers: bool | None = None
-    """Tell every peer of wanted and held files and of members of groups; remembered."""
+    """Disclose wanted and stored blobs and group members to every peer; saved."""
     blob_limit: int = BLOB_LIMIT_DEFAULT
-    """Blobs of so many MiB or more are neither added nor fetched."""
+    """Blobs of this many MiB or more are neither added nor fetched."""
 
 
 class Home(msgspec.Struct, frozen=True):
@@ -99,29 +101,31 @@ class Home(msgspec.Struct, frozen=True):
 
     @property
     def socket(self) -> Path:
-        """Return the path of the local socket, which is elsewhere if it cannot be inside.
+        """Return the path of the local socket, inside the directory if possible.
 
-        That is so where the path is too long, and on disks without permissions (FAT), which hold no
-        sockets. The other place depends on nothing that a program started by cron or su would miss.
+        It is in /tmp if that path is too long, or on a file system without permissions (FAT), which
+        cannot hold sockets. No environment variable is used, since cron or su may not set it.
         """
         inside = self.directory / "run" / "lichen.socket"
-        if len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX and keeps_permissions(self.directory):
+        if len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX and supports_permissions(
+            self.directory
+        ):
             return inside
         digest = hashlib.sha256(os.fsencode(self.directory)).hexdigest()[:16]
         return Path("/tmp") / f"lichen-{os.getuid()}" / f"{digest}.socket"  # noqa: S108 (0700, owner checked)
 
 
 def find_home(flag: str | None = None) -> Home:
-    """Return the data directory: the flag, else ``LICHEN_HOME``, else the platform's place."""
+    """Return the data directory: the flag, else ``LICHEN_HOME``, else the platform's default."""
     chosen = flag or os.environ.get("LICHEN_HOME")
     path = Path(chosen).expanduser() if chosen else platformdirs.user_data_path("lichen")
     return Home(path.absolute())
 
 
 def make_private_directory(path: Path) -> None:
-    """Create a directory that only its owner can enter, or prove that it is one.
+    """Ensure that a directory exists and only its owner can enter it.
 
-    Raises ApiError when it belongs to somebody else.
+    Raises ApiError if it belongs to another user.
     """
     try:
         make_folder(path)
@@ -144,11 +148,10 @@ def make_private_directory(path: Path) -> None:
         )
 
 
-def keeps_permissions(path: Path) -> bool:
-    """Tell whether a disk can close a file or folder to others; FAT and exFAT cannot.
+def supports_permissions(path: Path) -> bool:
+    """Return whether the file system of a path supports permissions; FAT and exFAT do not.
 
-    Where others may open it now, that is tried, and taken back: what to do about it is not decided
-    here.
+    If others have access, this tries ``chmod`` and then restores the mode.
     """
     try:
         mode = stat.S_IMODE(path.stat().st_mode)
@@ -163,7 +166,7 @@ def keeps_permissions(path: Path) -> bool:
 
 
 def load_identity(home: Home) -> Identity | None:
-    """Read the secret file. None: there is none yet. Raises ApiError if it cannot be trusted."""
+    """Read the secret file; return None if there is none. Raises ApiError if it is unusable."""
     try:
         mode = home.secret.stat().st_mode
         data = home.secret.read_bytes()
@@ -175,7 +178,7 @@ def load_identity(home: Home) -> Identity | None:
             N_("The secret file {path} cannot be read: {words}.", path=home.secret, words=error),
             N_("Make it readable for you, or replace it with a copy."),
         ) from error
-    if mode & 0o077 and keeps_permissions(home.secret):
+    if mode & 0o077 and supports_permissions(home.secret):
         raise ApiError(
             "refused",
             N_("The secret file {path} can be read by other users.", path=home.secret),
@@ -199,24 +202,24 @@ def load_identity(home: Home) -> Identity | None:
 
 
 def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
-    """Return whose directory this is, bind the log to it, and tell whether it was made just now.
+    """Load or create the identity and bind the log to it; also return whether it is new.
 
     Raises ApiError or ``StoreError``.
     """
-    remove_scratch(home)
+    remove_temporary(home)
     identity, is_new = load_identity(home), False
     if identity is None:
         _refuse_lost_secret(home, store)
-        # In this order a sudden end leaves no doubt whose the directory is.
+        # In this order, a crash leaves no doubt about the directory's owner.
         identity, is_new = generate_identity(os.urandom(32)), True
-        store.local.set_setting(BEING_MADE, identity.id, is_durable=True).result()
+        store.local.set_setting(NEW_IDENTITY, identity.id, is_durable=True).result()
         write_secret(home, identity)
-    elif store.own() is None and store.local.setting(BEING_MADE) != identity.id:
-        # A key from elsewhere: its newest messages may not be here.
+    elif store.own() is None and store.local.setting(NEW_IDENTITY) != identity.id:
+        # An imported key: its newest messages may be missing here.
         store.local.save_guard(is_guarded=True).result()
     store.bind_own(identity.id)
-    if store.local.setting(BEING_MADE) is not None:
-        store.local.set_setting(BEING_MADE, None)
+    if store.local.setting(NEW_IDENTITY) is not None:
+        store.local.set_setting(NEW_IDENTITY, None)
     return identity, is_new
 
 
@@ -235,20 +238,20 @@ def _refuse_lost_secret(home: Home, store: "Store") -> None:
 
 
 def write_secret(home: Home, identity: Identity) -> None:
-    """Write the secret file with mode 0400, whole or not at all; never over an existing one."""
+    """Write the secret file atomically with mode 0400, never replacing an existing one."""
     from lichen.store.maintenance.files import refuse_unfinished_restore  # noqa: PLC0415 (slow)
 
-    with store_faults():
+    with store_errors():
         refuse_unfinished_restore(home.directory)
     if home.secret.exists():
         raise _secret_exists(home)
-    scratch = home.secret.with_name(f"secret.{os.getpid()}{_SCRATCH}")
-    scratch.unlink(missing_ok=True)
-    with new_file(scratch, 0o400) as file:
+    temporary = home.secret.with_name(f"secret.{os.getpid()}{_TEMPORARY}")
+    temporary.unlink(missing_ok=True)
+    with new_file(temporary, 0o400) as file:
         file.write(encode_secret_file(identity).encode())
     try:
-        # A link fails where a rename would replace a file that appeared in between.
-        os.link(scratch, home.secret)
+        # Unlike a rename, a link fails if the file has appeared meanwhile.
+        os.link(temporary, home.secret)
     except FileExistsError as error:
         raise _secret_exists(home) from error
     except OSError as error:
@@ -256,21 +259,21 @@ def write_secret(home: Home, identity: Identity) -> None:
             raise
         if home.secret.exists():
             raise _secret_exists(home) from error
-        scratch.replace(home.secret)  # the disk has no links (FAT)
+        temporary.replace(home.secret)  # the disk has no links (FAT)
     finally:
-        scratch.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
     flush_folder(home.directory)
 
 
 def set_identity_aside(home: Home, own: FeedId) -> Path:
-    """Make room for another identity, and return where the secret of this one is kept.
+    """Rename the secret so that another identity can be used, and return its new path.
 
     Only for an identity that has published nothing. Raises ApiError.
     """
     from lichen.store.release import release_feed  # noqa: PLC0415 (imports most of the store)
 
-    with store_faults(), DirectoryLock(home.directory):
-        if not release_feed(home.directory, own, BEING_MADE):
+    with store_errors(), DirectoryLock(home.directory):
+        if not release_feed(home.directory, own, NEW_IDENTITY):
             raise _secret_exists(home)
         kept = home.secret.with_name(f"secret.unused-{feed_key_bytes(own).hex()[:8]}")
         home.secret.replace(kept)
@@ -278,14 +281,14 @@ def set_identity_aside(home: Home, own: FeedId) -> Path:
     return kept
 
 
-def remove_scratch(home: Home) -> None:
-    """Remove what a sudden end of the process that wrote the secret left beside it."""
-    for scratch in home.directory.glob(f"secret.*{_SCRATCH}"):
-        writer = scratch.name.split(".")[1]
+def remove_temporary(home: Home) -> None:
+    """Remove the temporary files of a process that crashed while writing the secret."""
+    for temporary in home.directory.glob(f"secret.*{_TEMPORARY}"):
+        writer = temporary.name.split(".")[1]
         import psutil  # noqa: PLC0415 (slow, and only after a crash)
 
         if writer.isdigit() and not psutil.pid_exists(int(writer)):
-            scratch.unlink(missing_ok=True)
+            temporary.unlink(missing_ok=True)
 
 
 def _secret_exists(home: Home) -> ApiError:

@@ -1,4 +1,4 @@
-"""The program's own log. structlog is imported for the first entry, and most runs have none."""
+"""The process log. structlog is imported for the first entry, and most runs have none."""
 
 import json
 import sys
@@ -14,7 +14,7 @@ class _Log:
         self.reset()
 
     def reset(self) -> None:
-        """Leave every entry to structlog, as the embedding program has configured it."""
+        """Pass every entry to structlog, as the embedding program has configured it."""
         self._is_verbose = True
         self._is_embedded = False
         self._prepare: Callable[[], None] = lambda: None
@@ -38,8 +38,8 @@ class _Log:
             return
         if level == "exception":
             level, values = "error", {"exc_info": True, **values}
-        if fault := values.pop("exc_info", None):
-            values["exception"] = _traceback(fault)
+        if error := values.pop("exc_info", None):
+            values["exception"] = _traceback(error)
         try:
             import structlog  # noqa: PLC0415 (a tenth of the time that a peer takes to start)
         except OSError:  # no file descriptor is left
@@ -57,9 +57,9 @@ class _Log:
 
 
 def _traceback(exc_info: object) -> str:
-    """Return the traceback for an entry, without texts: they may quote a private message."""
-    fault = exc_info if isinstance(exc_info, BaseException) else sys.exception()
-    return "" if fault is None else "\n".join(traceback_of(fault))
+    """Return a traceback without exception messages, which may quote private text."""
+    error = exc_info if isinstance(exc_info, BaseException) else sys.exception()
+    return "" if error is None else "\n".join(traceback_of(error))
 
 
 def _escape_controls(_logger: object, _level: str, line: object) -> str:

@@ -1,6 +1,6 @@
-"""A peer for questions alone, on a data directory that somebody else holds, or nobody can write.
+"""A read-only peer, for a data directory that another process has locked or nobody can write.
 
-It has no network, answers as any other does, and changes nothing: see ``store/readonly.py``.
+It has no network, and answers queries like any other peer: see ``store/readonly.py``.
 """
 
 import os
@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import App, views_of
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings, load_identity
 from lichen.node.keyring import Keyring
 from lichen.node.migration.predecessor import Predecessors
@@ -23,9 +23,9 @@ from lichen.words import N_
 
 
 class ReadOnlyService(Service):
-    """A peer that answers and changes nothing.
+    """A peer that answers queries and changes nothing.
 
-    Not ``is_writable``: nobody can write to the directory, which is trouble to be told.
+    If not ``is_writable``, nobody can write to the directory, and the status reports that.
     """
 
     def __init__(
@@ -41,9 +41,9 @@ class ReadOnlyService(Service):
         self._is_writable = is_writable
 
     async def open(self, *, is_online: bool = False) -> None:
-        """Open the directory for questions. Raises ApiError in words."""
+        """Open the directory for reading. Raises ApiError."""
         os.umask(0o077)
-        with store_faults(), ExitStack() as opened:
+        with store_errors(), ExitStack() as opened:
             self.store = self.context.store = opened.enter_context(closing(self._open_store()))
             self.predecessors = Predecessors(self.context)
             await self._start_run(is_online=False)

@@ -1,7 +1,7 @@
-"""A running peer: the data directory opened, the core fed, the doors open, and all of it closed.
+"""``Service`` opens a data directory, starts the core and the listeners, and closes them again.
 
-``Service`` without ``listen`` is the same peer without a network: the command line uses it on a
-data directory that no other process holds.
+Without ``listen`` it is the same peer without a network. Commands use it that way on a data
+directory that no other process has locked.
 """
 
 import asyncio
@@ -23,7 +23,7 @@ from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.app import App, Method, private_views_of, views_of
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.feed_limit import FeedLimit
 from lichen.node.home import (
     HOPS_DEFAULT,
@@ -56,7 +56,7 @@ from lichen.node.private.boxes import unseal
 from lichen.node.private.contacts import all_contacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
-from lichen.node.progress import CatchingUp, Pace
+from lichen.node.progress import Backlog, RateMeter
 from lichen.node.shell import Shell
 from lichen.node.store_events import StoreEvents
 from lichen.node.ties import Tie
@@ -72,7 +72,7 @@ from lichen.store.views.rows import ViewsFile
 from lichen.words import N_, Phrase
 
 WRITE_RETRY_S = 5.0
-"""How often is tried whether a disk that refused to write has room again."""
+"""How often a failed write to the disk is retried."""
 
 
 class LocalApi(msgspec.Struct, frozen=True):
@@ -102,24 +102,24 @@ class Service:
         self.home, self.settings, self.apps = home, settings, apps
         self.hub, self.route, self.lock = context.hub, context.route, context.lock
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
-        self.groups = Groups(context, self._unsettled)
+        self.groups = Groups(self)
         self.blob_quota = BlobQuota(context, self.groups.memberships)
         self.listeners: Listeners | None = None
         self.started_at = time.time()
         self.is_clean_start = True
         self.is_new_identity = False
-        self.is_stepping_aside = False
+        self.is_stopped_for_repair = False
         self._api = api
         self._clocks = read_clocks()
         self._lan: Lan | None = None
-        self._watch: NetworkMonitor | None = None
+        self._monitor: NetworkMonitor | None = None
         self._blob_sharing: BlobSharing | None = None
-        self._pace = Pace()
-        self._audit_pace = Pace()
+        self._sync_rate = RateMeter()
+        self._audit_rate = RateMeter()
         self._stopped = asyncio.Event()
         self._peers: dict[str, Peer] = {}
         self._private_rows = PrivateRows()
-        self._news = StoreEvents(context, self.groups.memberships, WRITE_RETRY_S)
+        self._store_events = StoreEvents(context, self.groups.memberships, WRITE_RETRY_S)
 
     @cached_property
     def methods(self) -> MutableMapping[str, Method]:
@@ -133,11 +133,11 @@ class Service:
 
     @cached_property
     def key_guard(self) -> KeyGuard:
-        """Return what refuses to publish the key of a private file."""
+        """Return the guard against publishing the key of a private file."""
         return KeyGuard(self.store.local)
 
     def peer_for(self, app: str) -> Peer:
-        """Return this peer as an app gets it, always the same."""
+        """Return an app's ``Peer``, which is created once."""
         if app not in self._peers:
             its = [each for each in self.apps if each.name == app]
             views = [view.name for each in its for view in each.views]
@@ -153,41 +153,41 @@ class Service:
     async def open(self, *, is_online: bool = False) -> None:
         """Open the data directory and start the core; ``is_online`` lets it dial.
 
-        Raises ApiError in words: locked by another process, wrong network key, damaged secret,
-        unreadable or newer data.
+        Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
+        network key or a damaged secret.
         """
         make_private_directory(self.home.directory)
-        with store_faults(), ExitStack() as opened:
+        with store_errors(), ExitStack() as opened:
             self.store = self.context.store = self._open_store()
             opened.callback(self._close_store)
             self.predecessors = Predecessors(self.context)
-            self.groups.memberships.begin()
+            self.groups.memberships.load_keys()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
             await self._start_run(is_online)
-            self.groups.memberships.written()
+            self.groups.memberships.refresh()
             opened.pop_all()
 
     async def listen(self) -> None:
-        """Open the doors: the network's port and the local socket. Raises ApiError."""
+        """Open the network listeners and the local socket. Raises ApiError."""
         self.listeners = Listeners(self.context, partial(self._api.session, self))
         self.context.is_listening = True
         self._blob_sharing = BlobSharing(self.context, self.blob_quota)
         await self._blob_sharing.start()
         await self.listeners.open()
         self.blob_quota.watch()
-        self._watch = NetworkMonitor(self._hear_change, self.shell.remote_hosts)
-        self._watch.start()
+        self._monitor = NetworkMonitor(self._on_machine_event, self.shell.remote_hosts)
+        self._monitor.start()
         self.candidates.start()
         if self.settings.has_lan:
             self._lan = Lan(self.context, self.listeners)
             await self._lan.set_mode(chosen_mode(self.context))
 
     async def close(self) -> None:
-        """Close doors and connections, finish what is being written, leave a clean mark."""
-        self._news.close()
+        """Close listeners and connections, finish pending writes, and record a clean shutdown."""
+        self._store_events.close()
         await self.candidates.close()
-        if self._watch is not None:
-            self._watch.stop()
+        if self._monitor is not None:
+            self._monitor.stop()
         if self._lan is not None:
             await self._lan.close()
         if self.listeners is not None:
@@ -209,10 +209,10 @@ class Service:
         """Ask ``run_until_stopped`` to return."""
         self._stopped.set()
 
-    def step_aside(self) -> None:
-        """Stop, and be opened anew once nobody heals the data directory any more."""
-        self.is_stepping_aside = True
-        self.hub.tell("aside")
+    def stop_for_repair(self) -> None:
+        """Stop, and ask the daemon to reopen the peer once the data directory is repaired."""
+        self.is_stopped_for_repair = True
+        self.hub.notify("aside")
         self.stop()
 
     async def run_until_stopped(self) -> None:
@@ -222,15 +222,15 @@ class Service:
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
 
-        Raises ApiError: a content is refused, or publishing waits for the own feed.
+        Raises ApiError if a content is refused, or publishing is paused or guarded.
         """
         with self.key_guard.publishing(contents) as checked:
             return await self.publish_sealed(await self.groups.seal(checked))
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
-        """Do the same with JSON texts, and with letters, whose keys are given."""
+        """Like ``publish``, for JSON texts and for letters whose keys are given."""
         if pause := self.store.pause:
-            raise store_fault(pause)
+            raise from_store_error(pause)
         if self.shell.is_guarded:
             if self.settings.ssb_folder and self.predecessors.fork_warning():
                 raise ApiError("refused", WAITING)
@@ -252,11 +252,11 @@ class Service:
             future = self.store.publish(texts, self.keyring.identity, now_ms)
             messages = await asyncio.wrap_future(future)
         except StoreError as error:
-            fault = store_fault(error)
-            if fault.slug == "limit":
-                # Unlike messages of others and drafts, this does not wait for room.
-                fault.hint = N_("Free up disk space, then publish it again.")
-            raise fault from error
+            converted = from_store_error(error)
+            if converted.slug == "limit":
+                # Unlike received messages and drafts, this write is not retried.
+                converted.hint = N_("Free up disk space, then publish it again.")
+            raise converted from error
         if messages:
             note_published()
             is_public = all(message.content.startswith(b"{") for message in messages)
@@ -265,7 +265,7 @@ class Service:
         return messages
 
     def _own_progress(self, messages: list[Message]) -> IngestResult:
-        """Return what publishing came to, in the words of an ingest."""
+        """Describe published messages as the result of an ingest."""
         first, last = messages[0], messages[-1]
         grown = Grown(first.author, first.sequence, last.sequence, last.key)
         contacts = self.store.contacts_of(messages)
@@ -280,27 +280,27 @@ class Service:
 
     @property
     def lan(self) -> LanStatus:
-        """Return what is done on the local network, now and in later runs."""
+        """Return the state of discovery on the local network."""
         return status_of(self.context, self._lan)
 
-    def catching_up(self) -> CatchingUp | None:
-        """Return how far behind the connected peers this one is; None when it is not."""
+    def catching_up(self) -> Backlog | None:
+        """Return how far this peer is behind the connected ones, or None if it is not."""
         behind = self.shell.core.snapshot().messages_behind
-        return self._pace.measure(self.store.log.last_no, behind)
+        return self._sync_rate.measure(self.store.log.last_no, behind)
 
-    def auditing(self) -> CatchingUp | None:
-        """Return how far the audit of signatures is; None when next to nothing waits for it."""
+    def auditing(self) -> Backlog | None:
+        """Return the progress of the signature audit, or None if its backlog is negligible."""
         behind = self.store.log.unaudited_count()
-        return self._audit_pace.measure(self.store.log.count() - behind, behind)
+        return self._audit_rate.measure(self.store.log.count() - behind, behind)
 
     async def set_lan(self, mode: str) -> None:
-        """Change what is done on the local network, one of ``lan.MODES``; it is remembered."""
+        """Set and save the mode for the local network, one of ``lan.MODES``."""
         self.store.local.set_setting(SETTING, mode)
         if self._lan is not None:
             await self._lan.set_mode(mode)
 
     def private_path(self, opened: Opened) -> str | None:
-        """Return the path of the first app's page that shows a private message. For a thread."""
+        """Return the path of the first app's page that shows a private message. Blocks."""
         paths = (
             app.private_path(self.peer_for(app.name), opened)
             for app in self.apps
@@ -309,7 +309,7 @@ class Service:
         return next(filter(None, paths), None)
 
     async def _ties_of(self, feed: FeedId) -> list[Tie]:
-        """Ask all apps, as far as their views are folded. An app that fails is left out."""
+        """Collect the ties from all apps, as far as they are folded, skipping apps that fail."""
         found: list[Tie] = []
         for app in self.apps:
             if app.ties is None:
@@ -322,7 +322,8 @@ class Service:
                 log.exception("app-ties-failed", app=app.name)
         return found
 
-    async def _unsettled(self, group: str) -> list[Phrase]:
+    async def unsettled(self, group: str) -> list[Phrase]:
+        """Collect the owner's open matters in a group from all apps."""
         return [
             sentence
             for app in self.apps
@@ -334,7 +335,7 @@ class Service:
         try:
             bound = read_binding(self.home.directory)
         except Unreadable:
-            bound = None  # opening the store says why, or that another process is just making it
+            bound = None  # opening the store raises the error, or finds another process creating it
         if bound is None and has_javascript_log(self.home.directory):
             from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
 
@@ -358,22 +359,22 @@ class Service:
                         PRIVATE_FILE,
                         private_views_of(self.apps),
                         rows,
-                        self._news.hear_private_rows,
+                        self._store_events.on_private_rows,
                     )
                 ],
                 on_notice=lambda words: log.warning("store", words=words),
-                on_audit=self._news.hear_audit,
-                on_trouble=self._news.hear_trouble,
+                on_audit=self._store_events.on_audit,
+                on_trouble=self._store_events.on_trouble,
             )
             opened.callback(store.close)
-            store.faults.on_damage = self._news.hear_damage
+            store.faults.on_damage = self._store_events.on_damage
             identity, self.is_new_identity = open_identity(self.home, store)
             opened.pop_all()
         self.keyring = self.context.keyring = Keyring(identity, network_key)
         return store
 
-    def _hear_change(self, event: events.Event) -> None:
-        """Tell the core what happened to this machine; the time of our start stays right."""
+    def _on_machine_event(self, event: events.Event) -> None:
+        """Pass a change of clock or network to the core, and keep ``started_at`` correct."""
         if isinstance(event, events.ClockSet):
             now = read_clocks()
             self.started_at = now.wall - (now.boot - self._clocks.boot)
@@ -391,16 +392,14 @@ class Service:
         await load_proxy(self.context)
         await self._start_core(is_online)
         self.feed_limit = FeedLimit(self.context, self._ties_of)
-        self.rooms, self.friend_links = (
-            Rooms(self.context, self.http_client),
-            FriendLinks(self.context),
-        )
+        self.rooms = Rooms(self.context, self.http_client)
+        self.friend_links = FriendLinks(self.context)
         self.shell.guests = Guests(self.friend_links)
         if is_online:
             await self.feed_limit.start()
 
     async def _start_core(self, is_online: bool) -> None:
-        rng = random.Random(os.urandom(16))  # noqa: S311 (chance for back-off, not for keys)
+        rng = random.Random(os.urandom(16))  # noqa: S311 (for back-off, not for keys)
         with opening(self.home.directory / LOG_FILE):
             contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
         guard = self.store.local.guard()

@@ -1,8 +1,8 @@
-"""The shell around the core: it tells it what happens and performs what it wants.
+"""The shell around the core: it delivers events to the core and performs its effects.
 
-There is one inbox. An event is handled to its end before the next one, effects are performed in
-the order given, and everything that the sockets got to send is flushed once the inbox is empty.
-No protocol is decided here: retry, back-off, time-outs and the choice of peers are the core's.
+There is one inbox. Each event is handled completely before the next, effects are performed in
+order, and sockets are flushed once the inbox is empty. Protocol decisions, such as retries,
+back-off, timeouts and the choice of peers, belong to the core.
 """
 
 import asyncio
@@ -21,17 +21,17 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
 from lichen.node import limits
-from lichen.node.hub import Hub, tell_ingested
+from lichen.node.hub import Hub, notify_ingested
 from lichen.node.invites.guests import Guests
 from lichen.node.keyring import Keyring
 from lichen.node.logs import log
 from lichen.node.net.blobs import PeerBlobs
-from lichen.node.net.dialer import Dialling
+from lichen.node.net.dialer import Dialer
 from lichen.node.net.endpoints import TRANSPORTS
 from lichen.node.net.links import Handshakes, Link
 from lichen.node.net.relays import Relays
 from lichen.node.net.runs import Run, read_run
-from lichen.node.net.sender import Outgoing, Remote, Sending
+from lichen.node.net.sender import Remote, Sender
 from lichen.node.net.transports.transport import Transport
 from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.offline.copies import Copies
@@ -43,15 +43,12 @@ from lichen.store.local import SavedAddress
 from lichen.store.store import Store
 from lichen.wire.events import Command, MuxrpcEvent, SendItems
 
-__all__ = ["OWN_AT_ONCE", "Outgoing", "Remote", "Shell"]
-
-
 OWN_AT_ONCE = 10
-"""New own messages that are opened at once, as few as a person writes: a thread adds a delay."""
+"""Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
 
 
 class Shell:
-    """Joins one core, one store and many sockets."""
+    """Connects the core to the store and the sockets."""
 
     def __init__(self, store: Store, keyring: Keyring, core: Node, hub: Hub) -> None:
         self.store = store
@@ -62,7 +59,7 @@ class Shell:
         self.guests: Guests | None = None
         self.transports = list(TRANSPORTS)
         self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
-        """Gives other transports for an address that only a message has named."""
+        """Returns the transports for an address known only from a message, else None."""
         self.is_guarded = True
         self.handshakes = Handshakes()
         self.links_max = limits.CONNECTIONS_MAX
@@ -74,13 +71,11 @@ class Shell:
         self._connections: dict[Link, ConnectionId] = {}
         self._connection_last = 0
         self._timer: asyncio.TimerHandle | None = None
-        self._dialling = Dialling(
-            keyring, self, self.handshakes, self._dial_failed, self.transports
-        )
+        self._dialer = Dialer(keyring, self, self.handshakes, self._dial_failed, self.transports)
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
         self._all_lost: asyncio.Event | None = None
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
-        self._sending = Sending(self._remotes, self._read_run, self._readers, self.deliver)
+        self._sender = Sender(self._remotes, self._read_run, self._readers, self.deliver)
         self.relays = Relays(self)
         self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self._deliver_of_blob)
@@ -90,7 +85,7 @@ class Shell:
         self.on_own_contacts: Callable[[], None] = lambda: None
 
     def deliver(self, event: Event) -> None:
-        """Tell the core; perform what it answers. Safe to call from within an effect."""
+        """Deliver an event to the core and perform its effects. Safe to call within an effect."""
         if self._is_stopped:
             return
         self._inbox.append(event)
@@ -103,7 +98,7 @@ class Shell:
                     self._perform(effect)
         finally:
             self._is_handling = False
-        self._sending.flush()
+        self._sender.flush()
 
     def _deliver_of_blob(self, event: Event) -> None:
         self.deliver(event)
@@ -114,7 +109,7 @@ class Shell:
     def ingested(
         self, result: IngestResult, connection: ConnectionId | None, *, is_public: bool = False
     ) -> None:
-        """Tell core and listeners what a batch came to; ``is_public``: it has nothing to open."""
+        """Report an ingest to core and listeners; ``is_public``: it has nothing to decrypt."""
         if self._is_stopped:
             return
         self.deliver(
@@ -135,29 +130,29 @@ class Shell:
             if grown.feed == self.keyring.id:
                 self.on_own_messages(grown.first, grown.last)
                 if not is_public:
-                    self._look_for_secrets(grown.first, grown.last)
+                    self._find_private_contacts(grown.first, grown.last)
                 self.deliver(events.ReceiptsWanted())
         if any(contact.source == self.keyring.id for contact in result.contacts):
             self.on_own_contacts()
         if result.progress:
             self.hub.log_grew()
-        # Live streams, just woken, come first; telling people reads the messages once more.
+        # Let the live streams run first; notifying reads the messages again.
         peer = self._peer_of(connection)
-        self._loop.call_soon(tell_ingested, self.hub, self.store, result, peer)
+        self._loop.call_soon(notify_ingested, self.hub, self.store, result, peer)
 
-    def _look_for_secrets(self, first: int, last: int) -> None:
-        """Open new own messages, for those that say in secret whom the owner blocks."""
+    def _find_private_contacts(self, first: int, last: int) -> None:
+        """Decrypt new own messages to find private follows and blocks."""
         contacts = secret_contacts(self.keyring, self.store.log, first, last)
         if last - first < OWN_AT_ONCE:
-            self._learn(partial(list, contacts))
+            self._report_contacts(partial(list, contacts))
             return
         future = self._readers.submit(list, contacts)
         future.add_done_callback(
-            lambda done: self._loop.call_soon_threadsafe(self._learn, done.result)
+            lambda done: self._loop.call_soon_threadsafe(self._report_contacts, done.result)
         )
 
-    def _learn(self, read: Callable[[], list[Contact]]) -> None:
-        """Tell the core of contacts that are in no view."""
+    def _report_contacts(self, read: Callable[[], list[Contact]]) -> None:
+        """Report contacts that are in no view to the core."""
         try:
             contacts = read()
         except StoreError as error:
@@ -168,20 +163,20 @@ class Shell:
             self.on_own_contacts()
 
     def audited(self, news: AuditNews) -> None:
-        """Tell the core what became of messages whose signatures were left for later."""
+        """Report a result of the signature audit to the core."""
         if isinstance(news, Audited):
             self.deliver(events.Audited(news.feeds))
         else:
             self.deliver(events.AuditFailed(news.feed, news.sequence, news.source))
 
     def lift_guard(self) -> None:
-        """Allow publishing on a person's word."""
+        """Lift the publishing guard at the user's request."""
         self.deliver(events.GuardLifted())
 
     async def connected(self, peer: FeedId) -> None:
-        """Return once a peer is connected and known to be there; ``ConnectionError`` if it is not.
+        """Wait until a peer is connected and responsive. Raises ``ConnectionError``.
 
-        The core has been told before that a person asks for this peer.
+        The caller must first have asked the core to connect to this peer.
         """
         if not self.core.is_reached(peer):
             waiter: asyncio.Future[None] = self._loop.create_future()
@@ -194,9 +189,9 @@ class Shell:
         return self._remotes[connection].link
 
     def send_now(self, connection: ConnectionId, command: Command) -> None:
-        """Send on a relayed call, behind what the core has sent."""
+        """Send on a relayed call, after what the core has sent."""
         if connection in self._remotes:
-            self._sending.send(connection, command)
+            self._sender.send(connection, command)
             self.link_of(connection).flush()
 
     def remote_hosts(self) -> set[str]:
@@ -210,7 +205,7 @@ class Shell:
 
     @property
     def is_crowded(self) -> bool:
-        """Return whether a new stranger has to be turned away."""
+        """Return whether the limit of connections is reached."""
         return self.link_count >= self.links_max
 
     @property
@@ -221,10 +216,10 @@ class Shell:
         )
 
     async def stop(self) -> None:
-        """Close every connection, with goodbye, and wait for what is under way."""
+        """Close every connection with a goodbye, and wait for pending work."""
         if self.guests is not None:
             await self.guests.close()
-        self._dialling.stop()
+        self._dialer.stop()
         if self._timer is not None:
             self._timer.cancel()
         for remote in list(reversed(self._remotes.values())):  # tunnels before their rooms
@@ -239,10 +234,10 @@ class Shell:
         self._readers.shutdown(wait=True)
         self.blobs.close()
 
-    # What links report (LinkOwner)
+    # LinkOwner
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Ask the core whether this peer may connect; one's own programs always may."""
+        """Ask the core whether this peer may connect; programs with the own key always may."""
         if peer == self.keyring.id:
             link.allow_calls(limits.LOCAL_CALLS_MAX)
             return True
@@ -252,7 +247,7 @@ class Shell:
         return self.core.may_connect(peer) and self.relays.admits(link, peer)
 
     def ready(self, link: Link) -> None:
-        """Introduce a peer to the core, or one's own program to the local API."""
+        """Pass a peer to the core, or a program with the own key to the local API."""
         assert link.peer is not None, "a handshake ends with a peer"
         self.handshakes.complete(link)
         if link.peer == self.keyring.id:
@@ -279,17 +274,17 @@ class Shell:
             )
         )
         self.deliver(events.ReceiptRecalled(connection, self.copies.recall(link.peer)))
-        if link.is_client and self.restricted(link.address) is None:  # a person gave the address
+        if link.is_client and self.restricted(link.address) is None:  # the user gave the address
             self.deliver(events.IntroductionWanted(link.peer))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
-        """Pass on what a peer said."""
+        """Pass a peer's event to the core."""
         connection = self._connections.get(link)
         if connection is not None:
             self.deliver(events.FromPeer(connection, event))
 
     def drained(self, link: Link) -> None:
-        """Tell the core that a pipe has room."""
+        """Notify the core that a send queue has drained."""
         connection = self._connections.get(link)
         if connection is not None:
             self.deliver(events.Drained(connection, link.queued_bytes))
@@ -298,7 +293,7 @@ class Shell:
     def lost(self, link: Link, reason: str) -> None:
         """Forget a socket."""
         self.handshakes.fail(link, reason)
-        self._sending.forget(link)
+        self._sender.forget(link)
         connection = self._connections.pop(link, None)
         if connection is not None:
             del self._remotes[connection]
@@ -308,14 +303,14 @@ class Shell:
         if self._all_lost is not None and not self.link_count:
             self._all_lost.set()
 
-    # What the core wants
+    # Effects
 
     def _perform(self, effect: Effect) -> None:
         match effect:
             case effects.Send():
-                self._sending.send(effect.connection, effect.command)
+                self._sender.send(effect.connection, effect.command)
             case effects.SendMessages() | effects.ReadBlob() | effects.AwaitDrain():
-                self._sending.send(effect.connection, effect)
+                self._sender.send(effect.connection, effect)
             case effects.Ingest():
                 future = self.store.ingest(
                     effect.batch, source=effect.source, verifies_all=effect.verifies_all
@@ -326,13 +321,13 @@ class Shell:
                     self._timer.cancel()
                 self._timer = self._loop.call_at(effect.at, self.deliver, events.Woke())
             case effects.Dial():
-                self._dialling.begin(effect.address, effect.peer, self.restricted(effect.address))
+                self._dialer.begin(effect.address, effect.peer, self.restricted(effect.address))
             case effects.Reached():
                 self._settle(effect.peer, None)
             case effects.CallOpened() | effects.Relay():
                 self.relays.perform(effect)
             case effects.Notify():
-                self.hub.tell(**msgspec.structs.asdict(effect))
+                self.hub.notify(**msgspec.structs.asdict(effect))
             case effects.SaveClock():
                 self.store.local.save_clock(effect.peer, effect.clock)
             case effects.SaveReceipt():
@@ -350,9 +345,11 @@ class Shell:
             ):
                 self.blobs.perform(effect)
             case effects.Close() | effects.PauseReading() | effects.ResumeReading():
-                self._steer(effect)
+                self._control_link(effect)
 
-    def _steer(self, effect: effects.Close | effects.PauseReading | effects.ResumeReading) -> None:
+    def _control_link(
+        self, effect: effects.Close | effects.PauseReading | effects.ResumeReading
+    ) -> None:
         remote = self._remotes.get(effect.connection)
         if remote is None:
             return
@@ -369,7 +366,7 @@ class Shell:
     def _report_ingest(
         self, future: "Future[IngestResult]", connection: ConnectionId, count: int
     ) -> None:
-        def tell(done: "Future[IngestResult]") -> None:
+        def report(done: "Future[IngestResult]") -> None:
             try:
                 result = done.result()
             except StoreError as error:
@@ -377,11 +374,11 @@ class Shell:
             else:
                 self.ingested(result, connection)
 
-        future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(tell, done))
+        future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(report, done))
 
     def _dial_failed(self, address: str, peer: FeedId, reason: str) -> None:
         self.deliver(events.DialFailed(address, reason))
-        if not self._dialling.is_under_way(peer):  # at another address, perhaps since just now
+        if not self._dialer.is_dialling(peer):  # at another address
             self._settle(peer, reason)
 
     def _settle(self, peer: FeedId, reason: str | None) -> None:

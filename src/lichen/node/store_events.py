@@ -1,4 +1,4 @@
-"""What the threads of the store report, passed on in the event loop to core and listeners."""
+"""Forwards events from the store's threads to the core and the hub, in the event loop."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,7 +14,7 @@ from lichen.words import phrase_of
 
 
 class StoreEvents:
-    """Hears the store of one peer, and tries a disk that refused to write every ``retry_s``."""
+    """Handles the events of one store, and retries failed writes every ``retry_s``."""
 
     def __init__(self, context: Context, memberships: Memberships, retry_s: float) -> None:
         self._context = context
@@ -23,39 +23,39 @@ class StoreEvents:
         self._loop = asyncio.get_running_loop()
         self._is_closing = False
         self._retrying: asyncio.TimerHandle | None = None
-        # What the threads of the store call.
+        # The callbacks for the store's threads.
         soon: Callable[..., Any] = self._loop.call_soon_threadsafe
-        self.hear_private_rows = partial(soon, self._look_at_groups)
-        self.hear_audit = partial(soon, self._tell_audit)
-        self.hear_damage = partial(soon, self._tell_damage)
-        self.hear_trouble = partial(soon, self._tell_trouble)
+        self.on_private_rows = partial(soon, self._refresh_groups)
+        self.on_audit = partial(soon, self._report_audit)
+        self.on_damage = partial(soon, self._report_damage)
+        self.on_trouble = partial(soon, self._report_trouble)
 
     def close(self) -> None:
-        """Begin no more work on the store: the peer is closing."""
+        """Start no more work on the store, because the peer is closing."""
         self._is_closing = True
 
-    def _look_at_groups(self) -> None:
+    def _refresh_groups(self) -> None:
         if hasattr(self._context, "shell") and not self._is_closing:
-            self._memberships.written()
+            self._memberships.refresh()
 
-    def _tell_audit(self, news: AuditNews) -> None:
+    def _report_audit(self, news: AuditNews) -> None:
         if hasattr(self._context, "shell"):  # before that, the core will find it in the log
             self._context.shell.audited(news)
 
-    def _tell_damage(self, reason: str) -> None:
-        self._context.hub.tell("damaged", detail=phrase_of(reason))
+    def _report_damage(self, reason: str) -> None:
+        self._context.hub.notify("damaged", detail=phrase_of(reason))
 
-    def _tell_trouble(self, trouble: Trouble | None) -> None:
-        """Tell once that nothing can be written, and once that it works again; try meanwhile."""
+    def _report_trouble(self, trouble: Trouble | None) -> None:
+        """Notify once when writing fails and once when it works again; retry in between."""
         if trouble is None:
-            self._context.hub.tell("store-works")
+            self._context.hub.notify("store-works")
             return
-        self._context.hub.tell("store-failed", detail=StoreWriteFailed(trouble.reason).message)
+        self._context.hub.notify("store-failed", detail=StoreWriteFailed(trouble.reason).message)
         if self._retrying is None:
             self._retrying = self._loop.call_later(self._retry_s, self._try_writing)
 
     def _try_writing(self) -> None:
-        """Write what waits for room on the disk; the core asks for messages again by itself."""
+        """Retry unsaved local changes; the core requests messages again by itself."""
         self._retrying = None
         if self._is_closing:
             return

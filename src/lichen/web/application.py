@@ -20,7 +20,7 @@ from starlette.types import ASGIApp
 
 from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.app import App
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, from_store_error
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload, Visit
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
@@ -404,12 +404,12 @@ def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     if isinstance(error, ApiError):
         return error
     visit.service.store.faults.note_error(error)
-    return store_fault(error)
+    return from_store_error(error)
 
 
 def _error_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
-    error = store_fault(error) if isinstance(error, StoreError) else error
-    message, hint = error.told(visit.words)
+    error = from_store_error(error) if isinstance(error, StoreError) else error
+    message, hint = error.translate(visit.words)
     data = {"message": message, "hint": hint, "typed": dict(visit.form)}
     return Shown("web/fault.html", data, STATUSES.get(error.slug, 500))
 

@@ -23,7 +23,7 @@ def clock_of_strangers(count: int, value: str = "2") -> bytes:
 
 
 async def still_notes(under: Any, attacker: Any, author: Any) -> None:
-    """See that the session goes on: a feed that the victim wants is asked for and taken."""
+    """Check that the session continues: a wanted feed is requested and stored."""
     author.write(3)
     await under.follow(author.id)
     await attacker.offer(author.id, 3)
@@ -148,7 +148,7 @@ def test_ebt_opened_and_ended_without_end(siege: BeginSiege) -> None:
     asyncio.run(run())
 
 
-def test_wrong_versions_and_formats_are_refused_in_words(siege: BeginSiege) -> None:
+def test_wrong_versions_and_formats_are_refused_with_a_reason(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
             attacker = await under.befriend()

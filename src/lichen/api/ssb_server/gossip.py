@@ -112,7 +112,7 @@ async def add(call: OwnCall) -> JsonValue:
         service.shell.deliver(events.AddressAdded(address))
         if not _is_saved(service, address):
             raise ApiError("limit", N_("The address book is full."))
-        service.hub.tell("address-added", peer=address.peer, detail=address.address)
+        service.hub.notify("address-added", peer=address.peer, detail=address.address)
     return _entry(address.peer, address.address, address.source)
 
 
@@ -128,7 +128,7 @@ async def remove(call: OwnCall) -> JsonValue:
             if saved.peer == peer:
                 service.shell.deliver(events.AddressForgotten(saved.address))
         service.candidates.forget(peer)
-        service.hub.tell("address-removed", peer=peer, detail=entry["address"])
+        service.hub.notify("address-removed", peer=peer, detail=entry["address"])
     return UNDEFINED
 
 

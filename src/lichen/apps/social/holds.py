@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from weakref import WeakKeyDictionary
 
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, from_store_error
 from lichen.node.logs import log
 from lichen.node.peer import Peer
 from lichen.store.errors import StoreError
@@ -84,7 +84,7 @@ class Hold:
         try:
             self.stored = await self._sign()
         except (ApiError, StoreError) as error:
-            self.error = store_fault(error) if isinstance(error, StoreError) else error
+            self.error = from_store_error(error) if isinstance(error, StoreError) else error
             log.warning("held-post-failed", reason=self.error.slug)
         except Exception:
             self.error = ApiError("invalid", N_("This is a bug in Lichen."))

@@ -12,6 +12,7 @@ from lichen.apps.social.queries import threads
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
+from lichen.feed.threads import ThreadPosition
 from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
@@ -64,7 +65,7 @@ def post_content(
     store: Records,
     text: str,
     files: Sequence[JsonValue],
-    place: social.ThreadPosition,
+    place: ThreadPosition,
     *,
     answers: MsgId | None,
     channel: str | None,
@@ -95,7 +96,7 @@ def post_content(
     return content
 
 
-async def _resolved(peer: Peer, request: Post, place: social.ThreadPosition) -> Resolved:
+async def _resolved(peer: Peer, request: Post, place: ThreadPosition) -> Resolved:
     text, choices = request.text, parse_choices({**request.people})
     if request.as_written or "@" not in text:
         resolved = Resolved(text)
@@ -107,7 +108,7 @@ async def _resolved(peer: Peer, request: Post, place: social.ThreadPosition) -> 
     return resolved
 
 
-async def _place(peer: Peer, request: Post) -> social.ThreadPosition:
+async def _place(peer: Peer, request: Post) -> ThreadPosition:
     root = request.root
     if root is None:
         if request.fork or request.branch or request.answers:
@@ -147,7 +148,7 @@ def _refuse_public_reply(peer: Peer, key: MsgId) -> None:
     )
 
 
-def _reply_place(store: Records, root: MsgId, request: Post) -> social.ThreadPosition:
+def _reply_place(store: Records, root: MsgId, request: Post) -> ThreadPosition:
     """Return the place of a reply, given ``branch``, ``answers`` and ``fork``."""
     chosen = request.branch if isinstance(request.branch, list) else [request.branch]
     if len(chosen) > BRANCH_MAX or not all(is_msg_id(key) for key in chosen):

@@ -1,7 +1,7 @@
-"""The friend links that this peer gave out: each lets one person be followed, for a limited time.
+"""The friend links that this peer has issued. Each gets one person followed, until it expires.
 
-They are a setting in ``local.db``. A link is marked as used, durably, before the follow is
-published, so a crash cannot make it work for a second person.
+They are a setting in ``local.db``. A link is durably marked as used before the follow is published,
+so a crash cannot make it work for a second person.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.message import FeedId
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.values import to_json
 from lichen.people.network import BLOCKS, FOLLOWS
 from lichen.store.errors import NotSaved, StoreError
@@ -26,20 +26,20 @@ DAY_S = 86_400
 LINK_CHARACTERS_MAX = 2_900
 """What the largest QR code holds."""
 OPEN_LINKS_MAX = 500
-"""Links that wait to be used: all are saved together."""
+"""Unused links; all are saved in one setting."""
 CLOSED_LINKS_MAX = 100
-"""Other links that are remembered, to tell a late guest why the link does not work."""
+"""Closed links that are retained, so that a late guest learns why the link does not work."""
 REFUSALS = {
     "used": "invite has been used",
     "revoked": "invite was revoked",
     "failed": "cannot publish now",
     "expired": "invite has expired",
 }
-"""What a guest is told; the last is the text of ssb-invite."""
+"""The errors sent to a guest; the last is the text of ssb-invite."""
 
 
-class GivenLink(msgspec.Struct, frozen=True):
-    """One link, by the key of its seed. Times are seconds of the wall clock."""
+class IssuedLink(msgspec.Struct, frozen=True):
+    """An issued link, identified by the key of its seed. Times are Unix times in seconds."""
 
     id: FeedId
     link: str
@@ -56,10 +56,10 @@ class GivenLink(msgspec.Struct, frozen=True):
         """Return ``open``, ``used``, ``revoked`` or ``expired``."""
         if not self.link:
             return "used" if self.used_by else "revoked"
-        # A link that was made under a clock far ahead must not stay open for years.
+        # A link created while the clock was far ahead must not stay open for years.
         return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
 
-    def after_use(self, feed: FeedId) -> "GivenLink":
+    def after_use(self, feed: FeedId) -> "IssuedLink":
         """Return the link after one more person has used it."""
         left = self.uses_left - 1
         link = self.link if left > 0 else ""
@@ -67,13 +67,13 @@ class GivenLink(msgspec.Struct, frozen=True):
 
 
 class FriendLinks:
-    """Makes friend links, and follows those who use them (``guests.Host``)."""
+    """Issues friend links, and follows those who use them (``guests.Host``)."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self.given: dict[FeedId, GivenLink] = {}
+        self.given: dict[FeedId, IssuedLink] = {}
         with suppress(msgspec.ValidationError):  # never set
-            saved = msgspec.convert(context.store.local.setting(SETTING), list[GivenLink])
+            saved = msgspec.convert(context.store.local.setting(SETTING), list[IssuedLink])
             self.given = {each.id: each for each in saved}
 
     async def make(
@@ -85,16 +85,16 @@ class FriendLinks:
         name: str,
         note: str,
         days: int,
-    ) -> GivenLink:
-        """Make a link that leads to this peer at an address."""
+    ) -> IssuedLink:
+        """Create a link that leads to this peer at an address."""
         own, seed = PeerAddress(address, self._context.keyring.id), os.urandom(32)
         text = encode_friend_link(FriendLink(own, seed, room, room_invite, name, note))
         if len(text) > LINK_CHARACTERS_MAX:
             raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
         return await self.add(seed, text, note, days)
 
-    async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> GivenLink:
-        """Expect guests with the key of a seed, which they get in a text."""
+    async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> IssuedLink:
+        """Register an invite; ``text`` is the link or code that contains its seed."""
         now_s = time.time()
         closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
         if len(self.given) - len(closed) >= OPEN_LINKS_MAX:
@@ -102,7 +102,7 @@ class FriendLinks:
         for key in closed[:-CLOSED_LINKS_MAX]:
             del self.given[key]
         key = self._context.keyring.for_invite(seed).id
-        given = self.given[key] = GivenLink(
+        given = self.given[key] = IssuedLink(
             key, text, note, now_s, now_s + days * DAY_S, None, uses
         )
         try:
@@ -111,28 +111,28 @@ class FriendLinks:
             del self.given[key]
             with suppress(NotSaved):
                 await self._save()
-            raise store_fault(error.given_up()) from error
+            raise from_store_error(error.given_up()) from error
         return given
 
-    def find(self, beginning: str) -> GivenLink:
-        """Return a link by the beginning of its id."""
-        beginning = f"@{beginning.removeprefix('@').removesuffix('…')}"
-        found = [each for each in self.given.values() if each.id.startswith(beginning)]
+    def find(self, prefix: str) -> IssuedLink:
+        """Return a link by a prefix of its id."""
+        prefix = f"@{prefix.removeprefix('@').removesuffix('…')}"
+        found = [each for each in self.given.values() if each.id.startswith(prefix)]
         if len(found) != 1:
             hint = N_("lichen invite list shows your links.")
             raise ApiError("not-found", N_("No single link has this id."), hint)
         return found[0]
 
-    async def revoke(self, given: GivenLink) -> GivenLink:
-        """Make a link useless."""
-        return await self._keep(msgspec.structs.replace(given, link=""))
+    async def revoke(self, given: IssuedLink) -> IssuedLink:
+        """Revoke a link."""
+        return await self._update(msgspec.structs.replace(given, link=""))
 
     def expects(self, key: FeedId) -> bool:
-        """Tell whether a key is that of a link."""
+        """Return whether a key belongs to a link."""
         return key in self.given
 
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
-        """Follow whoever uses a link first. They may ask again, as the answer can get lost."""
+        """Follow the first user of a link. They may call again, since the answer can get lost."""
         context = self._context
         async with context.lock(SETTING):
             given, relation = self.find(key), context.relation(feed)
@@ -144,20 +144,20 @@ class FriendLinks:
                 raise ApiError("refused", REFUSALS["revoked"])
             follow: JsonValue = {"type": "contact", "contact": feed, "following": True}
             try:
-                await self._keep(given if is_again else given.after_use(feed))
+                await self._update(given if is_again else given.after_use(feed))
                 if relation != FOLLOWS:
                     await context.publish([follow])
-            except (ApiError, StoreError) as error:  # their texts are for the owner
+            except (ApiError, StoreError) as error:  # their texts are only for the owner
                 raise ApiError("failed", REFUSALS["failed"]) from error
         return b"true"
 
-    async def _keep(self, given: GivenLink) -> GivenLink:
+    async def _update(self, given: IssuedLink) -> IssuedLink:
         self.given[given.id] = given
-        with store_faults():
+        with store_errors():
             await self._save()
         return given
 
     async def _save(self) -> None:
         value, local = to_json([*self.given.values()]), self._context.store.local
         await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
-        self._context.hub.tell("invite")
+        self._context.hub.notify("invite")

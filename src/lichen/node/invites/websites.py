@@ -1,7 +1,7 @@
-"""The website of a room: what a link stands for, claiming an invite, getting one.
+"""A client for the website of a room: resolves links, and claims and creates invites.
 
-Rules: the SSB HTTP Invites and Rooms 2 specifications. Answers are told apart by their fields, as
-go-ssb-room has other paths than the specifications and writes the status ``success``.
+It follows the SSB HTTP Invites and Rooms 2 specifications. Answers are recognised by their fields,
+because go-ssb-room uses other paths than the specifications and writes the status ``success``.
 """
 
 from urllib.parse import urljoin, urlsplit
@@ -19,23 +19,23 @@ from lichen.feed.invites import (
 )
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_fault, quoted
+from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_error, quoted
 from lichen.node.net.http import HttpClient
 from lichen.words import N_
 
 
 def origin_of(url: str) -> str:
-    """Return ``https://HOST[:PORT]`` of a link that was parsed."""
+    """Return ``https://HOST[:PORT]`` of a valid link."""
     return f"https://{urlsplit(url).netloc.lower().removesuffix(':443')}"
 
 
 def link_in(answer: JsonValue) -> str:
-    """Return an answer if it is an HTTPS link and nothing else, otherwise an empty text."""
+    """Return an answer if it is exactly an HTTPS link, otherwise ""."""
     return answer if isinstance(answer, str) and isinstance(parse_link(answer), WebLink) else ""
 
 
 async def look_up(http_client: HttpClient, url: str) -> RoomInvite | Alias:
-    """Ask what a link stands for. The home page of an open room stands for a new invite."""
+    """Resolve a link to an invite or alias. The home page of an open room gives a new invite."""
     parts = urlsplit(url)
     query = "&".join(filter(None, (parts.query, "encoding=json")))
     status, answer = await http_client.request_json(
@@ -50,12 +50,12 @@ async def look_up(http_client: HttpClient, url: str) -> RoomInvite | Alias:
         alias = parse_alias(fields)
         asked = (parts.netloc.partition(".")[0], parts.path.rstrip("/").rpartition("/")[2])
         if isinstance(alias, Flaw) or alias.name not in map(str.lower, asked):
-            raise flaw_fault(Flaw.FORGED)
+            raise flaw_error(Flaw.FORGED)
         return alias
     code = fields.get("invite")
     if not isinstance(code, str):
         raise _not_a_room()
-    return RoomInvite(code, _link_beside(url, fields.get("postTo")))
+    return RoomInvite(code, _same_origin_link(url, fields.get("postTo")))
 
 
 async def claim(http_client: HttpClient, invite: RoomInvite, own: FeedId) -> PeerAddress:
@@ -74,7 +74,7 @@ async def create_invite(http_client: HttpClient, website: str) -> str:
     link = link_in(answer.get("url")) if isinstance(answer, dict) else ""
     if not urlsplit(link).query:
         raise _not_a_room()
-    return _link_beside(website, link)
+    return _same_origin_link(website, link)
 
 
 def _fields(status: int, answer: JsonValue) -> dict[str, JsonValue]:
@@ -89,8 +89,8 @@ def _fields(status: int, answer: JsonValue) -> dict[str, JsonValue]:
     raise _not_a_room()
 
 
-def _link_beside(url: str, told: JsonValue) -> str:
-    link = link_in(told)
+def _same_origin_link(url: str, answer: JsonValue) -> str:
+    link = link_in(answer)
     if origin_of(link) != origin_of(url):
         raise ApiError(
             "refused",

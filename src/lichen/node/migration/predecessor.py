@@ -1,7 +1,7 @@
-"""The programs that published with this key before, and what publishing has to wait for.
+"""Tracks the programs that published with this key before, to prevent a fork.
 
-Their logs may hold own messages that no peer has. So nothing is published while such a program
-runs, or before its log was read to the end; if the log has changed since, the rest is read first.
+Their logs may have own messages that no peer has. So nothing is published while such a program
+runs, or before its log has been read to the end. If the log has changed, the rest is read first.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ import msgspec
 from lichen.feed.identity import SecretError, parse_secret_file
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.context import Context
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.migration.folder import log_stamps, without_server
 from lichen.node.values import to_json
@@ -35,36 +35,36 @@ class Predecessor(msgspec.Struct):
 
     folder: str
     read_to: dict[str, tuple[int, str]] = {}
-    """For each log the place where reading goes on, and a hash of the bytes before it."""
+    """For each log, the offset at which to resume and a hash of the bytes before it."""
     stamps: dict[str, str] = {}
-    """Of the logs when they were read to their end."""
+    """The ``log_stamps`` from when the logs were read to their end."""
     newest: MsgId | None = None
-    """Of our log at that time. If it is lost, so may be messages that were read."""
+    """The newest message of our log at that time. If it is lost, imported ones may be lost too."""
     own_sequence: int = 0
-    """Of the newest own message in the logs, valid or not."""
+    """The sequence of the newest own message in the logs, valid or not."""
     differs_from: int = 0
-    """The sequence from which the own feed there is not the one here; 0 if they agree."""
+    """The sequence from which the own feed there differs from ours; 0 if they agree."""
     is_complete: bool = False
-    """Blobs, addresses and settings were taken as well."""
+    """Blobs, addresses and settings were imported as well."""
     has_published: bool = False
 
     def is_read(self, context: Context) -> bool:
-        """Tell whether the logs have nothing new."""
+        """Return whether the logs have nothing new."""
         return self.stamps == log_stamps(Path(self.folder)) and self.is_kept(context)
 
     def is_kept(self, context: Context) -> bool:
-        """Tell whether our log still has what was read."""
+        """Return whether our log still has what was imported."""
         return self.newest is None or context.store.log.get(self.newest) is not None
 
 
 def owner_of(folder: Path) -> FeedId | None:
-    """Return whose secret is in a folder."""
+    """Return the feed id of the secret in a folder, or None."""
     with suppress(OSError, SecretError):
         return parse_secret_file((folder / "secret").read_bytes()).id
     return None
 
 
-def never_again(folder: str) -> Phrase:
+def fork_warning_for(folder: str) -> Phrase:
     """Return the warning for a folder that has the own secret."""
     return N_(
         "Once you publish with Lichen, never start ssb-server or another SSB app on {path} again. "
@@ -85,18 +85,18 @@ class Predecessors:
         self.known = {each.folder: each for each in found}
 
     async def save(self, *, is_durable: bool = False) -> None:
-        """Write them down; only a durable write is waited for. Raises ApiError."""
+        """Save the list, waiting only for a durable write. Raises ApiError."""
         known = to_json([*self.known.values()])
         written = self.context.store.local.set_setting(SETTING, known, is_durable=is_durable)
         if is_durable:
-            with store_faults():
+            with store_errors():
                 await asyncio.wrap_future(written)
 
     def fork_warning(self) -> Phrase | None:
-        """Return what a person must know before the first message; None afterwards."""
+        """Return the warning to show before the first message is published, else None."""
         for before in self.known.values():
             if not before.has_published and has_javascript_log(Path(before.folder)):
-                return never_again(before.folder)
+                return fork_warning_for(before.folder)
         return None
 
     async def note_published(self) -> None:
@@ -107,7 +107,7 @@ class Predecessors:
                 await self.save()
 
     async def catch_up(self) -> None:
-        """Return when every own message of the old folders is here. Raises ApiError."""
+        """Import any own messages that only the old folders have. Raises ApiError."""
         for before in [*self.known.values()]:
             await self._catch_up(before)
         if words := self.fork_warning():
@@ -120,16 +120,16 @@ class Predecessors:
             is_closed = owner is None and not any(stamps.values())
             if not stamps or is_closed or owner not in (own, None):
                 return
-            with without_server(folder), store_faults():
+            with without_server(folder), store_errors():
                 if not before.is_read(self.context):
                     from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
-                    from lichen.node.migration.messages import Reading  # noqa: PLC0415
+                    from lichen.node.migration.messages import LogImport  # noqa: PLC0415
 
                     try:
                         read_config(folder).refuse_other(self.context.home.directory)
                     except WrongNetwork:
                         return  # its messages must not reach this network
-                    async for _ in Reading(self, before).read_folder():
+                    async for _ in LogImport(self, before).read_folder():
                         pass
         if not before.differs_from and self.context.store.log.received(own) < before.own_sequence:
             raise ApiError(

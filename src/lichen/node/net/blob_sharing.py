@@ -1,7 +1,7 @@
-"""Tells the core which blobs are not only for confidants (``gossip/exchange/disclosure.py``).
+"""Reports to the core which blobs strangers may fetch (``gossip/exchange/disclosure.py``).
 
-These are the blobs that own messages name, those that programs added, and those that apps hold.
-The own feed is read for them at each start, so imported and restored messages count as well.
+These are the blobs that own messages name, that programs added, or that apps hold. The own feed is
+scanned at each start, so imported and restored messages count as well.
 """
 
 import asyncio
@@ -26,11 +26,11 @@ from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 
 START_S_MAX = 0.5
-"""How long listening waits for this: enough for most feeds. The rest follows in the background."""
+"""How long listening waits for the scan: enough for most feeds. The rest runs in the background."""
 
 
 class BlobSharing:
-    """What one peer gives to strangers, for as long as it listens."""
+    """Tracks the blobs that one peer serves to strangers, while it listens."""
 
     def __init__(self, context: Context, quota: BlobQuota) -> None:
         self._quota = quota
@@ -39,12 +39,12 @@ class BlobSharing:
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def start(self) -> None:
-        """Tell what is there, and from now on what is published."""
-        self._shell.on_own_messages = self._hear
+        """Report the existing blobs, and then those of each new own message."""
+        self._shell.on_own_messages = self._on_own_messages
         self._offer()
-        self._begin(self._read(1, self._context.store.log.received(self._context.keyring.id)))
+        self._spawn(self._read(1, self._context.store.log.received(self._context.keyring.id)))
         if self._context.shell.blobs.earlier:
-            self._begin(self._offer_earlier())
+            self._spawn(self._offer_earlier())
         await asyncio.wait(self._tasks, timeout=START_S_MAX)
 
     async def close(self) -> None:
@@ -54,7 +54,7 @@ class BlobSharing:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    def _begin(self, work: Coroutine[None, None, None]) -> None:
+    def _spawn(self, work: Coroutine[None, None, None]) -> None:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
@@ -65,10 +65,7 @@ class BlobSharing:
             holder, _, blob = name.removeprefix(HELD).rpartition(" ")
             if name.startswith(HELD):
                 offered[holder].append(BlobId(blob))
-            elif (name, value) == (
-                MARK + blob,
-                ADDED,
-            ) and blob not in self._context.shell.blobs.earlier:
+            elif (name, value) == (MARK + blob, ADDED) and blob not in self._shell.blobs.earlier:
                 offered[ADDED].append(BlobId(blob))
         for holder, blobs in offered.items():
             self._shell.deliver(events.BlobsOffered(holder, tuple(blobs)))
@@ -76,26 +73,26 @@ class BlobSharing:
     async def _offer_earlier(self) -> None:
         try:
             while not await self._quota.sort_earlier():
-                pass  # each try has waited for the views
+                pass  # each attempt waits for the views
         except StoreError as error:
             log.warning("earlier-blobs", reason=str(error))
         self._offer()
 
-    def _hear(self, first: int, last: int) -> None:
+    def _on_own_messages(self, first: int, last: int) -> None:
         """Read a few new messages at once: a peer may ask for their blobs right away."""
         if last - first < OWN_AT_ONCE:
             first, named = self._read_run(first, last)
-            self._tell(named)
+            self._report(named)
         if first <= last:
-            self._begin(self._read(first, last))
+            self._spawn(self._read(first, last))
 
     async def _read(self, first: int, last: int) -> None:
         while first <= last:
             first, named = await asyncio.to_thread(self._read_run, first, last)
-            self._tell(named)
+            self._report(named)
 
     def _read_run(self, first: int, last: int) -> tuple[int, events.BlobsNamed]:
-        """Return where to go on, and what the next own messages name."""
+        """Read a run of own messages; return the next sequence and the blobs that they name."""
         keyring, run = self._context.keyring, []
         try:
             run = self._context.store.log.run(keyring.id, first, last, limits.RUN_BYTES_MAX)
@@ -103,7 +100,7 @@ class BlobSharing:
             log.warning("own-feed-unreadable", reason=str(error))
         return (run[-1].sequence if run else last) + 1, _named_in(keyring, run)
 
-    def _tell(self, named: events.BlobsNamed) -> None:
+    def _report(self, named: events.BlobsNamed) -> None:
         if named.public or named.private:
             self._shell.deliver(named)
 

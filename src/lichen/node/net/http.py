@@ -1,13 +1,11 @@
-"""Requests to public web servers: for invites, aliases and sign-in.
+"""An HTTPS client for public web servers, used for invites, aliases and sign-in.
 
-What a person pastes, or a server answers, may name any host. So a name that leads to this machine
-or into a private network is refused, the addresses that were checked are the ones dialled, and
-nothing but HTTPS is spoken. With a proxy no name is looked up here, so a host is judged by how it
-is written. Only tests allow loopback, and say so.
+A pasted link or a server's answer may name any host. So names that resolve to this machine or a
+private network are refused, exactly the checked addresses are dialled, and only HTTPS is used. With
+a proxy, names are not resolved here and are checked as written. Only tests allow loopback.
 """
 
 import asyncio
-import socket
 from codecs import BOM_UTF8
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
@@ -31,11 +29,11 @@ from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.transports.https import Request, Response, exchange, tls_context
-from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket
+from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket, open_any
 from lichen.words import N_
 
-REQUEST_S_MAX = 30.0  # for a request with all its redirects: a person waits, perhaps for Tor
-ADDRESS_S_MAX = 3.0  # for one IP address of a server that has more: IPv6 is often broken
+REQUEST_S_MAX = 30.0  # for a request with all its redirects, perhaps through Tor
+ADDRESS_S_MAX = 3.0  # for one of several IP addresses: IPv6 is often broken
 REDIRECTS_MAX = 5  # a server needs one or two
 HTTPS_PORT = 443
 
@@ -43,7 +41,7 @@ _REDIRECTS = frozenset({301, 302, 303, 307, 308})
 _SEE_OTHER = 303
 _LOCAL_ENDINGS = (".local", ".localdomain", ".internal", ".lan", ".home", ".home.arpa")
 _NAT64 = ip_network("64:ff9b::/96")
-_PROTOCOL_USE = ip_network("192.0.0.0/24")  # older versions of Python take most of it for global
+_PROTOCOL_USE = ip_network("192.0.0.0/24")  # older Pythons treat most of it as global
 _ASK_AGAIN = N_("Ask the person who gave you the link for a new one.")
 _FAILURES = {
     "connection-refused": N_("no web server is listening there"),
@@ -63,16 +61,16 @@ class HttpClient:
     async def request_json(
         self, url: str, *, method: str = "GET", body: JsonValue = None
     ) -> tuple[int, JsonValue]:
-        """Return the status and the JSON of the answer, None if it has none. Raises ApiError."""
+        """Return the status and the JSON body, None if it is not JSON. Raises ApiError."""
         host, port, target = _parse_url(url)
         authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
         data = b"" if body is None else orjson.dumps(body)
         request = Request(method, host, authority, target, data)
-        async with _in_words(host):
+        async with _request_errors(host):
             context = await tls_context()
             sockets = await self._find_public(host, port)
             for _ in range(REDIRECTS_MAX + 1):
-                response = await exchange(await _open_any(sockets), context, request)
+                response = await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
                 if response.status not in _REDIRECTS or not response.location:
                     return response.status, _parse_json(response.body)
                 request = _follow(request, port, response)
@@ -88,26 +86,26 @@ class HttpClient:
         ends_at = asyncio.get_running_loop().time() + REQUEST_S_MAX
         for part in parts:
             if isinstance(part, NetAddress) and not is_onion_host(part.host):
-                async with _in_words(part.host), asyncio.timeout_at(ends_at):
+                async with _request_errors(part.host), asyncio.timeout_at(ends_at):
                     await self._find_public(part.host, part.port)
 
     async def _find_public(self, host: str, port: int) -> list[Socket]:
         sockets = await self._route.find(host, port)
-        own = own_addresses()
+        own = interface_addresses()
         if not all(self._is_allowed(each.target.sockaddr[0], own) for each in sockets):
             raise ApiError(
                 "refused",
                 N_("{host} is an address of this computer or of a private network.", host=host),
                 N_("Invites and aliases must lead to a public server."),
             )
-        return sockets[: limits.PLACES_MAX]
+        return sockets[: limits.ENDPOINTS_MAX]
 
     def _is_allowed(self, host: str, own: set[str]) -> bool:
         return is_public(host, own, allows_loopback=self._allows_loopback)
 
 
 def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> bool:
-    """Tell whether a host, as it is written, is neither private nor one of the ``own``."""
+    """Return whether a host, without resolving it, is neither private nor in ``own``."""
     if not is_ip(host):
         name = host.lower().rstrip(".")
         if name.rpartition(".")[2] == "localhost":
@@ -125,7 +123,7 @@ def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> boo
     return address.is_global and not is_special and str(address) not in own
 
 
-def own_addresses() -> set[str]:
+def interface_addresses() -> set[str]:
     """Return the addresses of the interfaces of this machine, of which some may be public."""
     import psutil  # noqa: PLC0415 (slow, and only for who uses an invite)
 
@@ -133,8 +131,8 @@ def own_addresses() -> set[str]:
 
 
 @asynccontextmanager
-async def _in_words(host: str) -> AsyncIterator[None]:
-    """Limit the time, and tell a failure. Only the host is named: a link may hold a secret."""
+async def _request_errors(host: str) -> AsyncIterator[None]:
+    """Apply the timeout, and raise ApiError on failure. Links may be secret: name only the host."""
     try:
         async with asyncio.timeout(REQUEST_S_MAX):
             yield
@@ -148,14 +146,6 @@ async def _in_words(host: str) -> AsyncIterator[None]:
         why = _FAILURES.get(reason) or explain_failure(reason)
         words = N_("No connection to {address}: {reason}.", address=host, reason=why)
         raise ApiError("unreachable", words, hint) from error
-
-
-async def _open_any(sockets: list[Socket]) -> socket.socket:
-    for each in sockets[:-1]:
-        with suppress(OSError):
-            async with asyncio.timeout(ADDRESS_S_MAX):
-                return await each.open()
-    return await sockets[-1].open()
 
 
 def _parse_url(url: str) -> tuple[str, int, str]:

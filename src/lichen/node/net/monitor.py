@@ -1,8 +1,7 @@
-"""Notices what no socket tells: that this machine slept, or has another network than before.
+"""Detects what no socket reports: that this machine slept, or that its network changed.
 
-Every two seconds the clocks are compared, and the system is asked from which own address it would
-reach the world and each connected peer. Nothing is sent for that. The core is told what has
-changed, and decides what follows.
+Every two seconds it compares the clocks, and asks the routing table for the source address towards
+the internet and each connected peer. This sends no packets. Changes are reported to the core.
 """
 
 import asyncio
@@ -20,104 +19,104 @@ from lichen.node.logs import log
 from lichen.node.net.interfaces import own_networks
 
 WORLD = ("192.0.2.1", "2001:db8::1")
-"""Addresses that belong to nobody (RFC 5737, RFC 3849) stand for all that are far away."""
+"""Unassigned addresses (RFC 5737, RFC 3849) that represent the internet."""
 HERE = "here"
-"""Stands for the networks of this machine, which count when there is no way to the world."""
+"""Represents this machine's local networks, which count if there is no route to the internet."""
 _ANY_PORT = 9
 _BOOT_CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-"""A clock that goes on while the machine sleeps; on macOS the monotonic one does."""
+"""A clock that runs during sleep; on macOS the monotonic one does."""
 
 
 class Clocks(msgspec.Struct, frozen=True):
-    """What three clocks show at one moment, in seconds."""
+    """The readings of three clocks at one moment, in seconds."""
 
     loop: float
-    """The clock of the event loop; on Linux it stands still while the machine sleeps."""
+    """The clock of the event loop; on Linux it stops during sleep."""
     boot: float
-    """The same, but it goes on."""
+    """A monotonic clock that runs during sleep."""
     wall: float
-    """The time of day, which people and time servers may set."""
+    """The wall clock, which users and time servers may set."""
 
 
 def read_clocks() -> Clocks:
-    """Return what the clocks show."""
+    """Read the three clocks."""
     return Clocks(time.monotonic(), time.clock_gettime(_BOOT_CLOCK), time.time())
 
 
 class NetworkMonitor:
-    """Looks at clocks and routes, and tells what has changed since the last time."""
+    """Polls clocks and routes, and reports changes."""
 
-    def __init__(self, tell: Callable[[Event], None], hosts: Callable[[], Iterable[str]]) -> None:
+    def __init__(self, report: Callable[[Event], None], hosts: Callable[[], Iterable[str]]) -> None:
         """``hosts`` returns the IP addresses of the connected peers."""
-        self._tell = tell
+        self._report = report
         self._hosts = hosts
         self._clocks = read_clocks()
         self._known_s = self._clocks.wall - self._clocks.loop
-        """The wall clock at second 0 of the loop's, as the core knows it."""
-        self._ways: dict[str, str] = {}
+        """The wall clock's offset from the loop's clock, as the core knows it."""
+        self._routes: dict[str, str] = {}
         self._is_online = True
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
-        """Note the routes, so that a change before the first look counts, and look regularly."""
-        self._ways = find_ways(())
+        """Record the routes, so that a change before the first check counts, and start polling."""
+        self._routes = find_routes(())
         self._arm()
 
     def _arm(self) -> None:
-        self._timer = asyncio.get_running_loop().call_later(limits.WATCH_S, self._look_again)
+        self._timer = asyncio.get_running_loop().call_later(limits.MONITOR_S, self._poll)
 
-    def _look_again(self) -> None:
+    def _poll(self) -> None:
         self._arm()
-        self.look()
+        self.check()
 
     def stop(self) -> None:
-        """Look no longer."""
+        """Stop polling."""
         if self._timer is not None:
             self._timer.cancel()
 
-    def look(self) -> None:
-        """Tell what has changed."""
+    def check(self) -> None:
+        """Report what has changed since the last check."""
         before, self._clocks = self._clocks, read_clocks()
         self._compare_clocks(before, self._clocks)
-        ways, self._ways = self._ways, find_ways(self._hosts())
-        self._compare_ways(ways, self._ways)
+        routes, self._routes = self._routes, find_routes(self._hosts())
+        self._compare_routes(routes, self._routes)
 
     def _compare_clocks(self, before: Clocks, now: Clocks) -> None:
         start_s = now.wall - now.loop
         if abs(start_s - self._known_s) >= limits.CLOCK_ERROR_S:
             self._known_s = start_s
-            self._tell(events.ClockSet(start_s * 1000))
-        # A virtual machine that was stopped learns of it from the time of day alone.
+            self._report(events.ClockSet(start_s * 1000))
+        # In a paused virtual machine, only the wall clock shows the gap.
         passed_s = max(now.boot - before.boot, now.wall - before.wall)
-        if passed_s >= limits.WATCH_S + limits.STANDSTILL_S:
+        if passed_s >= limits.MONITOR_S + limits.SUSPENDED_S_MIN:
             log.info("stood-still", seconds=round(passed_s))
-            self._tell(events.Resumed())
+            self._report(events.Resumed())
 
-    def _compare_ways(self, before: dict[str, str], now: dict[str, str]) -> None:
+    def _compare_routes(self, before: dict[str, str], now: dict[str, str]) -> None:
         is_online = has_network(now)
-        has_changed = any(before.get(host, way) != way for host, way in now.items())
+        has_changed = any(before.get(host, source) != source for host, source in now.items())
         if has_changed or is_online != self._is_online:
             self._is_online = is_online
             log.info("network-changed", online=is_online)
-            self._tell(events.NetworkChanged(is_online))
+            self._report(events.NetworkChanged(is_online))
 
 
-def find_ways(hosts: Iterable[str]) -> dict[str, str]:
-    """Return from which own address each host would be reached, and the world; empty: no way."""
-    ways = {host: way_to(host) for host in (*WORLD, *hosts)}
-    if not any(ways[host] for host in WORLD):
-        ways[HERE] = " ".join(network.host for network in own_networks())
-    return ways
+def find_routes(hosts: Iterable[str]) -> dict[str, str]:
+    """Return the source address towards each host and the internet; "" if there is no route."""
+    routes = {host: source_address(host) for host in (*WORLD, *hosts)}
+    if not any(routes[host] for host in WORLD):
+        routes[HERE] = " ".join(network.host for network in own_networks())
+    return routes
 
 
-def has_network(ways: dict[str, str]) -> bool:
-    """Tell whether there is a way to anywhere but this machine itself."""
-    own = (way for host, way in ways.items() if host != HERE and way)
-    return bool(ways.get(HERE)) or not all(ip_address(way).is_loopback for way in own)
+def has_network(routes: dict[str, str]) -> bool:
+    """Return whether there is a route to anywhere but this machine."""
+    own = (source for host, source in routes.items() if host != HERE and source)
+    return bool(routes.get(HERE)) or not all(ip_address(source).is_loopback for source in own)
 
 
-def way_to(host: str) -> str:
-    """Return from which own address a host would be reached, empty if there is no way."""
+def source_address(host: str) -> str:
+    """Return the source address towards a host, or "" if there is no route."""
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         with socket.socket(family, socket.SOCK_DGRAM) as probe:

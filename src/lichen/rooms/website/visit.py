@@ -78,7 +78,7 @@ class Visit:
 
     def describe(self, error: ApiError) -> str:
         """Return an error as text in the visitor's language."""
-        return " ".join(error.told(self.words)).strip()
+        return " ".join(error.translate(self.words)).strip()
 
     async def show(self, template: str, status: int = 200, **data: object) -> Response:
         """Render a page."""

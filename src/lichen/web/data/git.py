@@ -56,7 +56,7 @@ async def answer_fetch(
         seen = msgspec.structs.replace(visit.for_app(app.name), peer=peer, uploads=uploads)
         return await page.function(seen)
     except ApiError as error:
-        text = " ".join(filter(None, error.told(visit.words)))
+        text = " ".join(filter(None, error.translate(visit.words)))
         return PlainTextResponse(f"{text}\n", STATUSES.get(error.slug, 500))
 
 

@@ -79,7 +79,7 @@ async def add_files(visit: OwnVisit) -> Answer:
         if made.located:
             result["located"] = list(made.located)
     except ApiError as error:
-        result = {"fault": " ".join(filter(None, error.told(visit.words)))}
+        result = {"fault": " ".join(filter(None, error.translate(visit.words)))}
     return Sent(msgspec.json.encode(result), "application/json")
 
 

@@ -19,7 +19,7 @@ from lichen.apps.git.repos.mirror import builder_of, lock_of
 from lichen.apps.git.repos.status import QUOTA_HINT
 from lichen.feed.boxes.blobs import box_blob
 from lichen.node.errors import ApiError
-from lichen.node.net.blobs import BEGUN
+from lichen.node.net.blobs import UNSENT
 from lichen.node.peer import Peer
 from lichen.words import N_
 
@@ -56,7 +56,7 @@ async def send(peer: Peer, push: Push) -> None:
             await queries.folded(peer)
     except ApiError:
         for file in files:
-            if peer.blobs.mark(file.link) == BEGUN:
+            if peer.blobs.mark(file.link) == UNSENT:
                 await peer.blobs.remove(file.link)
         raise
 

@@ -15,7 +15,7 @@ from lichen.feed.boxes.blobs import box_blob, plain_size
 from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.files import facts_of, shown_name
+from lichen.node.attachments.files import file_info, shown_name
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import RAISE_LIMIT
 from lichen.node.page import Upload
@@ -74,7 +74,7 @@ def _release(peer: Peer, message: Message) -> Release:
     for each in listed(message.content.get("mentions"))[:FILES_MAX]:
         if isinstance(each, dict) and is_blob_id(blob := each.get("link")):
             unbox = text_in(each.get("query"), "unbox")
-            facts = facts_of(peer.blobs, blob, unbox)
+            facts = file_info(peer.blobs, blob, unbox)
             name = shown_name(text_in(each, "name"))
             link = f"{blob}?unbox={unbox}" if unbox else blob
             files.append(Asset(name, link, facts.size if facts else None))

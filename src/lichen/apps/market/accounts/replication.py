@@ -8,7 +8,7 @@ from math import inf
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.peer import Peer
 
 POLL_S = 5.0
@@ -17,7 +17,7 @@ POLL_S = 5.0
 
 async def request_feeds(peer: Peer) -> set[FeedId] | None:
     """Request these feeds and return them, or return None while the view is unreadable."""
-    with suppress(ApiError), store_faults():
+    with suppress(ApiError), store_errors():
         await queries.folded(peer)
         feeds = await asyncio.to_thread(_feeds_to_settle, peer)
         peer.replication.fetch_feeds(dict.fromkeys(feeds, inf), is_private=True)

@@ -19,7 +19,8 @@ from lichen.apps.social.posts import post, post_content, resolve_post
 from lichen.apps.social.queries import threads
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, normalize_channel
-from lichen.node.attachments.files import attach_files, file_mentions, text_in
+from lichen.feed.threads import ThreadPosition
+from lichen.node.attachments.files import attach_files, file_mentions, form_text
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import message_of, segment_of
@@ -112,11 +113,11 @@ def _refreshed(visit: Visit, composer: Composer) -> Composer:
 def _measured(store: Peer, own: FeedId, composer: Composer) -> Composer:
     """Return a composer with the text and the size of the message as it would be published now."""
     said = _resolved(store, own, composer)
-    place = social.ThreadPosition()
+    place = ThreadPosition()
     if composer.root is not None:
         branch = _branch(store, composer)
         found = threads.reply_place(store, composer.root, branch, is_fork=True)
-        place = found or social.ThreadPosition(root=composer.root, branch=(composer.root,))
+        place = found or ThreadPosition(root=composer.root, branch=(composer.root,))
     channel = normalize_channel(composer.channel)
     files = file_mentions(store.blobs, said.text)
     content = post_content(
@@ -306,7 +307,7 @@ async def save_draft(visit: Visit) -> Answer:
     purpose = drafts.purpose_in(visit.form)
     place = drafts.place_in(visit, purpose)
     root = MsgId(purpose) if is_msg_id(purpose) else None
-    sent = msgspec.structs.replace(visit, form={**visit.form, "text": await text_in(visit)})
+    sent = msgspec.structs.replace(visit, form={**visit.form, "text": await form_text(visit)})
     if await asyncio.to_thread(find_published, sent, root) is None and not find_held(sent, root):
         drafts.save(visit, place, visit.form)
     else:

@@ -5,11 +5,11 @@ from collections.abc import Collection, Iterator, Sequence
 
 import msgspec
 
-from lichen.apps.social.content import ThreadPosition
 from lichen.apps.social.queries.entries import Gap, Hidden, Item, causes_of, fold_hidden, titled
 from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.threads import ThreadPosition
 from lichen.people.mutes import Cause
 from lichen.people.network import SocialNetwork, as_hex, as_marks, network_of
 from lichen.sdk.posts.entries import Entry, read_entry
@@ -243,7 +243,9 @@ def reply_place(
     known = read_thread(store, root)
     if not known:
         return None
-    return ThreadPosition(root=root, fork=fork, branch=tuple(branch or thread_heads(known)) or (root,))
+    return ThreadPosition(
+        root=root, fork=fork, branch=tuple(branch or thread_heads(known)) or (root,)
+    )
 
 
 def newest_roots(store: Records, last_no: int | None = None) -> Iterator[Stored]:

@@ -150,7 +150,7 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
         session.configured(session.home, warn)
         answer = await session.call("lichen.doctor")
     except ApiError as error:
-        message, hint = error.told(WORDS)
+        message, hint = error.translate(WORDS)
         show({"check": "open", "verdict": "fail", "words": message, "remedy": hint})
         return error.exit_code
     findings = list_member(answer)

@@ -1,13 +1,13 @@
-"""The way out of this machine: every outgoing TCP connection is opened here.
+"""Opens every outgoing TCP connection, directly or through the proxy.
 
-With a proxy, nothing but the proxy is looked up or dialled, also when it does not work. A name that
-ends in ``.onion`` is never looked up: it exists only within Tor, and a question about it would tell
-the servers of the network whom we look for (RFC 7686).
+With a proxy, nothing but the proxy is resolved or dialled, even if it does not work. A ``.onion``
+name is never resolved: it exists only within Tor, and a DNS query would reveal whom we are looking
+for (RFC 7686).
 """
 
 import asyncio
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import chain, zip_longest
 from threading import Thread
@@ -18,13 +18,13 @@ from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
 from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
-from lichen.node.net.transports.transport import Speaker
+from lichen.node.net.transports.transport import AnyProtocol
 
 GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
 PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial may take
 
 NEEDS_TOR = "needs-tor"
-"""Why nothing was dialled: all that the address has are names within Tor."""
+"""The failure reason for an address that has only onion names."""
 PROXY_CHANGED = "proxy-changed"
 
 
@@ -43,30 +43,30 @@ class Route:
         return f"socks5://{join_host(self.proxy.host, self.proxy.port)}"
 
     def change(self, proxy: Proxy | None) -> None:
-        """Go another way from now on, and close the links that were dialled the old way."""
+        """Switch the proxy, and close the links that were dialled before."""
         self.proxy = proxy
         for link in list(self._links):
             link.abort(PROXY_CHANGED)
 
-    def keep(self, speaker: Speaker | None) -> Speaker | None:
-        """Note who speaks on a connection that was opened here, and return it."""
-        if isinstance(speaker, Link):
-            self._links.add(speaker)
-        return speaker
+    def track(self, protocol: AnyProtocol | None) -> AnyProtocol | None:
+        """Track the protocol of a connection that was opened here, and return it."""
+        if isinstance(protocol, Link):
+            self._links.add(protocol)
+        return protocol
 
     def reaches(self, address: NetAddress) -> bool:
-        """Tell whether an address can be dialled now."""
+        """Return whether an address can be dialled now."""
         return self.proxy is not None or not address.is_onion
 
     async def find(self, host: str, port: int) -> list["Socket"]:
         """Return the sockets that lead to a host. Raises OSError or ValueError."""
         if self.proxy is not None:
-            return [Socket(self, self.proxy, Endpoint(socket.AF_UNSPEC, (host, port)))]
+            return [Socket(self, self.proxy, SocketAddress(socket.AF_UNSPEC, (host, port)))]
         return [Socket(self, None, each) for each in await _look_up(host, port)]
 
 
-class Endpoint(NamedTuple):
-    """Host and port, as the system writes them."""
+class SocketAddress(NamedTuple):
+    """An address family and a socket address, as ``getaddrinfo`` returns them."""
 
     family: int
     sockaddr: tuple[Any, ...]
@@ -85,11 +85,11 @@ class Endpoint(NamedTuple):
 
 
 class Socket(NamedTuple):
-    """One socket to dial, for as long as the route has the proxy that it was found with."""
+    """A TCP endpoint, valid until the route's proxy changes."""
 
     route: Route
     proxy: Proxy | None
-    target: Endpoint
+    target: SocketAddress
 
     def require_current(self) -> None:
         """Raise OSError if the proxy was changed meanwhile."""
@@ -110,22 +110,22 @@ class Socket(NamedTuple):
             raise
         return sock
 
-    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
-        """Connect, and have a protocol speak on the socket if there still is one."""
+    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
+        """Connect, and attach the protocol that ``begin`` returns; hang up if that is None."""
         sock = await self.open()
-        speaker = self.route.keep(begin())
-        if speaker is None:
+        protocol = self.route.track(begin())
+        if protocol is None:
             sock.close()
         else:
-            await asyncio.get_running_loop().create_connection(lambda: speaker, sock=sock)
-        return speaker
+            await asyncio.get_running_loop().create_connection(lambda: protocol, sock=sock)
+        return protocol
 
 
 async def open_proxy(proxy: Proxy) -> socket.socket:
-    """Return a socket on which a proxy waits to be told a host. Raises ``ProxyError``."""
+    """Return a socket to a proxy that is ready for a request. Raises ``ProxyError``."""
     try:
         async with asyncio.timeout(GREETING_S_MAX):
-            sock = await _open_any(await _look_up(proxy.host, proxy.port))
+            sock = await open_any(await _look_up(proxy.host, proxy.port))
             try:
                 await greet(sock, proxy)
             except BaseException:
@@ -138,50 +138,54 @@ async def open_proxy(proxy: Proxy) -> socket.socket:
     return sock
 
 
-async def _open_any(endpoints: list[Endpoint]) -> socket.socket:
-    for endpoint in endpoints[:-1]:
+async def open_any(
+    targets: Sequence[SocketAddress | Socket], timeout_s: float | None = None
+) -> socket.socket:
+    """Return a socket to the first target that connects. The last one has no extra timeout."""
+    for target in targets[:-1]:
         with suppress(OSError):
-            return await endpoint.open()
-    return await endpoints[-1].open()
+            async with asyncio.timeout(timeout_s):
+                return await target.open()
+    return await targets[-1].open()
 
 
-async def _look_up(host: str, port: int) -> list[Endpoint]:
-    """Return the endpoints of a host, IPv6 and IPv4 in turn.
+async def _look_up(host: str, port: int) -> list[SocketAddress]:
+    """Resolve a host to its socket addresses, alternating between IPv6 and IPv4.
 
-    A name is looked up in a thread of its own. In the pool that all share, names that no server
-    answers for would hold up everything else, and the end of the process, too.
+    A name is resolved in a daemon thread of its own. In the shared pool, unanswered queries would
+    block other work and the exit of the process.
     """
     if is_onion_host(host):
         raise ValueError(NEEDS_TOR)
     if is_ip(host):
-        return _ask_system(host, port)
+        return _getaddrinfo(host, port)
     loop = asyncio.get_running_loop()
-    answer: asyncio.Future[list[Endpoint]] = loop.create_future()
+    answer: asyncio.Future[list[SocketAddress]] = loop.create_future()
 
-    def tell(places: list[Endpoint], error: Exception | None) -> None:
+    def resolve(addresses: list[SocketAddress], error: Exception | None) -> None:
         if answer.done():
             return
         if error is None:
-            answer.set_result(places)
+            answer.set_result(addresses)
         else:
             answer.set_exception(error)
 
     def ask() -> None:
-        places, fault = [], None
+        addresses, failure = [], None
         try:
-            places = _ask_system(host, port)
+            addresses = _getaddrinfo(host, port)
         except (OSError, ValueError) as error:
-            fault = error
+            failure = error
         with suppress(RuntimeError):  # the loop has ended meanwhile
-            loop.call_soon_threadsafe(tell, places, fault)
+            loop.call_soon_threadsafe(resolve, addresses, failure)
 
     Thread(target=ask, name="look-up", daemon=True).start()
     return await answer
 
 
-def _ask_system(host: str, port: int) -> list[Endpoint]:
+def _getaddrinfo(host: str, port: int) -> list[SocketAddress]:
     found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    places = [Endpoint(family, sockaddr) for family, _, _, _, sockaddr in found]
-    first = [place for place in places if place.family == places[0].family]
-    others = [place for place in places if place.family != places[0].family]
-    return [place for place in chain(*zip_longest(first, others)) if place is not None]
+    addresses = [SocketAddress(family, sockaddr) for family, _, _, _, sockaddr in found]
+    first = [address for address in addresses if address.family == addresses[0].family]
+    others = [address for address in addresses if address.family != addresses[0].family]
+    return [address for address in chain(*zip_longest(first, others)) if address is not None]

@@ -1,7 +1,7 @@
 """``tunnel:ROOM:PEER``: a duplex call of a room that carries the bytes of another connection.
 
-muxrpc has no flow control for single calls. So a tunnel is full when the room's socket is. A tunnel
-that is not being read holds what arrives, and pauses the room's socket only beyond a limit.
+muxrpc has no flow control for single calls, so a tunnel is full when the room's socket is. A paused
+tunnel buffers incoming data, and pauses the room's socket only beyond a limit.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.rooms import room_of
 from lichen.node import limits
 from lichen.node.net.links import Link
-from lichen.node.net.transports.transport import AnyAddress, Place, Speaker, Transport
+from lichen.node.net.transports.transport import AnyAddress, AnyProtocol, Endpoint, Transport
 from lichen.wire.events import BodyType, ItemsReceived, MuxrpcEvent, SendItems
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ NOT_IN_ROOM = "not-in-room"
 
 
 class Tunnel(asyncio.Transport):
-    """Stands in for the socket of one link."""
+    """The asyncio transport of a link that runs through a room."""
 
     def __init__(self, call: "RelayedCall", link: Link) -> None:
         super().__init__({"room": call.carrier.peer})
@@ -32,9 +32,9 @@ class Tunnel(asyncio.Transport):
         self._link = link
         self._held = bytearray()
         self._unsent_bytes = 0
-        """Written since the room's socket became full."""
-        self._is_paused = self._is_closed = self._has_heard = False
-        call.hear, call.drained = self._hear, self._drained
+        """The bytes written since the room's socket became full."""
+        self._is_paused = self._is_closed = self._has_received = False
+        call.hear, call.drained = self._on_event, self._drained
         link.connection_made(self)
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
@@ -54,23 +54,23 @@ class Tunnel(asyncio.Transport):
             self._link.resume_writing()
 
     def get_write_buffer_size(self) -> int:
-        """Return this tunnel's share of what waits for the room's socket."""
+        """Return this tunnel's share of the bytes queued for the room's socket."""
         return self._unsent_bytes
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Do nothing: the limits of the room's socket count."""
+        """Do nothing: the limits of the room's socket apply."""
 
-    def _hear(self, event: MuxrpcEvent | None) -> None:
+    def _on_event(self, event: MuxrpcEvent | None) -> None:
         if isinstance(event, ItemsReceived):
-            self._has_heard = True
+            self._has_received = True
             self._held += b"".join(event.items)
-            self._hand_on()
+            self._deliver()
             return
         self._is_paused = False
-        self._hand_on()
+        self._deliver()
         if event is None:
             self._link.abort(ROOM_AWAY)
-        elif self._link.is_client and not self._has_heard:
+        elif self._link.is_client and not self._has_received:
             self._link.abort(NOT_IN_ROOM)
         elif self._link.peer is not None and self._link.is_open:
             self._link.abort("closed-by-peer")
@@ -78,23 +78,23 @@ class Tunnel(asyncio.Transport):
             self._link.eof_received()
         self.close()
 
-    def _hand_on(self) -> None:
+    def _deliver(self) -> None:
         if self._held and not self._is_paused:
             data, self._held = bytes(self._held), bytearray()
             self._link.data_received(data)
         self._call.hold_back(is_held=len(self._held) > limits.TUNNEL_HELD_BYTES_MAX)
 
     def pause_reading(self) -> None:
-        """Hold what arrives."""
+        """Buffer incoming data."""
         self._is_paused = True
 
     def resume_reading(self) -> None:
-        """Hand on what was held."""
+        """Deliver the buffered data."""
         self._is_paused = False
-        asyncio.get_running_loop().call_soon(self._hand_on)
+        asyncio.get_running_loop().call_soon(self._deliver)
 
     def close(self) -> None:
-        """End the call; what was written is sent before."""
+        """End the call after sending what was written."""
         if not self._is_closed:
             self._is_closed = True
             self._held.clear()
@@ -105,13 +105,13 @@ class Tunnel(asyncio.Transport):
 
 
 class _Attendant(NamedTuple):
-    """A peer in a room, as a place to dial."""
+    """A peer in a room, as an endpoint."""
 
     relays: "Relays"
     room: FeedId
     peer: FeedId
 
-    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
+    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
         call = self.relays.open_tunnel(self.room, self.peer)
         link = begin()
         if isinstance(link, Link):
@@ -124,7 +124,7 @@ class _Attendant(NamedTuple):
 def tunnel_transport(relays: "Relays") -> Transport:
     """Return the transport through the rooms of one peer."""
 
-    async def look_up(address: AnyAddress) -> list[Place]:
+    async def look_up(address: AnyAddress) -> list[Endpoint]:
         room = room_of(encode_address(address))
         return [_Attendant(relays, room, address.key)] if room and address.key else []
 
