@@ -40,8 +40,8 @@ class Run(msgspec.Struct):
     apps: Sequence[App]
     announce: Callable[[Notice], None]
     on_ready: Callable[[Service], None] | None
-    face: Frontend
-    tell: Callable[[str], None]
+    frontend: Frontend
+    on_wait: Callable[[str], None]
     _service: Service | None = None
     _ended: asyncio.Event = msgspec.field(default_factory=asyncio.Event)
 
@@ -79,7 +79,7 @@ class Run(msgspec.Struct):
                 log.info("started", version=__version__, id=service.keyring.id[:9])
                 if self.on_ready is not None:
                     self.on_ready(service)
-                async with run_app_work(service), self.face(service):
+                async with run_app_work(service), self.frontend(service):
                     self._on_serving()
                     await service.run_until_stopped()
         finally:
@@ -98,7 +98,7 @@ class Run(msgspec.Struct):
                 if not is_held or waited_s > HOLDER_S_MAX or await self._is_peer_there():
                     raise
                 if waited_s >= TOLD_AFTER_S and not has_warned:
-                    self.tell(waiting_words(error))
+                    self.on_wait(waiting_words(error))
                     has_warned = True
                 await asyncio.sleep(HOLDER_POLL_S)
             else:
@@ -154,13 +154,13 @@ def run_service(
     *,
     announce: Callable[[Notice], None],
     on_ready: Callable[[Service], None] | None = None,
-    face: Frontend = nullcontext,
-    tell: Callable[[str], None] = lambda _words: None,
+    frontend: Frontend = nullcontext,
+    on_wait: Callable[[str], None] = lambda _words: None,
 ) -> int:
     """Run a peer until it is asked to stop, and return the exit code.
 
-    ``face`` is entered once the peer is serving, and left before it closes. ``tell`` receives a
+    ``frontend`` is entered once the peer is serving, and left before it closes. ``on_wait`` receives a
     message if the start has to wait for a lock. Raises ApiError if the peer cannot start.
     """
-    asyncio.run(Run(home, apps, announce, on_ready, face, tell).run(settings))
+    asyncio.run(Run(home, apps, announce, on_ready, frontend, on_wait).run(settings))
     return 0

@@ -29,7 +29,7 @@ class EmbeddedRun(Run):
         return self._ended.is_set() or await super()._is_peer_there()
 
 
-def embedded_run(home: Home, face: Frontend) -> EmbeddedRun:
+def embedded_run(home: Home, frontend: Frontend) -> EmbeddedRun:
     """Prepare a run with all apps, as in any other folder. Raises ApiError or StartError."""
     folder, exists = home.directory, os.path.exists  # False without permission
     if exists(home.secret) and not exists(folder / LOG_FILE) and is_ssb_folder(folder):
@@ -39,4 +39,4 @@ def embedded_run(home: Home, face: Frontend) -> EmbeddedRun:
             "refused",
         )
     log.to_logging()
-    return EmbeddedRun(home, load_apps(), lambda _notice: None, None, face, lambda _words: None)
+    return EmbeddedRun(home, load_apps(), lambda _notice: None, None, frontend, lambda _words: None)

@@ -164,13 +164,13 @@ def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
     from lichen.rooms.pub import Pub  # noqa: PLC0415
 
     @asynccontextmanager
-    async def face(service: Service) -> AsyncIterator[None]:
+    async def frontend(service: Service) -> AsyncIterator[None]:
         assert service.listeners is not None, "it is listening"
         run.save_site(service.keyring.id, service.listeners.port)
         async with aclosing(Pub(run.db, service)) as pub, run.website(pub):
             yield
 
-    run_service(home, settings, (), announce=lambda _notice: None, face=face)
+    run_service(home, settings, (), announce=lambda _notice: None, frontend=frontend)
 
 
 def _allow_many_sockets() -> None:

@@ -78,14 +78,14 @@ def _ask(
         ITEMS_MAX,
     )
 
-    def hear(event: MuxrpcEvent | None) -> None:
+    def on_event(event: MuxrpcEvent | None) -> None:
         nonlocal items_left
         for item in event.items[:items_left] if isinstance(event, ItemsReceived) else ():
             items_left -= 1
             if not found.done() and (message := parse_answer(service, key, item)):
                 found.set_result(message)
 
-    call.hear = hear
+    call.on_event = on_event
     call.send(SendItems(call.number, BodyType.JSON, (msgspec.json.encode({key: -1}),)))
     return call
 

@@ -52,7 +52,7 @@ class RelayedCall:
     def __init__(self, shell: "Shell", connection: ConnectionId, number: int) -> None:
         self.number = number
         self.carrier = shell.link_of(connection)
-        self.hear: Callable[[MuxrpcEvent | None], None] = lambda _event: None
+        self.on_event: Callable[[MuxrpcEvent | None], None] = lambda _event: None
         """Receives the call's events, and None when the carrier is lost."""
         self.drained: Callable[[], None] = lambda: None
         self._shell = shell
@@ -95,7 +95,7 @@ class Relays:
         """Call a connected peer. Raises ``RefusalError``, ``ConnectionError``, ``TimeoutError``."""
         call = self.open(peer, name, CallKind.ASYNC, *args)
         received: asyncio.Queue[MuxrpcEvent | None] = asyncio.Queue()
-        call.hear = received.put_nowait
+        call.on_event = received.put_nowait
         try:
             answer = await asyncio.wait_for(received.get(), limits.ANSWER_S_MAX)
         finally:
@@ -139,7 +139,7 @@ class Relays:
                 RelayedCall(self._shell, effect.connection, effect.event.call), effect.event
             )
         elif call := self.calls.get(effect.connection, {}).get(effect.event.call):
-            call.hear(effect.event)
+            call.on_event(effect.event)
 
     def _serve(self, call: RelayedCall, event: CallReceived) -> None:
         shell = self._shell
@@ -164,4 +164,4 @@ class Relays:
     def lost(self, connection: ConnectionId) -> None:
         """Notify the calls of a connection that it is lost."""
         for call in list(self.calls.pop(connection, {}).values()):
-            call.hear(None)
+            call.on_event(None)

@@ -78,8 +78,8 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
             apps,
             announce=run.printer.announce,
             on_ready=run.ready,
-            face=run.face if given.get("web", True) else nullcontext,
-            tell=lambda words: session.out.info(WORDS.translate(words)),
+            frontend=run.frontend if given.get("web", True) else nullcontext,
+            on_wait=lambda words: session.out.info(WORDS.translate(words)),
         )
 
 
@@ -112,7 +112,7 @@ class _Run:
             self.printer.close()
 
     @asynccontextmanager
-    async def face(self, service: "Service") -> AsyncIterator[None]:
+    async def frontend(self, service: "Service") -> AsyncIterator[None]:
         """Run the web app alongside the peer, and print its address."""
         loop, out = asyncio.get_running_loop(), self._out
         # Import in a thread, so that the peer goes on serving meanwhile.
