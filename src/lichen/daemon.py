@@ -13,9 +13,9 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcon
 
 import msgspec
 
-from lichen.api.client import running_peer
-from lichen.api.readonly_client import HOLDER_POLL_S, HOLDER_S_MAX, TOLD_AFTER_S, waiting_words
+from lichen.api.client import HOLDER_POLL_S, HOLDER_S_MAX, NOTIFY_AFTER_S, waiting_words
 from lichen.api.sessions import LOCAL_API
+from lichen.api.socket_client import running_peer
 from lichen.node.app import App
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
@@ -98,7 +98,7 @@ class Run(msgspec.Struct):
                 is_held = isinstance(error.__cause__, DataDirLocked)
                 if not is_held or waited_s > HOLDER_S_MAX or await self._is_peer_there():
                     raise
-                if waited_s >= TOLD_AFTER_S and not is_told:
+                if waited_s >= NOTIFY_AFTER_S and not is_told:
                     self.tell(waiting_words(error))
                     is_told = True
                 await asyncio.sleep(HOLDER_POLL_S)
@@ -142,9 +142,9 @@ async def _listening(service: Service) -> AsyncIterator[None]:
         await service.listen()
         yield
         return
-    from lichen.api.ssb_server.folder import serving  # noqa: PLC0415 (rarely needed)
+    from lichen.api.ssb_server.folder import serve_folder  # noqa: PLC0415 (rarely needed)
 
-    async with serving(service):
+    async with serve_folder(service):
         yield
 
 

@@ -212,7 +212,7 @@ def test_what_dies_instead_of_coming_back_is_told(
 
     begin(peer, lichen)
     peer.spoil(11)
-    source = maintenance_client.LoneKeeper.source
+    source = maintenance_client.OfflineMaintenance.source
 
     async def and_kill(self: Any, name: str, *args: Any) -> Any:
         peer.process.kill()
@@ -220,7 +220,7 @@ def test_what_dies_instead_of_coming_back_is_told(
         async for record in source(self, name, *args):
             yield record
 
-    monkeypatch.setattr(maintenance_client.LoneKeeper, "source", and_kill)
+    monkeypatch.setattr(maintenance_client.OfflineMaintenance, "source", and_kill)
     ended = lichen("fsck", "--heal", "--home", str(peer.home))
     assert ended.code == Exit.PARTLY_DONE
     assert "The peer has not resumed. Start it: lichen start" in ended.err

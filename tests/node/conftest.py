@@ -13,8 +13,9 @@ from typing import Any
 
 import pytest
 
-from lichen.api.client import OfflineClient, SocketClient, open_client
+from lichen.api.client import OfflineClient, open_client
 from lichen.api.sessions import LOCAL_API
+from lichen.api.socket_client import SocketClient
 from lichen.apps import all_apps
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import RawMessage

@@ -10,7 +10,7 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.api.maintenance import restore
-from lichen.api.maintenance_client import open_keeper
+from lichen.api.maintenance_client import open_maintenance
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
@@ -22,7 +22,7 @@ POST = {"type": "post", "text": "hello"}
 
 
 async def keep(home: Path, name: str, **options: Any) -> list[Any]:
-    async with open_keeper(Home(home), Settings()) as keeper:
+    async with open_maintenance(Home(home), Settings()) as keeper:
         return [record async for record in keeper.source(name, options)]
 
 
@@ -88,7 +88,7 @@ def test_a_log_that_was_deleted_under_its_peer(open_peer: OpenPeer, tmp_path: Pa
                 ("lichen.backup", {"path": str(tmp_path / "backup")}),
             ):
                 with pytest.raises(ApiError, match="was deleted") as caught:
-                    async with open_keeper(
+                    async with open_maintenance(
                         Home(home), Settings(), heals="heal" in options
                     ) as keeper:
                         [_ async for _ in keeper.source(name, options)]
@@ -264,7 +264,7 @@ def test_given_up_it_leaves_the_folder_free(open_peer: OpenPeer, tmp_path: Path)
         async with open_peer(listens=False) as peer:
             await peer.publish([POST] * 30)
         home = Home(tmp_path / "peer")
-        async with open_keeper(home, Settings()) as keeper:
+        async with open_maintenance(home, Settings()) as keeper:
             records = keeper.source("lichen.fsck", {"depth": "full"})
             await anext(records)
             await records.aclose()

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from lichen.api import readonly_client
+from lichen.api import client as readonly_client
 from lichen.api.client import open_client
 from lichen.apps import all_apps
 from lichen.node.errors import ApiError
@@ -80,7 +80,7 @@ def test_who_writes_waits_for_the_holder(open_calls: OpenCalls, tmp_path: Path) 
 def test_a_search_of_private_messages_waits_for_the_holder(
     open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(readonly_client, "TOLD_AFTER_S", 0.0)
+    monkeypatch.setattr(readonly_client, "NOTIFY_AFTER_S", 0.0)
 
     async def run() -> None:
         async with open_calls() as calls:
@@ -100,7 +100,7 @@ def test_waiting_ends_and_says_for_whom(
     open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(readonly_client, "HOLDER_S_MAX", 0.3)
-    monkeypatch.setattr(readonly_client, "TOLD_AFTER_S", 0.0)
+    monkeypatch.setattr(readonly_client, "NOTIFY_AFTER_S", 0.0)
     said: list[str] = []
 
     async def run() -> None:

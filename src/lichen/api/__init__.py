@@ -1,1 +1,1 @@
-"""What programs of the same user may call, and how their calls are served."""
+"""The local API: the methods that programs of the same user call, and their clients."""

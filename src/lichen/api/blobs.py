@@ -1,7 +1,6 @@
-"""The calls about blobs, with the names of ssb-blobs where they do what it does.
+"""Methods for blobs, named as in ssb-blobs where they behave the same.
 
-``ssb_server/blobs.py`` has the others of ssb-blobs. Peers of the network are served by the core
-and never reach these.
+``ssb_server/blobs.py`` has the rest of ssb-blobs. Remote peers are served by the core instead.
 """
 
 import asyncio
@@ -31,34 +30,31 @@ from lichen.words import N_, phrase_of
 
 
 async def add_file(call: OwnCall) -> JsonValue:
-    """Keep a file as a blob, ``{path}``, and have peers fetch it; return its id."""
-    path = call.options().get("path")
-    if not isinstance(path, str):
-        raise ApiError("usage", N_("{method} takes the path of a file.", method="blobs.addFile"))
-    return await call.service.blobs.add_file(Path(path))
+    """Store the file ``{path}`` as a blob, have peers fetch it, and return its id."""
+    return await call.service.blobs.add_file(Path(call.path("blobs.addFile")))
 
 
 async def has(call: OwnCall) -> JsonValue:
-    """Return whether a blob is here; for a list of ids a list."""
+    """Return whether the blob with an id is stored; for a list of ids, a list of answers."""
     ids, is_list = _ids(call)
     found: list[JsonValue] = [call.service.blobs.size(blob) is not None for blob in ids]
     return found if is_list else found[0]
 
 
 async def size(call: OwnCall) -> JsonValue:
-    """Return the size of a blob, null if it is not here; for a list of ids a list."""
+    """Return the size of the blob with an id, or null if it is missing; for a list, a list."""
     ids, is_list = _ids(call)
     found: list[JsonValue] = [call.service.blobs.size(blob) for blob in ids]
     return found if is_list else found[0]
 
 
 def get(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream the bytes of a blob: by its id or ``{key, size, max}``."""
+    """Stream the bytes of a blob. Takes its id, or ``{key, size, max}`` to check its size."""
     return _stream(call, is_slice=False)
 
 
 def get_slice(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream the bytes of a blob from ``start`` up to ``end``: ``{key, start, end}``."""
+    """Stream the bytes of a blob from ``start`` up to ``end``. Takes ``{key, start, end}``."""
     return _stream(call, is_slice=True)
 
 
@@ -90,10 +86,13 @@ async def _send_bytes(call: OwnCall, request: BlobRequest, end: int) -> AsyncIte
 
 
 async def want(call: OwnCall) -> JsonValue:
-    """Ask peers for a blob; return true once it is here. ``{nowait: true}``: return at once."""
+    """Ask peers for the blob with an id, and return true once it is stored.
+
+    With ``{nowait: true}`` as second argument it returns at once. Needs a running peer.
+    """
     blob = one_id(call)
     blobs = call.service.blobs
-    options = call.args[1] if len(call.args) > 1 else None
+    options = call.arg(1)
     is_waiting = not (isinstance(options, dict) and options.get("nowait"))
     if blobs.size(blob) is not None:
         return True
@@ -109,37 +108,36 @@ async def want(call: OwnCall) -> JsonValue:
 
 
 async def push(call: OwnCall) -> JsonValue:
-    """Have other peers fetch a blob that is here."""
-    blob = one_id(call)
-    if call.service.blobs.size(blob) is None:
-        raise _missing(blob)
+    """Have peers fetch the stored blob with an id, and return true."""
+    blob = _stored_id(call)
     if blob != EMPTY_BLOB:
         call.service.blobs.push(blob)
     return True
 
 
 async def remove(call: OwnCall) -> JsonValue:
-    """Throw a blob away; return whether it was here. Other peers keep theirs."""
+    """Delete the blob with an id, and return whether it was stored. Other peers keep theirs."""
     return await call.service.blobs.remove(one_id(call))
 
 
 async def pin(call: OwnCall) -> JsonValue:
-    """Never throw a blob away to make room: ``id``, or ``{id, isPinned: false}`` to end that."""
-    blob = one_id(call)
-    if call.service.blobs.size(blob) is None:
-        raise _missing(blob)
+    """Protect the blob with an id from deletion by the quota, and return whether it is pinned.
+
+    ``{id, isPinned: false}`` unpins it.
+    """
+    blob = _stored_id(call)
     is_pinned = call.options().get("isPinned", True) is not False
     mark = call.service.blobs.mark(blob)
-    if mark != ADDED and (is_pinned or mark in {PINNED, None}):  # what was added here stays anyway
+    if mark != ADDED and (is_pinned or mark in {PINNED, None}):  # added blobs always stay
         call.service.blobs.set_mark(blob, PINNED if is_pinned else None)
     return is_pinned
 
 
-async def room(call: OwnCall) -> JsonValue:
-    """Return what blobs take: ``{quota, total, kinds: {KIND: {count, size}}}``.
+async def quota_usage(call: OwnCall) -> JsonValue:
+    """Return the disk usage of blobs: ``{quota, total, kinds: {KIND: {count, size}}}``.
 
-    ``{quota}`` changes how many bytes they may take, and makes room first. The kinds are ``own``,
-    ``pinned`` and ``private``, which are never thrown away, ``followed``, ``near`` and ``others``.
+    ``{quota}`` first sets the quota in bytes, and deletes blobs to meet it. The kinds are
+    ``followed``, ``near`` and ``others``, and the undeletable ``own``, ``pinned`` and ``private``.
     """
     quota = call.options().get("quota")
     if quota is not None:
@@ -162,17 +160,16 @@ async def room(call: OwnCall) -> JsonValue:
 
 
 async def attach(call: OwnCall) -> JsonValue:
-    """Keep a file for a message: ``{path, private, description}``; return ``{link, markdown, …}``.
+    """Store a file for a message. Takes ``{path, private, description}``.
 
-    A picture is made small first, and what it says of place and camera is removed. With
-    ``private`` it is encrypted. Other peers get it once a message that links it is published.
+    Returns ``{link, name, type, size, markdown, hasLocation}``. A picture is scaled down and loses
+    its location and camera data; ``hasLocation`` is true for a recording that contains a location.
+    ``private`` encrypts the file. Peers get it once a message that links it is published.
     """
     options = call.options()
-    path, said = options.get("path"), options.get("description")
-    if not isinstance(path, str):
-        raise ApiError("usage", N_("{method} takes the path of a file.", method="blobs.attach"))
+    path, description = call.path("blobs.attach"), options.get("description")
     made = await attach_path(call.peer, Path(path), is_private=bool(options.get("private")))
-    markdown = made.markdown(said if isinstance(said, str) else "")
+    markdown = made.markdown(description if isinstance(description, str) else "")
     return {
         "link": made.link,
         "name": made.name,
@@ -184,7 +181,7 @@ async def attach(call: OwnCall) -> JsonValue:
 
 
 async def ls(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream the ids of the blobs that are here; ``{meta: true}``: ``{id, size}`` of each."""
+    """Stream the ids of the stored blobs; with ``{meta: true}``, ``{id, size}`` of each."""
     with_size = bool(call.options().get("meta"))
     for number, (blob, found) in enumerate(call.service.store.blobs.sizes().items()):
         yield {"id": blob, "size": found} if with_size else blob
@@ -204,13 +201,19 @@ def _ids(call: OwnCall) -> tuple[list[BlobId], bool]:
 
 
 def one_id(call: OwnCall) -> BlobId:
-    """Return the blob that a call names, alone or as ``{id}``. Raises ApiError."""
-    first = call.args[0] if call.args else None
+    """Return the blob id of a call, given bare or as ``{id}``. Raises ApiError."""
+    first = call.arg()
     blob = first.get("id") if isinstance(first, dict) else first
     if not is_blob_id(blob):
         raise ApiError(
             "usage", N_("{id} is not a blob id.", id=repr(blob)), N_("Expected format: &…=.sha256")
         )
+    return blob
+
+
+def _stored_id(call: OwnCall) -> BlobId:
+    if call.service.blobs.size(blob := one_id(call)) is None:
+        raise _missing(blob)
     return blob
 
 
@@ -233,6 +236,6 @@ METHODS: dict[str, Method] = {
     "blobs.rm": answer(remove),
     "blobs.attach": answer(attach),
     "blobs.pin": answer(pin),
-    "blobs.room": answer(room),
+    "blobs.room": answer(quota_usage),
     "lichen.listBlobs": source(ls, reads="always"),
 }

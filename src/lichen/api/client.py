@@ -1,37 +1,44 @@
-"""Calling a peer from a program on the same machine.
+"""Clients of a data directory, whether or not a peer runs on it.
 
-``open_client`` talks to the running peer over its local socket. When none runs it opens the data
-directory itself, without any network, and offers the same methods. If another command has it open,
-or nothing can be written there, what only reads is answered all the same.
+``open_client`` connects to the running peer over its local socket. If none runs, it opens the
+directory itself, without a network, and offers the same methods. If another command holds the
+directory, or it is not writable, read-only methods still answer.
 """
 
-from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+import asyncio
+import time
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager
-from typing import Protocol
+from typing import Protocol, TypeVar
+
+import msgspec
 
 from lichen.api.call import OwnCall
-from lichen.api.readonly_client import ReadOnlyClient
 from lichen.api.sessions import LOCAL_API
-from lichen.api.socket_client import SocketClient, connect_socket, decode_item, running_peer
+from lichen.api.socket_client import connect_socket, decode_item, running_peer
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, Binary, Encoded
 from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.store.errors import DataDirLocked, NotSaved, NotWritable
-from lichen.wire.events import (
-    BodyType,
-)
+from lichen.wire.events import BodyType
 from lichen.words import N_
 
-__all__ = ["Client", "OfflineClient", "Opening", "SocketClient", "open_client", "running_peer"]
+HOLDER_S_MAX = 30.0
+"""How long to wait for another command. Most take under a second, an import several."""
+HOLDER_POLL_S = 0.1
+NOTIFY_AFTER_S = 1.0
+"""After this time the user is notified of the wait."""
+
+Item = TypeVar("Item")
 
 
 class Client(Protocol):
     """A peer's methods, by dotted name."""
 
     is_live: bool
-    """Whether a running peer answers; False: the data directory was opened for this program."""
+    """True for a running peer; False if this program opened the data directory itself."""
 
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
         """Call an async method. Raises ApiError."""
@@ -47,7 +54,7 @@ class Client(Protocol):
 
 
 class OfflineClient:
-    """A client of a data directory that no peer is running on."""
+    """A client that calls the methods of a ``Service`` in this process."""
 
     is_live = False
 
@@ -88,8 +95,8 @@ class OfflineClient:
                     yield decode_item(item, BodyType.JSON) if isinstance(item, Encoded) else item
 
 
-class _LastClient(OfflineClient):
-    """The client of a command that closes the directory: nothing can wait for room on the disk."""
+class _CommandClient(OfflineClient):
+    """The client of a short-lived command, which cannot retry a write when disk space is freed."""
 
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
         """Call an async method. Raises ApiError."""
@@ -102,36 +109,32 @@ class _LastClient(OfflineClient):
             raise store_fault(error.__cause__.given_up()) from error
 
 
-class Opening:
-    """The ways into a data directory; ``stack`` closes what was opened."""
+class Opener:
+    """Opens clients of a data directory; ``stack`` closes them."""
 
     def __init__(
-        self,
-        home: Home,
-        settings: Settings,
-        apps: Sequence[App],
-        stack: AsyncExitStack,
+        self, home: Home, settings: Settings, apps: Sequence[App], stack: AsyncExitStack
     ) -> None:
         self._home, self._settings, self._apps = home, settings, apps
         self._stack = stack
 
     def only_reads(self, name: str, args: Sequence[JsonValue]) -> bool:
-        """Tell whether a call changes nothing."""
+        """Return whether a call changes nothing."""
         from lichen.api.methods import methods_of  # noqa: PLC0415 (rarely needed)
 
         method = methods_of(self._apps).get(name)
         return method is not None and method.only_reads(args)
 
-    async def take(self) -> Client:
-        """Connect to the running peer, or open the directory whole. Raises ApiError."""
+    async def open(self) -> Client:
+        """Connect to the running peer, or lock and open the directory. Raises ApiError."""
         client = await connect_socket(self._home.socket)
         if client is not None:
             self._stack.callback(client.link.close, "done")
             return client
         return await self._open(Service(self._home, self._settings, self._apps, LOCAL_API))
 
-    async def look(self, *, is_writable: bool) -> Client:
-        """Open the directory for questions alone. Raises ApiError."""
+    async def open_read_only(self, *, is_writable: bool) -> Client:
+        """Open the directory for read-only methods. Raises ApiError."""
         from lichen.node.readonly import ReadOnlyService  # noqa: PLC0415 (rarely needed)
 
         return await self._open(
@@ -143,21 +146,151 @@ class Opening:
     async def _open(self, service: Service) -> Client:
         await service.open()
         self._stack.push_async_callback(service.close)
-        return _LastClient(service)
+        return _CommandClient(service)
+
+
+class ReadOnlyClient:
+    """A client of a data directory that could not be locked, for the reason ``error``.
+
+    Read-only methods answer at once, without disturbing the holder. Other methods wait until the
+    directory is free; ``tell`` is called with the reason for a long wait.
+    """
+
+    def __init__(self, opener: Opener, error: ApiError) -> None:
+        self.is_live = False
+        self.tell: Callable[[str], None] | None = None
+        self._opener = opener
+        self._error = error
+        self._is_held = isinstance(error.__cause__, DataDirLocked)
+        self._reader: Client | None = None
+        self._writer: Client | None = None
+        self._choosing = asyncio.Lock()
+
+    async def call(self, name: str, *args: JsonValue) -> JsonValue:
+        """Call an async method. Raises ApiError."""
+        client = await self._client_for(name, args)
+        try:
+            return await client.call(name, *args)
+        except ApiError as error:
+            if client is not self._reader or not self._is_held or error.slug != "locked":
+                raise
+        # Only the holder of the directory can read private messages.
+        client = await self._client_for(name, args, needs_lock=True)
+        return await client.call(name, *args)
+
+    async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
+        """Call a source method and yield its items. Raises ApiError."""
+        client = await self._client_for(name, args)
+        async for item in _relay(client.source(name, *args)):
+            yield item
+
+    async def binary(self, name: str, *args: JsonValue) -> AsyncIterator[bytes]:
+        """Call a source method whose items are bytes. Raises ApiError."""
+        client = await self._client_for(name, args)
+        async for item in _relay(client.binary(name, *args)):
+            yield item
+
+    async def _client_for(
+        self, name: str, args: Sequence[JsonValue], *, needs_lock: bool = False
+    ) -> Client:
+        async with self._choosing:
+            is_reading = not (self._writer or needs_lock) and self._opener.only_reads(name, args)
+            if is_reading and (reader := self._reader or await self._open_reader()):
+                return reader
+            self._writer = self._writer or await self._wait()
+            self.is_live = self._writer.is_live
+            return self._writer
+
+    async def _open_reader(self) -> Client | None:
+        """Open the directory read-only; return None if its holder may still be creating it."""
+        try:
+            self._reader = await self._opener.open_read_only(is_writable=self._is_held)
+        except ApiError as error:
+            if not self._is_held and error.slug == "no-identity":
+                raise self._error from error
+            if not self._is_held:
+                raise
+        return self._reader
+
+    async def _wait(self) -> Client:
+        """Open the directory once it is free, or connect to a peer that has started on it."""
+        if not self._is_held:
+            raise self._error
+        began, is_notified = time.monotonic(), False
+        while time.monotonic() - began < HOLDER_S_MAX:
+            try:
+                return await self._opener.open()
+            except ApiError as error:
+                if not isinstance(error.__cause__, DataDirLocked):
+                    raise
+                self._error = error
+            if (
+                self.tell is not None
+                and not is_notified
+                and time.monotonic() - began >= NOTIFY_AFTER_S
+            ):
+                self.tell(waiting_words(self._error))
+                is_notified = True
+            await asyncio.sleep(HOLDER_POLL_S)
+        raise self._error
+
+
+def waiting_words(error: ApiError) -> str:
+    """Return the message for a user who waits for a locked data directory."""
+    return N_("{fault} Waiting until it is free.", fault=error.message)
+
+
+async def _relay(items: AsyncIterator[Item]) -> AsyncIterator[Item]:
+    """Yield items, and close their generator when the caller stops."""
+    try:
+        async for item in items:
+            yield item
+    finally:
+        if isinstance(items, AsyncGenerator):
+            await items.aclose()
 
 
 @asynccontextmanager
 async def open_client(home: Home, settings: Settings, apps: Sequence[App]) -> AsyncIterator[Client]:
     """Connect to the running peer of a data directory, or open the directory without a network.
 
-    Raises ApiError: no data directory could be made, it stays locked, or it cannot be read.
+    Raises ApiError if the directory cannot be created or read, or stays locked.
     """
     async with AsyncExitStack() as stack:
-        opening = Opening(home, settings, apps, stack)
+        opener = Opener(home, settings, apps, stack)
         try:
-            client = await opening.take()
+            client = await opener.open()
         except ApiError as error:
             if not isinstance(error.__cause__, DataDirLocked | NotWritable | OSError):
                 raise
-            client = ReadOnlyClient(opening, error)
+            client = ReadOnlyClient(opener, error)
+        yield client
+
+
+@asynccontextmanager
+async def online_client(
+    home: Home, settings: Settings, apps: Sequence[App], timeout_s: float
+) -> AsyncIterator[Client]:
+    """Yield a client of a peer that is online: the running one, or a temporary one.
+
+    A temporary peer dials, but listens only on loopback. Waits up to ``timeout_s`` for another
+    command that holds the directory. Raises ApiError.
+    """
+    chosen = msgspec.structs.replace(settings, host="127.0.0.1", port=0, has_lan=True)
+    deadline = time.monotonic() + timeout_s
+    async with AsyncExitStack() as stack:
+        client: Client | None
+        while (client := await stack.enter_async_context(running_peer(home))) is None:
+            service = Service(home, chosen, apps, LOCAL_API)
+            try:
+                await service.open(is_online=True)
+            except ApiError as error:
+                if not isinstance(error.__cause__, DataDirLocked) or time.monotonic() > deadline:
+                    raise
+                await asyncio.sleep(HOLDER_POLL_S)
+            else:
+                stack.push_async_callback(service.close)
+                await service.listen()
+                client = OfflineClient(service)
+                break
         yield client

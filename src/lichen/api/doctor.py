@@ -1,6 +1,6 @@
-"""The doctor: examines the data directory and the running peer, and names a remedy for each fault.
+"""The checks of ``lichen doctor``, with a remedy for each problem.
 
-Nothing private is in a finding, so that a whole report may be pasted for somebody who helps.
+Findings contain nothing private, so that a whole report can be shared to get help.
 """
 
 import asyncio
@@ -10,7 +10,6 @@ import stat
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import apsw
 import msgspec
@@ -21,22 +20,20 @@ from lichen.node.home import keeps_permissions
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
+from lichen.node.service import Service
 from lichen.store.errors import DAMAGED, DAMAGES, HEAL, READ_ONLY, StoreError, StoreReadFailed
 from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
 from lichen.version import __version__
 from lichen.words import N_, N_many, phrase_of
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 FREE_BYTES_LOW = 1 << 30
 CLOCK_YEAR_MIN = 2026
 
 
 class Finding(msgspec.Struct, frozen=True):
-    """One thing examined, in phrases, and whom it is about.
+    """The result of one check, and the feeds that it concerns.
 
-    ``verdict``: ``ok``, ``warn`` or ``fail``.
+    ``verdict`` is ``ok``, ``warn`` or ``fail``.
     """
 
     check: str
@@ -46,10 +43,10 @@ class Finding(msgspec.Struct, frozen=True):
     feeds: tuple[FeedId, ...] = ()
 
 
-async def examine(service: "Service", *, is_thorough: bool = True) -> list[Finding]:
-    """Examine everything. What takes long is done in a thread; the core is asked in the loop.
+async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding]:
+    """Run all checks. That of the log runs in a thread, the others on the event loop.
 
-    ``is_thorough``: read the whole log, which takes some seconds for each million messages.
+    With ``is_thorough`` it reads the whole log, which takes seconds per million messages.
     """
     findings: list[Finding] = []
     for check in CHECKS:
@@ -62,7 +59,7 @@ async def examine(service: "Service", *, is_thorough: bool = True) -> list[Findi
     return findings + await _proxy(service)
 
 
-async def _proxy(service: "Service") -> list[Finding]:
+async def _proxy(service: Service) -> list[Finding]:
     if service.route.proxy is None:
         return []
     problem = await find_problem(service.route.proxy)
@@ -73,17 +70,17 @@ async def _proxy(service: "Service") -> list[Finding]:
     return [Finding("proxy", "fail", words, remedy)]
 
 
-def _versions(service: "Service") -> Iterator[Finding]:
+def _versions(service: Service) -> Iterator[Finding]:
     words = f"Lichen {__version__}, SQLite {apsw.sqlite_lib_version()}, {service.home.directory}"
     yield Finding("version", "ok", words)
 
 
-def _apps(service: "Service") -> Iterator[Finding]:
+def _apps(service: Service) -> Iterator[Finding]:
     for each in left_out_of(service):
         yield Finding("apps", "warn", each.words, each.remedy)
 
 
-def _secret(service: "Service") -> Iterator[Finding]:
+def _secret(service: Service) -> Iterator[Finding]:
     path = service.home.secret
     if not path.exists():
         gone = N_(
@@ -102,11 +99,11 @@ def _secret(service: "Service") -> Iterator[Finding]:
         yield Finding("secret", "ok", words)
 
 
-def _clock(service: "Service") -> Iterator[Finding]:
+def _clock(service: Service) -> Iterator[Finding]:
     now_ms, now = time.time() * 1000, time.strftime("%Y-%m-%d %H:%M", time.gmtime())
     wrong, dated_ahead = "", 0
-    with suppress(StoreError):  # the log cannot be read, which is told below
-        wrong = _clock_fault(service, now_ms, now)
+    with suppress(StoreError):  # _log reports an unreadable log
+        wrong = _clock_problem(service, now_ms, now)
         dated_ahead = own_from_future(service.store.log, service.keyring.id, now_ms)
     if wrong:
         yield Finding("clock", "warn", wrong, N_("Correct its date and time."))
@@ -126,8 +123,8 @@ def _clock(service: "Service") -> Iterator[Finding]:
         yield Finding("clock", "ok", N_("It is {time} UTC.", time=now))
 
 
-def _clock_fault(service: "Service", now_ms: float, now: str) -> str:
-    """Return what seems to be wrong with the clock beside what others claim; empty for nothing."""
+def _clock_problem(service: Service, now_ms: float, now: str) -> str:
+    """Return what seems wrong with the clock, judging by the messages of others, or ""."""
     messages, own = service.store.log, service.keyring.id
     year = now[:4]
     if int(year) < CLOCK_YEAR_MIN:
@@ -152,15 +149,15 @@ def _clock_fault(service: "Service", now_ms: float, now: str) -> str:
     return ""
 
 
-def free_bytes(service: "Service") -> int:
-    """Return how much room is left where the data lies; 0 if that cannot be told."""
+def free_bytes(service: Service) -> int:
+    """Return the free space on the disk of the data directory; 0 if it is unknown."""
     try:
         return shutil.disk_usage(service.home.directory).free
     except OSError:
         return 0
 
 
-def _feed_limit(service: "Service") -> Iterator[Finding]:
+def _feed_limit(service: Service) -> Iterator[Finding]:
     if feeds := service.feed_limit.feeds():
         words = N_many(
             "{n} feed has reached the limit per feed; no more of it is fetched.",
@@ -171,7 +168,7 @@ def _feed_limit(service: "Service") -> Iterator[Finding]:
         yield Finding("feed-limit", "warn", words, remedy, tuple(feeds))
 
 
-def _disk(service: "Service") -> Iterator[Finding]:
+def _disk(service: Service) -> Iterator[Finding]:
     free, trouble = free_bytes(service), service.store.trouble
     words = N_("{size} MiB are free on the disk that holds the data.", size=free >> 20)
     remedy = N_("Free up disk space; otherwise, nothing new can be stored.")
@@ -186,9 +183,9 @@ def _disk(service: "Service") -> Iterator[Finding]:
         yield Finding("disk", "ok", words)
 
 
-def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
+def _log(service: Service, *, is_thorough: bool = True) -> Iterator[Finding]:
     store = service.store
-    forked = store.log.forked() - {service.keyring.id}  # the check of publishing reports that
+    forked = store.log.forked() - {service.keyring.id}  # _guard reports the own feed
     words = N_(
         "Messages {messages}, feeds {feeds}.",
         messages=store.log.count(),
@@ -216,7 +213,7 @@ def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
         yield Finding("log", "ok", words)
 
 
-def _signatures(service: "Service") -> Iterator[Finding]:
+def _signatures(service: Service) -> Iterator[Finding]:
     waiting = service.store.log.unaudited_count()
     if not waiting:
         words = N_("Every signature is checked.")
@@ -233,31 +230,31 @@ def _signatures(service: "Service") -> Iterator[Finding]:
     yield Finding("signatures", "ok", words)
 
 
-def _trust(service: "Service") -> Iterator[Finding]:
-    doubted = distrusted_peers(service)
-    if doubted:
+def _trust(service: Service) -> Iterator[Finding]:
+    distrusted = distrusted_peers(service)
+    if distrusted:
         words = N_many(
             "{n} peer once sent messages with invalid signatures. Since then, everything it "
             "sends is fully checked, so that nothing false gets in.",
             "{n} peers once sent messages with invalid signatures. Since then, everything they "
             "send is fully checked, so that nothing false gets in.",
-            len(doubted),
+            len(distrusted),
         )
         remedy = N_(
             "They may have a faulty disk or program: tell them, and once it is fixed, trust "
             "them again: lichen trust ID. If you think it was on purpose, block them."
         )
-        yield Finding("trust", "warn", words, remedy, doubted)
+        yield Finding("trust", "warn", words, remedy, distrusted)
 
 
-def distrusted_peers(service: "Service") -> tuple[FeedId, ...]:
-    """Return the peers that once passed on what was not signed, but for those blocked since."""
+def distrusted_peers(service: Service) -> tuple[FeedId, ...]:
+    """Return the peers that sent invalid signatures, except those that are blocked."""
     core = service.shell.core
-    said = core.graph.edges(service.keyring.id)
-    return tuple(peer for peer in core.snapshot().distrusted if said.get(peer) != -1)
+    edges = core.graph.edges(service.keyring.id)
+    return tuple(peer for peer in core.snapshot().distrusted if edges.get(peer) != -1)
 
 
-def _views(service: "Service") -> Iterator[Finding]:
+def _views(service: Service) -> Iterator[Finding]:
     failed = [Finding("views", "warn", *each) for each in failed_folds(service)]
     yield from failed
     for progress in service.store.views.progress():
@@ -278,7 +275,7 @@ def _views(service: "Service") -> Iterator[Finding]:
         yield Finding("views", "ok", N_("All views are up to date."))
 
 
-def _blobs(service: "Service") -> Iterator[Finding]:
+def _blobs(service: Service) -> Iterator[Finding]:
     blobs = service.store.blobs
     words = N_(
         "{count} pictures and other blobs, {size} MiB.",
@@ -288,7 +285,7 @@ def _blobs(service: "Service") -> Iterator[Finding]:
     yield Finding("blobs", "ok", words)
 
 
-def _guard(service: "Service") -> Iterator[Finding]:
+def _guard(service: Service) -> Iterator[Finding]:
     if pause := service.store.pause:
         yield Finding("publishing", "fail", pause.message, pause.hint)
     elif service.shell.is_guarded:
@@ -302,7 +299,7 @@ def _guard(service: "Service") -> Iterator[Finding]:
         yield Finding("publishing", "ok", N_("You can publish."))
 
 
-def _network(service: "Service") -> Iterator[Finding]:
+def _network(service: Service) -> Iterator[Finding]:
     if service.listeners is None:
         yield Finding("network", "warn", N_("No peer is running."), N_("Start it: lichen start"))
         return
@@ -325,7 +322,7 @@ def _network(service: "Service") -> Iterator[Finding]:
         )
 
 
-def _lan(service: "Service") -> Iterator[Finding]:
+def _lan(service: Service) -> Iterator[Finding]:
     status = service.lan
     for words in status.problems:
         remedy = N_("Fix that, or turn local discovery off: lichen lan off")
@@ -357,9 +354,9 @@ TITLES = {
     "lan": N_("On this Wi-Fi"),
     "proxy": N_("Proxy"),
 }
-"""What each check is called for people."""
+"""The title of each check."""
 
-CHECKS: tuple[Callable[["Service"], Iterator[Finding]], ...] = (
+CHECKS: tuple[Callable[[Service], Iterator[Finding]], ...] = (
     _versions,
     _apps,
     _secret,

@@ -1,7 +1,6 @@
-"""The local methods for invites, friend links and rooms."""
+"""Methods for invites, friend links and rooms."""
 
 import time
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -10,17 +9,14 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.tunnels import tunnel_address
 from lichen.node.app import Method, answer
-from lichen.node.errors import ApiError
 from lichen.node.invites import join as joining
 from lichen.node.invites import rendezvous
 from lichen.node.invites.friend_links import GivenLink
 from lichen.node.invites.rooms import JoinedRoom
+from lichen.node.service import Service
 from lichen.node.values import finish, to_json
 from lichen.people.circle import BLOCKS, FOLLOWS
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 REASONS = {
     "connected": N_("connected"),
@@ -29,12 +25,12 @@ REASONS = {
     "known": N_("followed by people you know"),
     "stranger": N_("you do not follow them"),
 }
-"""Why somebody in a room is connected or not, in the order in which they are listed."""
+"""Why an attendant of a room is connected or not, in the order in which they are listed."""
 _RANKS = {reason: rank for rank, reason in enumerate(REASONS)}
 
 
 class RoomState(JoinedRoom, frozen=True, kw_only=True):
-    """A joined room as it is now."""
+    """A joined room with its current state."""
 
     presence: str
     is_member: bool
@@ -43,15 +39,15 @@ class RoomState(JoinedRoom, frozen=True, kw_only=True):
 
 
 class Attendant(msgspec.Struct, frozen=True):
-    """Somebody in a room; ``reason`` is one of ``REASONS``."""
+    """A peer in a room; ``reason`` is a key of ``REASONS``."""
 
     peer: FeedId
     address: str
     reason: str
 
 
-def room_state(service: "Service", room: JoinedRoom) -> RoomState:
-    """Describe a room."""
+def room_state(service: Service, room: JoinedRoom) -> RoomState:
+    """Return the current state of a joined room."""
     status = service.shell.core.room(room.id)
     return RoomState(
         **{**msgspec.structs.asdict(room), "name": room.name or room.host},
@@ -62,7 +58,7 @@ def room_state(service: "Service", room: JoinedRoom) -> RoomState:
     )
 
 
-def attendants_of(service: "Service", room: FeedId) -> list[Attendant]:
+def attendants_of(service: Service, room: FeedId) -> list[Attendant]:
     """Return who is in a room or tried to connect through it, except blocked people."""
     core, peer = service.shell.core, service.peer_for("")
     status, hops, relations = core.room(room), core.hops(), peer.relations()
@@ -86,49 +82,58 @@ def attendants_of(service: "Service", room: FeedId) -> list[Attendant]:
 
 
 async def join(call: OwnCall) -> JsonValue:
-    """Use an invite, a link or an address; return ``{kind, peer, name}``."""
+    """Use an invite, a link or an address, given as a text. Returns ``{kind, peer, name}``."""
     # An invite works once, so this goes on even if the caller leaves.
     return to_json(await finish(joining.join(call.service, joining.read_invite(_text(call)))))
 
 
 async def invite_friend(call: OwnCall) -> JsonValue:
-    """Make a friend link: ``{name, note, days, room, address, local}``, all optional."""
-    try:
-        options = msgspec.convert(call.options(), rendezvous.LinkOptions, strict=False)
-    except ValueError as error:
-        raise ApiError("usage", N_("An option is invalid: {words}.", words=str(error))) from error
+    """Create a friend link, and return it as ``invite.list`` does.
+
+    Takes ``{name, note, days, room, address, local}``, all optional, as ``lichen invite`` does.
+    """
+    options = call.options_as(rendezvous.LinkOptions)
     return _describe(await rendezvous.invite_friend(call.service, options))
 
 
 async def list_links(call: OwnCall) -> JsonValue:
-    """Return the friend links that were given out, the newest first."""
+    """Return the friend links and invite codes of this peer, newest first.
+
+    Each is ``{id, link, note, created_s, expires_s, used_by, uses_left, state}``.
+    """
     return [_describe(each) for each in reversed(call.service.friend_links.given.values())]
 
 
 async def revoke_link(call: OwnCall) -> JsonValue:
-    """Revoke a friend link by its id."""
+    """Revoke the friend link whose id starts with a text, and return it as ``invite.list`` does."""
     links = call.service.friend_links
     return _describe(await links.revoke(links.find(_text(call))))
 
 
 async def list_rooms(call: OwnCall) -> JsonValue:
-    """Return the joined rooms."""
+    """Return the joined rooms. The other ``rooms`` methods take one by name, host or id.
+
+    Each is ``{id, address, name, website, aliases, presence, is_member, features, attendants}``.
+    """
     return to_json([room_state(call.service, room) for room in call.service.rooms.joined.values()])
 
 
 async def find_rooms(call: OwnCall) -> JsonValue:
-    """Return aliases that followed people have in other rooms."""
+    """Return ``{peer, link}`` for each alias of a followed person in a room that is not joined."""
     return to_json(await rendezvous.friends_aliases(call.service))
 
 
 async def attendants(call: OwnCall) -> JsonValue:
-    """Return who is in a room."""
+    """Return ``{peer, address, reason}`` for each peer in a room, except blocked ones.
+
+    ``reason`` is ``connected``, ``asked``, ``followed``, ``known`` or ``stranger``.
+    """
     await call.service.rooms.enter(_room(call))
     return to_json(attendants_of(call.service, _room(call).id))
 
 
 async def leave(call: OwnCall) -> JsonValue:
-    """Leave a room."""
+    """Leave a room, and revoke the aliases that were published for it. Returns ``{room}``."""
     room = _room(call)
     await call.service.rooms.leave(room)
     for alias in room.aliases:
@@ -137,16 +142,19 @@ async def leave(call: OwnCall) -> JsonValue:
 
 
 async def register_alias(call: OwnCall) -> JsonValue:
-    """Register an alias: ``(room, alias, publish)``. With ``publish`` followers are told."""
+    """Register an alias in a room. Takes ``(room, alias, publish)``.
+
+    With ``publish`` it also publishes the alias for followers. Returns ``{room, alias, link}``.
+    """
     room, alias = _room(call), _text(call, 1).lower()
     link = await call.service.rooms.register_alias(room, alias)
-    if any(call.args[2:3]):
+    if call.arg(2):
         await call.service.publish([{**_about(room.id, alias, "registered"), "aliasURL": link}])
     return {"room": room.id, "alias": alias, "link": link}
 
 
 async def revoke_alias(call: OwnCall) -> JsonValue:
-    """Give up an alias: ``(room, alias)``."""
+    """Revoke an alias in a room. Takes ``(room, alias)``, and returns ``{room, alias}``."""
     room, alias = _room(call), _text(call, 1).lower()
     await call.service.rooms.revoke_alias(room, alias)
     await _announce_revoked(call, room.id, alias)
@@ -154,18 +162,18 @@ async def revoke_alias(call: OwnCall) -> JsonValue:
 
 
 async def _announce_revoked(call: OwnCall, room: FeedId, alias: str) -> None:
-    """Tell followers, if they were told of the alias: somebody else may get the name."""
+    """Publish the revocation of a published alias, since somebody else may get the name."""
     if (call.peer.id, room, alias) in await rendezvous.published_aliases(call.peer):
         await call.service.publish([_about(room, alias, "revoked")])
 
 
 async def sign_in(call: OwnCall) -> JsonValue:
-    """Return a link that signs a browser in to a room's website."""
+    """Return ``{link}``, which signs a browser in to the website of a room."""
     return {"link": await call.service.rooms.sign_in_link(_room(call))}
 
 
 async def sign_out(call: OwnCall) -> JsonValue:
-    """Sign all browsers out of a room's website."""
+    """Sign all browsers out of the website of a room. Returns ``{room}``."""
     await call.service.rooms.sign_out(_room(call))
     return {"room": _room(call).id}
 
@@ -183,7 +191,7 @@ def _room(call: OwnCall) -> JoinedRoom:
 
 
 def _text(call: OwnCall, at: int = 0) -> str:
-    text = call.args[at] if at < len(call.args) else None
+    text = call.arg(at)
     return text.strip() if isinstance(text, str) else ""
 
 

@@ -1,8 +1,7 @@
-"""Keeping a data directory: checked, healed, copied away, put back, its views made anew.
+"""Maintenance of a data directory: check, repair, backup, restore, rebuild and disk usage.
 
-The same work is done by a running peer for its own directory (the methods below, with pauses) and
-by ``keeper`` for a command on a folder that nobody uses. Each is a stream of records: how far it
-is, and last what came of it, with ``done`` set.
+A running peer does this work throttled. ``maintenance_client`` does it on a directory that is not
+in use. Long tasks yield progress records, and then their result with ``done`` set.
 """
 
 import asyncio
@@ -21,7 +20,7 @@ from lichen.node.app import Item, Method, answer, source
 from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
 from lichen.node.offline.steps import in_threads
-from lichen.node.values import phrase_json, to_json
+from lichen.node.values import finish, phrase_json, to_json
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed
@@ -34,16 +33,22 @@ from lichen.store.lock import HEALER_FILE, is_locked
 from lichen.version import __version__
 from lichen.words import N_
 
-GENTLE_ROWS = 100
-"""Messages that a check beside a running peer reads at once: some 5 ms of work."""
-REBUILD_TELL_S = 0.2
-"""How often is told how far the views are."""
+THROTTLED_ROWS = 100
+"""Messages that a throttled check reads at once: about 5 ms of work."""
+REBUILD_REPORT_S = 0.2
+"""The interval between progress records of a rebuild."""
+LISTED_DEFAULT = 20
+"""How many of the largest feeds ``lichen.storage`` lists."""
 
 Records = AsyncGenerator[JsonValue, None]
 
 
 async def fsck(call: OwnCall) -> AsyncIterator[Item]:
-    """Check the data directory: ``{depth, blobs}``. Streams its progress, last its findings."""
+    """Check the data directory. Takes ``{depth, blobs}``.
+
+    ``depth`` is ``quick``, ``chain`` (the default) or ``full``; ``blobs`` says whether to check
+    blobs. Streams ``{stage, count, total}``, and last ``{done, report}``. Refuses ``heal``.
+    """
     options = call.options()
     if options.get("heal"):
         raise ApiError(
@@ -57,40 +62,44 @@ async def fsck(call: OwnCall) -> AsyncIterator[Item]:
     service = call.service
     _refuse_without_log(service.home.directory)
     formats = {service.format.name: service.format}
-    async for record in check(service.home.directory, formats, options, is_gentle=True):
-        if needs_healing(record):
+    async for record in check(service.home.directory, formats, options, is_throttled=True):
+        if found_damage(record):
             service.store.faults.note_fault(StoreReadFailed(DAMAGED))
         yield record
 
 
-def needs_healing(record: JsonValue) -> bool:
-    """Tell whether a record is of a check that has found damage."""
+def found_damage(record: JsonValue) -> bool:
+    """Return whether a record is the result of a check that found damage."""
     report = record.get("report") if isinstance(record, dict) else None
     return isinstance(report, dict) and bool(report.get("damages"))
 
 
 async def step_aside(call: OwnCall) -> JsonValue:
-    """Close the data directory for the program that calls, and open it again when that is done.
+    """Close the data directory while ``lichen fsck --heal`` repairs it. Returns true.
 
-    The program holds the lock ``HEALER_FILE`` meanwhile; should it die, the system releases it.
+    Refused unless a program holds the repair lock. The peer reopens the directory when that lock is
+    released, which the system also does if the program dies.
     """
     if not is_locked(call.service.home.directory, HEALER_FILE):
         raise ApiError("refused", N_("No program is about to repair this directory."))
     _refuse_without_log(call.service.home.directory)
-    # Once the program has its answer: its connection ends with the peer.
+    # Answer first: closing the peer ends the caller's connection.
     asyncio.get_running_loop().call_soon(call.service.step_aside)
     return True
 
 
 async def backup(call: OwnCall) -> AsyncIterator[Item]:
-    """Make a backup: ``{path, withSecret}``. Streams its progress, last what is in it."""
+    """Write a backup. Takes ``{path, withSecret}``, with the absolute path of a folder.
+
+    Streams ``{stage, count, total}``, and last ``{done, path, manifest}``.
+    """
     _refuse_without_log(call.service.home.directory)
-    async for record in back_up(call.service.home.directory, call.options(), is_gentle=True):
+    async for record in back_up(call.service.home.directory, call.options(), is_throttled=True):
         yield record
 
 
 def _refuse_without_log(directory: Path) -> None:
-    """Raise ApiError if the log was deleted under the peer, which has it until it ends."""
+    """Raise ApiError if the log file was deleted while the peer has it open."""
     if not (directory / LOG_FILE).exists():
         raise ApiError(
             "damaged",
@@ -103,7 +112,10 @@ def _refuse_without_log(directory: Path) -> None:
 
 
 async def rebuild(call: OwnCall) -> AsyncIterator[Item]:
-    """Make views anew from the log: ``{views}``, all if none is named. Streams their progress."""
+    """Rebuild the views named in ``{views}``, by default all of them, from the log.
+
+    Streams ``{views}`` with the progress of each; the last record has ``done``.
+    """
     store = call.service.store
     known = [progress.name for progress in store.views.progress()]
     wanted = call.options().get("views") or known
@@ -122,7 +134,7 @@ async def rebuild(call: OwnCall) -> AsyncIterator[Item]:
     folded = asyncio.wrap_future(store.wait_folded(*names))
     while not folded.done():
         yield {"views": progress()}
-        await asyncio.wait({folded}, timeout=REBUILD_TELL_S)
+        await asyncio.wait({folded}, timeout=REBUILD_REPORT_S)
     await folded
     yield {"views": progress(), "done": True}
 
@@ -133,16 +145,16 @@ async def check(
     options: Mapping[str, JsonValue],
     *,
     heals: bool = False,
-    settles: bool = False,
-    is_gentle: bool = False,
+    saves_audit: bool = False,
+    is_throttled: bool = False,
 ) -> Records:
-    """Check a directory as ``{depth, blobs}`` says, and heal it if it is asked for.
+    """Check a directory with the options ``{depth, blobs}``; with ``heals`` also repair it.
 
-    ``settles``: note in the log which signatures were checked; the caller holds its lock.
+    ``saves_audit`` records in the log which signatures were checked; the caller must hold its lock.
     """
     depth = Depth.FULL if heals else _depth(options.get("depth", "chain"))
     blobs = options.get("blobs")
-    threads = await asyncio.to_thread(SignatureThreads, 1 if is_gentle else None)
+    threads = await asyncio.to_thread(SignatureThreads, 1 if is_throttled else None)
     try:
         work = Check(
             directory,
@@ -150,16 +162,16 @@ async def check(
             threads,
             depth,
             has_blobs=blobs if isinstance(blobs, bool) else depth is Depth.FULL,
-            **({"rows_max": GENTLE_ROWS} if is_gentle else {}),
+            **({"rows_max": THROTTLED_ROWS} if is_throttled else {}),
         )
-        async for record in _drive(work.run(), is_gentle=is_gentle):
+        async for record in _run_steps(work.run(), is_throttled=is_throttled):
             yield record
-        if settles:
+        if saves_audit:
             await asyncio.to_thread(settle_audit, directory, work.report)
         healed: JsonValue = None
         if heals and not work.report.is_whole:
             heal = Heal(directory, formats, threads)
-            async for record in _drive(heal.run(work.report.damages)):
+            async for record in _run_steps(heal.run(work.report.damages)):
                 yield record
             healed = to_json(heal.result)
         yield {"done": True, "report": _report_json(work.report), "healed": healed}
@@ -168,9 +180,9 @@ async def check(
 
 
 async def back_up(
-    directory: Path, options: Mapping[str, JsonValue], *, is_gentle: bool = False
+    directory: Path, options: Mapping[str, JsonValue], *, is_throttled: bool = False
 ) -> Records:
-    """Make a backup of a directory as ``{path, withSecret}`` says."""
+    """Write a backup of a directory with the options ``{path, withSecret}``."""
     path = options.get("path")
     if not isinstance(path, str) or not Path(path).is_absolute():
         raise ApiError("usage", N_("A backup needs the full path of its folder."))
@@ -181,16 +193,16 @@ async def back_up(
         program=f"Lichen {__version__}",
         now_ms=time.time() * 1000,
     )
-    async for record in _drive(work.run(), is_gentle=is_gentle):
+    async for record in _run_steps(work.run(), is_throttled=is_throttled):
         yield record
     yield {"done": True, "path": path, "manifest": to_json(work.manifest)}
 
 
 async def restore(backup: Path, home: Home) -> Records:
-    """Put a backup back into an empty data directory."""
+    """Restore a backup into an empty data directory."""
     with store_faults():
         work = Restore(backup, home.directory)
-        async for record in _drive(work.run()):
+        async for record in _run_steps(work.run()):
             yield record
         yield {
             "done": True,
@@ -205,7 +217,7 @@ async def restore(backup: Path, home: Home) -> Records:
 def formats_of(directory: Path, settings: Settings) -> dict[str, FeedFormat]:
     """Return the feed formats of the network that a directory belongs to."""
     bound = None
-    with suppress(StoreError):  # a damaged log is what may have to be checked
+    with suppress(StoreError):  # the log to be checked may be damaged
         bound = read_binding(directory)
     hmac_key = settings.hmac_key or (bound.hmac_key if bound is not None else None)
     return {"classic": ClassicFormat(hmac_key)}
@@ -236,15 +248,46 @@ def _report_json(report: Report) -> JsonValue:
     }
 
 
-async def _drive(work: Iterator[Progress], *, is_gentle: bool = False) -> Records:
-    """Do a work in threads, step by step, and yield how far it is; gently: half of the time."""
+async def _run_steps(work: Iterator[Progress], *, is_throttled: bool = False) -> Records:
+    """Run a task's steps in threads and yield its progress. Throttled, it idles half the time."""
     began = time.monotonic()
     async with aclosing(in_threads(work)) as steps:
         async for progress in steps:
             yield to_json(progress)
-            if is_gentle:
+            if is_throttled:
                 await asyncio.sleep(time.monotonic() - began)
                 began = time.monotonic()
+
+
+async def storage(call: OwnCall) -> JsonValue:
+    """Return disk usage: ``{bytes, unusedBytes, feedLimit, limitedFeeds, feeds}``.
+
+    ``feeds`` has ``{id, messages, bytes, isLimited, isBlocked}`` of the ``{limit}`` largest (20).
+    """
+    store, count = call.peer.storage, call.options().get("limit", LISTED_DEFAULT)
+    if type(count) is not int or count < 1:
+        raise ApiError("usage", N_("The number of feeds must be a whole number above 0."))
+    feeds = await store.largest(count)
+    return {
+        "bytes": store.disk_bytes(),
+        "unusedBytes": store.unused_bytes(),
+        "feedLimit": store.limit.bytes_max,
+        "limitedFeeds": [*store.limit.feeds()],
+        "feeds": to_json(feeds),
+    }
+
+
+async def feed_limit(call: OwnCall) -> JsonValue:
+    """Return the limit per feed in bytes. A number sets it first; 0 means no limit."""
+    limit = call.peer.storage.limit
+    if call.arg() is not None:
+        await limit.change(call.arg())
+    return limit.bytes_max
+
+
+async def compact(call: OwnCall) -> JsonValue:
+    """Release unused space in the databases. Returns ``{bytesBefore, bytesAfter, unusedBytes}``."""
+    return to_json(await finish(call.peer.storage.compact()))
 
 
 METHODS: dict[str, Method] = {
@@ -252,4 +295,7 @@ METHODS: dict[str, Method] = {
     "lichen.stepAside": answer(step_aside),
     "lichen.backup": source(backup),
     "lichen.rebuild": source(rebuild),
+    "lichen.storage": answer(storage),
+    "lichen.feedLimit": answer(feed_limit, reads="without arguments"),
+    "lichen.compact": answer(compact),
 }

@@ -1,7 +1,7 @@
-"""Who does the keeping for a command: the running peer, or this program alone.
+"""Clients that run maintenance for a command, in the running peer or in this process.
 
-A peer's folder is kept without opening it as a peer does: that would need the very files whole that
-are to be looked at. Its lock is held meanwhile.
+Without a running peer the directory is locked, but not opened as a store: that would need intact
+files, which is what is being checked.
 """
 
 import asyncio
@@ -10,8 +10,8 @@ from collections.abc import AsyncIterator
 from contextlib import ExitStack, aclosing, asynccontextmanager
 from typing import Protocol
 
-from lichen.api.client import SocketClient, running_peer
-from lichen.api.maintenance import back_up, check, formats_of, needs_healing
+from lichen.api.maintenance import back_up, check, formats_of, found_damage
+from lichen.api.socket_client import SocketClient, running_peer
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
@@ -22,22 +22,22 @@ from lichen.store.lock import HEALER_FILE, DirectoryLock, is_locked
 from lichen.words import N_
 
 PEER_S_MAX = 60.0
-"""How long a peer may take to step aside, and to come back: it closes files, and opens them."""
+"""How long a peer may take to close its directory for a repair, and to reopen it."""
 LOCK_POLL_S = 0.1
 
 
-class Keeper(Protocol):
-    """Whoever does the keeping: the running peer, or this program alone."""
+class MaintenanceClient(Protocol):
+    """A client that can run ``lichen.fsck`` and ``lichen.backup``."""
 
     is_live: bool
 
     def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
-        """Do the work of that name and yield its records. Raises ApiError."""
+        """Run a task and yield its records. Raises ApiError."""
         ...
 
 
-class LoneKeeper:
-    """Keeps a folder that no peer is running on, without opening it as a peer does."""
+class OfflineMaintenance:
+    """Maintains a directory that no peer is running on, without opening its store."""
 
     is_live = False
 
@@ -46,7 +46,7 @@ class LoneKeeper:
         self._settings = settings
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
-        """Do the work of that name and yield its records. Raises ApiError."""
+        """Run a task and yield its records. Raises ApiError."""
         options = args[0] if args and isinstance(args[0], dict) else {}
         directory, heals = self._home.directory, bool(options.get("heal"))
         with store_faults(), ExitStack() as held:
@@ -54,7 +54,7 @@ class LoneKeeper:
             try:
                 held.enter_context(DirectoryLock(directory))
             except (NotWritable, DataDirLocked):
-                # A folder that another command has, or nobody can write, is only read.
+                # A check or backup can still read a locked or read-only directory.
                 if heals:
                     raise
                 is_held = False
@@ -62,19 +62,18 @@ class LoneKeeper:
                 work = back_up(directory, options)
             else:
                 formats = formats_of(directory, self._settings)
-                work = check(directory, formats, options, heals=heals, settles=is_held)
+                work = check(directory, formats, options, heals=heals, saves_audit=is_held)
             async with aclosing(work) as records:
                 async for record in records:
                     yield record
 
 
-class Healer:
-    """Heals the folder of a running peer, which steps aside for it and comes back.
+class RepairClient:
+    """Repairs the directory of a running peer, which closes it for that time.
 
-    The peer looks first, and is left in peace if nothing is damaged. It closes everything before
-    anything is replaced, and is opened anew afterwards: so healing works on a folder that nobody
-    uses, as it always does. Who may have the folder when is a matter of two locks (``store.lock``)
-    that the system takes from whoever dies.
+    The peer checks first, and keeps running if nothing is damaged. Otherwise it closes every file
+    before any is replaced. Two locks (``store.lock``) decide who owns the directory; the system
+    releases them if their holder dies.
     """
 
     is_live = True
@@ -85,13 +84,13 @@ class Healer:
         self._peer = peer
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
-        """Do the work of that name and yield its records. Raises ApiError."""
+        """Run a task and yield its records. Raises ApiError."""
         options = args[0] if args and isinstance(args[0], dict) else {}
         if not await self._is_known_to_be_damaged():
             async for record in self._peer.source(
                 name, {**options, "depth": "full", "heal": False}
             ):
-                if needs_healing(record):
+                if found_damage(record):
                     break
                 yield record
             else:
@@ -99,8 +98,10 @@ class Healer:
         with store_faults(), DirectoryLock(self._home.directory, HEALER_FILE):
             yield {"stage": "aside"}
             await self._peer.call("lichen.stepAside")
-            await self._alone()
-            async for record in LoneKeeper(self._home, self._settings).source(name, options):
+            await self._wait_unlocked()
+            async for record in OfflineMaintenance(self._home, self._settings).source(
+                name, options
+            ):
                 if isinstance(record, dict) and record.get("done"):
                     last = record
                 else:
@@ -116,8 +117,8 @@ class Healer:
             return True
         return isinstance(status, dict) and bool(status.get("damage"))
 
-    async def _alone(self) -> None:
-        """Wait until the peer releases its folder; if it does not, taking the lock says so."""
+    async def _wait_unlocked(self) -> None:
+        """Wait until the peer releases its directory. After a timeout, taking the lock fails."""
         deadline = time.monotonic() + PEER_S_MAX
         while time.monotonic() < deadline:
             if not is_locked(self._home.directory):
@@ -125,7 +126,7 @@ class Healer:
             await asyncio.sleep(LOCK_POLL_S)
 
     async def _is_back(self) -> bool:
-        """Wait until the peer answers again; False if it does not."""
+        """Wait until the peer answers again; return False after a timeout."""
         deadline = time.monotonic() + PEER_S_MAX
         while time.monotonic() < deadline:
             async with running_peer(self._home) as peer:
@@ -136,16 +137,16 @@ class Healer:
 
 
 @asynccontextmanager
-async def open_keeper(
+async def open_maintenance(
     home: Home, settings: Settings, *, heals: bool = False
-) -> AsyncIterator[Keeper]:
-    """Connect to the running peer of a data directory, or keep the directory alone.
+) -> AsyncIterator[MaintenanceClient]:
+    """Yield a maintenance client: the running peer, or one that works on the directory itself.
 
-    A running peer steps aside for a keeper that ``heals``.
+    With ``heals`` a running peer closes its directory for the repair.
     """
     async with running_peer(home) as client:
         if client is not None:
-            yield Healer(home, settings, client) if heals else client
+            yield RepairClient(home, settings, client) if heals else client
             return
     with store_faults():
         refuse_unfinished_restore(home.directory)
@@ -165,4 +166,4 @@ async def open_keeper(
             N_("There is no data in {path}.", path=home.directory),
             N_("Choose the folder with --home."),
         )
-    yield LoneKeeper(home, settings)
+    yield OfflineMaintenance(home, settings)

@@ -1,43 +1,39 @@
-"""What local programs may call: the names of ``ssb-server``, and our own under ``lichen.``.
+"""The table of all methods, and the basic ones: identity, messages and follows.
 
-Each method takes a call and returns a value or yields items; the table at the end is the manifest.
+A method has the name that it has in ssb-server; Lichen's additions mostly start with ``lichen.``.
+The docstrings of handlers in this package are the text of docs/reference/api.md.
 """
 
+import asyncio
 from collections import ChainMap
 from collections.abc import AsyncGenerator, AsyncIterator, MutableMapping, Sequence
 from functools import partial
 
 import msgspec
 
-from lichen.api import nearby, pause, people
 from lichen.api.call import OwnCall
-from lichen.api.doctor import distrusted_peers, examine, free_bytes
-from lichen.api.ssb_server.server import status_members
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_msg_id
 from lichen.feed.uris import from_uri
-from lichen.node.app import App, Encoded, Item, Method, answer, source
+from lichen.node.app import App, Call, Encoded, Item, Method, answer, source
 from lichen.node.errors import ApiError, ServerError
-from lichen.node.home import HOPS_MAX
 from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored, open_with
-from lichen.node.values import pause_json, phrase_json, to_json
 from lichen.store.log import Stored
-from lichen.version import __version__
 from lichen.words import N_, phrase_of
 
 
 async def whoami(call: OwnCall) -> JsonValue:
-    """Return the own id."""
+    """Return ``{id}``, the owner's feed id."""
     return {"id": call.service.keyring.id}
 
 
 async def manifest(call: OwnCall) -> JsonValue:
-    """Return every method and its kind, as a tree of names."""
+    """Return the kind of every method, as a tree of names."""
     tree: dict[str, JsonValue] = {}
     for name, method in sorted(call.service.methods.items()):
         *parents, last = name.split(".")
@@ -51,14 +47,17 @@ async def manifest(call: OwnCall) -> JsonValue:
 
 
 async def publish(call: OwnCall) -> Item:
-    """Publish one content; return the message once it is durable."""
-    content = call.args[0] if call.args else None
+    """Publish a content, and return ``{key, value, timestamp}`` once it is on disk.
+
+    Takes the content or ``{content, recps}``. A content with ``recps`` is encrypted.
+    """
+    content = call.arg()
     (stored,) = await call.peer.publish([_with_options(content)])
     return Encoded(encode_for_program(call.service.store.log, stored))
 
 
 def _with_options(content: JsonValue) -> JsonValue:
-    """Accept ``{content: {...}}`` as well, as newer programs call it."""
+    """Unwrap ``{content: {...}}``, the form that newer programs send."""
     if isinstance(content, dict) and "type" not in content and "content" in content:
         inner = content["content"]
         if isinstance(inner, dict) and "recps" in content:
@@ -68,8 +67,8 @@ def _with_options(content: JsonValue) -> JsonValue:
 
 
 async def publish_many(call: OwnCall) -> JsonValue:
-    """Publish contents in one durable batch: all of them or none."""
-    contents = call.args[0] if call.args else None
+    """Publish a list of contents, all or none, and return ``{key, sequence}`` of each."""
+    contents = call.arg()
     if not isinstance(contents, list):
         raise ApiError("usage", N_("{method} takes a list of contents.", method="publishMany"))
     messages = await call.service.publish(contents)
@@ -77,14 +76,14 @@ async def publish_many(call: OwnCall) -> JsonValue:
 
 
 async def get(call: OwnCall) -> Item:
-    """Return the value of a message by its id; with ``{id, meta: true}`` key and value.
+    """Return the value of a message. Takes its id, or ``{id, meta, private, unbox}``.
 
-    With ``private: true`` a private message is opened if the owner can read it, or with the key in
-    ``unbox``. A link with ``?unbox=`` opens it only with that key, for anybody can write one. A
-    number is a position in the log.
+    ``meta`` returns ``{key, value, timestamp}``. ``private`` decrypts it with the owner's keys or
+    the key in ``unbox``. A link with ``?unbox=`` is decrypted only with its own key, since anybody
+    can write one. A number instead of an id is a position in the log.
     """
     log = call.service.store.log
-    options = call.options() or {"id": call.args[0] if call.args else None}
+    options = call.options() or {"id": call.arg()}
     wanted, is_private = options.get("id"), options.get("private") is True
     has_key = is_private and options.get("unbox")
     link = parse_unbox_link(f"{wanted}?unbox={options['unbox']}" if has_key else str(wanted))
@@ -92,10 +91,10 @@ async def get(call: OwnCall) -> Item:
         return Encoded(encode_for_program(log, found[0]))
     try:
         stored = find_message(call, link.target if link else wanted)
-    except ApiError as fault:
-        if fault.slug != "not-found":
-            raise ServerError(fault, "TypeError") from None
-        raise ServerError(fault, "NotFoundError", f"Key not found in database [{wanted}]") from None
+    except ApiError as error:
+        if error.slug != "not-found":
+            raise ServerError(error, "TypeError") from None
+        raise ServerError(error, "NotFoundError", f"Key not found in database [{wanted}]") from None
     if opened := link and open_with(link.key, stored):
         stored = opened
     elif is_private:
@@ -104,17 +103,17 @@ async def get(call: OwnCall) -> Item:
 
 
 def find_message(call: OwnCall, wanted: JsonValue) -> Stored:
-    """Return a stored message by id or ``ssb:`` URI. Raises ApiError if it is not here."""
+    """Return a stored message by id or ``ssb:`` URI. Raises ApiError."""
     wanted = clean_pasted(wanted) if isinstance(wanted, str) else wanted
     if isinstance(wanted, str) and wanted.startswith("ssb:"):
         wanted = _sigil(wanted)
-    if not isinstance(wanted, str) or not is_msg_id(wanted):
+    if not is_msg_id(wanted):
         raise ApiError(
             "usage",
             N_("{id} is not a message id.", id=repr(wanted)),
             N_("Expected format: %…=.sha256"),
         )
-    stored = call.service.store.log.get(MsgId(wanted))
+    stored = call.service.store.log.get(wanted)
     if stored is None:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=wanted))
     return stored
@@ -131,8 +130,8 @@ def _sigil(uri: str) -> str:
 
 
 async def resolve(call: OwnCall) -> JsonValue:
-    """Return the ids that begin like a prefix: ``(prefix, "feed" | "msg" | "any")``."""
-    prefix = call.args[0] if call.args else ""
+    """Return a list of ids that start with a prefix. Takes ``(prefix, "feed" | "msg" | "any")``."""
+    prefix = call.arg()
     kind = call.args[1] if len(call.args) > 1 else "any"
     if not isinstance(prefix, str) or not prefix:
         raise ApiError("usage", N_("Specify an id or the beginning of one."))
@@ -142,91 +141,50 @@ async def resolve(call: OwnCall) -> JsonValue:
     return [*await call.peer.ids_beginning(prefix, str(kind))]
 
 
-async def status(call: OwnCall) -> JsonValue:
-    """Return how the peer is: identity, log, views, connections, guard."""
-    service = call.service
-    core, closed = service.shell.core.snapshot(), service.shell.close_reasons
-    peers = tuple(people.with_dates(core.peers))
-    return {
-        "version": __version__,
-        "id": service.keyring.id,
-        "directory": str(service.home.directory),
-        "isRunning": service.listeners is not None,
-        "startedAt": service.started_at,
-        "addresses": list(service.listeners.addresses()) if service.listeners else [],
-        "hops": service.hops_max,
-        "messages": service.store.log.count(),
-        "unaudited": service.store.log.unaudited_count(),
-        "audit": to_json(service.auditing()),
-        "feeds": len(service.store.log.clock()),
-        "ownSequence": service.store.log.received(service.keyring.id),
-        "blobs": {
-            "count": service.store.blobs.count,
-            "bytes": service.store.blobs.total_bytes,
-        },
-        "freeBytes": free_bytes(service),
-        "writeTrouble": to_json(service.store.trouble),
-        "damage": service.store.faults.damage or None,
-        "distrustedPeers": [*distrusted_peers(service)],
-        "forkedFeeds": [*sorted(service.store.log.forked())],
-        "limitedFeeds": [*service.feed_limit.feeds()],
-        "isGuarded": service.shell.is_guarded,
-        "paused": pause_json(service.store.pause),
-        "lan": to_json(service.lan),
-        "proxy": service.route.shown,
-        "views": to_json(service.store.views.progress()),
-        "folding": to_json(service.store.views.behind()),
-        "network": to_json(msgspec.structs.replace(core, close_reasons=closed, peers=peers)),
-        **status_members(service),
-    }
+async def is_following(call: OwnCall) -> JsonValue:
+    """Return whether ``source`` follows ``dest``. Takes ``{source, dest}``."""
+    return _edge(call) == 1
 
 
-async def folding(call: OwnCall) -> JsonValue:
-    """Return what the views do not show yet, ``{messages, total, rate, left_s}``; null if all."""
-    return to_json(call.service.store.views.behind())
+async def is_blocking(call: OwnCall) -> JsonValue:
+    """Return whether ``source`` blocks ``dest``. Takes ``{source, dest}``."""
+    return _edge(call) == -1
 
 
-async def get_address(call: OwnCall) -> JsonValue:
-    """Return the first multiserver address at which this peer can be reached; "" for none."""
-    addresses = call.service.listeners.addresses() if call.service.listeners else []
-    return addresses[0] if addresses else ""
+def _edge(call: OwnCall) -> int | None:
+    options = call.options()
+    source, target = options.get("source"), options.get("dest")
+    if source is None or target is None:
+        return None
+    if not isinstance(source, str) or not isinstance(target, str):
+        raise ApiError("usage", N_("{names} must be feed ids.", names="source, dest"))
+    edges = call.service.shell.core.graph.edges(FeedId(clean_pasted(source)))
+    return edges.get(FeedId(clean_pasted(target)))
 
 
-async def hear(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream notices of what happens from now on."""
-    async for notice in call.service.hub.notices():
-        yield to_json(notice)
+async def hops(call: OwnCall) -> JsonValue:
+    """Return ``{FEED: hops}``. Blocked and unfollowed feeds have negative hops."""
+    return {str(feed): far for feed, far in call.service.shell.core.hops().items()}
 
 
-async def doctor(call: OwnCall) -> JsonValue:
-    """Examine everything; return a list of findings with remedies."""
-    findings = await examine(call.service)
-    return [
-        {
-            "check": finding.check,
-            "verdict": finding.verdict,
-            "words": str(finding.words),
-            "remedy": str(finding.remedy),
-            "feeds": [*finding.feeds],
-            "phrases": {
-                "words": phrase_json(finding.words),
-                "remedy": phrase_json(finding.remedy),
-            },
-        }
-        for finding in findings
-    ]
+async def graph(call: OwnCall) -> JsonValue:
+    """Return ``{SOURCE: {DEST: value}}``, where 1 is a follow, -1 a block and -2 neither."""
+    found: dict[str, dict[str, JsonValue]] = {}
+    # In a thread, because it waits for the view.
+    for contact in await asyncio.to_thread(call.service.store.contacts):
+        found.setdefault(contact.source, {})[contact.target] = contact.value
+    return found  # type: ignore[return-value]
 
 
-async def set_hops(call: OwnCall) -> JsonValue:
-    """Set how far to replicate; without an argument return it."""
-    hops = call.args[0] if call.args else None
-    if hops is not None:
-        if not isinstance(hops, int) or isinstance(hops, bool) or not 0 <= hops <= HOPS_MAX:
-            raise ApiError(
-                "usage", N_("Steps must be a whole number from 0 to {most}.", most=HOPS_MAX)
-            )
-        call.service.set_hops(hops)
-    return call.service.hops_max
+def import_file(call: OwnCall) -> AsyncIterator[Item]:
+    """Import a file of JSON messages, also gzipped, or the folder or log of a JavaScript peer.
+
+    Takes ``{path, verify, noViews, waitAudit, onlyNew}``, as ``lichen import`` does. Streams
+    ``{read, accepted, duplicates, forks, refused, rejected, unaudited, cut, paused, done}``.
+    """
+    from lichen.api.file_import import run_import  # noqa: PLC0415 (rarely needed)
+
+    return run_import(call)
 
 
 METHODS: dict[str, Method] = {
@@ -234,52 +192,27 @@ METHODS: dict[str, Method] = {
     "manifest": answer(manifest, reads="always"),
     "publish": answer(publish),
     "get": answer(get, reads="always"),
-    "status": answer(status, reads="always"),
-    "getAddress": answer(get_address, reads="always"),
-    "friends.isFollowing": answer(people.is_following, reads="always"),
-    "friends.isBlocking": answer(people.is_blocking, reads="always"),
-    "friends.graph": answer(people.graph, reads="always"),
-    "conn.connect": answer(people.connect),
-    "conn.peers": answer(people.peers, reads="always"),
-    "conn.disconnect": answer(nearby.disconnect),
-    "conn.forget": answer(nearby.forget),
-    "conn.addresses": answer(nearby.addresses, reads="always"),
-    "lichen.hops": answer(people.hops, reads="always"),
-    "lichen.trust": answer(people.trust),
-    "lichen.nearby": answer(nearby.nearby, reads="always"),
-    "lichen.lan": answer(nearby.lan, reads="without arguments"),
-    "lichen.proxy": answer(nearby.proxy, reads="without arguments"),
+    "friends.isFollowing": answer(is_following, reads="always"),
+    "friends.isBlocking": answer(is_blocking, reads="always"),
+    "friends.graph": answer(graph, reads="always"),
+    "lichen.hops": answer(hops, reads="always"),
     "lichen.publishMany": answer(publish_many),
     "lichen.resolve": answer(resolve, reads="always"),
-    "lichen.folding": answer(folding, reads="always"),
-    "lichen.hear": source(hear),
-    "lichen.doctor": answer(doctor, reads="always"),
-    "lichen.importFile": source(later("lichen.api.file_import:import_file")),
-    "lichen.liftGuard": answer(pause.lift_guard),
-    "lichen.confirmOnlyCopy": answer(pause.confirm_only_copy),
-    "lichen.continueBranch": answer(pause.continue_branch),
-    "lichen.setHops": answer(set_hops, reads="without arguments"),
+    "lichen.importFile": source(import_file),
 }
 
 
 def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
-    """Return every method of a peer with these apps; each app's get a peer of its own.
+    """Return every method of a peer with these apps. Each app's methods get that app's ``Peer``.
 
-    A table is imported when a name is looked up that no table before it has.
+    A table is imported when a name is looked up that no earlier table has.
     """
+    before_apps = ("status", "connections", "ssb_server.methods", "blobs", "maintenance", "pause")
     return ChainMap(
         dict(METHODS),
-        *(
-            later(f"lichen.api.ssb_server{part}.methods:METHODS")
-            for part in ("", ".streams", ".query")
-        ),
-        *(later(f"lichen.api.{part}:METHODS") for part in ("blobs", "maintenance", "private")),
+        *(later(f"lichen.api.{module}:METHODS") for module in before_apps),
         *(later(partial(_methods_for, app)) for app in apps),
-        later("lichen.api.invites:METHODS"),
-        later("lichen.api.offline:METHODS"),
-        later("lichen.api.neighbours:METHODS"),
-        later("lichen.api.operations:METHODS"),
-        later("lichen.api.storage:METHODS"),
+        *(later(f"lichen.api.{module}:METHODS") for module in ("invites", "offline", "tokens")),
     )
 
 
@@ -291,4 +224,4 @@ def _methods_for(app: App) -> dict[str, Method]:
 
 
 def _run_for(app: str, method: Method, call: OwnCall) -> AsyncGenerator[Item, None]:
-    return method.run(call.for_app(app))
+    return method.run(Call(call.service.peer_for(app), call.args, call.items))

@@ -1,10 +1,9 @@
-"""The methods of this package for local programs. Streams end with a record that has ``done``."""
+"""Methods for syncing once and for offline exchange. Streams end with a ``done`` record."""
 
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import aclosing
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
 
@@ -21,13 +20,9 @@ from lichen.node.offline.clock import kept_feeds, network_of, own_clock, refuse_
 from lichen.node.offline.formats import Clock, broken_fault, read_clock, read_head, write_clock
 from lichen.node.offline.steps import in_threads
 from lichen.node.offline.sync import Goal, Once
+from lichen.node.service import Service
 from lichen.node.values import pause_json, to_json
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
-
-Options = TypeVar("Options")
 
 
 class _FileOptions(msgspec.Struct, frozen=True):
@@ -41,32 +36,36 @@ class _MakeOptions(_FileOptions, frozen=True):
     blobs: bool = True
 
 
-def _options(call: OwnCall, kind: type[Options]) -> Options:
-    try:
-        return msgspec.convert(call.options(), kind, strict=False)
-    except msgspec.ValidationError as error:
-        raise ApiError("usage", N_("An option is not valid: {reason}.", reason=error)) from error
-
-
 async def sync(call: OwnCall) -> AsyncIterator[Item]:
-    """Exchange messages once, and tell who has the own feed: ``{timeout, replicas, peers}``."""
+    """Exchange messages once, and stream reports like that of ``lichen sync --json``.
+
+    Takes ``{timeout, replicas, peers}``: seconds (60), how many peers must have the owner's feed
+    (1), and ids or addresses of peers that must have it. The last report has ``done``.
+    """
     require_running(call.service.context)
-    async with aclosing(Once(call.service, _options(call, Goal)).run()) as reports:
+    async with aclosing(Once(call.service, call.options_as(Goal)).run()) as reports:
         async for report in reports:
             yield to_json(report)
 
 
 async def make_clock(call: OwnCall) -> JsonValue:
-    """Write what this peer has and wants into a file: ``{path, force}``."""
-    options = _options(call, _FileOptions)
+    """Write a clock file, which lists what this peer has and wants.
+
+    Takes ``{path, force}``; ``force`` replaces a file. Returns ``{file, feeds, blobs}``.
+    """
+    options = call.options_as(_FileOptions)
     clock = await asyncio.to_thread(own_clock, call.service, await kept_feeds(call.service))
     await asyncio.to_thread(write_clock, Path(options.path), clock, is_replacing=options.force)
     return {"file": options.path, "feeds": len(clock.feeds), "blobs": len(clock.blobs)}
 
 
 async def make_bundle(call: OwnCall) -> AsyncIterator[Item]:
-    """Write what a friend lacks into a file: ``{path, clock | recipient, blobs, force}``."""
-    service, options = call.service, _options(call, _MakeOptions)
+    """Write what a friend lacks into a bundle. Takes ``{path, clock, recipient, blobs, force}``.
+
+    Give either the path of the friend's ``clock`` file, or their id as ``recipient``. Streams
+    ``{file, recipient, feeds, messages, blobs, bytes, done}``.
+    """
+    service, options = call.service, call.options_as(_MakeOptions)
     friend = await asyncio.to_thread(_friends_clock, service, options)
     refuse_blocked(service.context, friend.id)
     await asyncio.wrap_future(service.store.wait_audited())
@@ -77,7 +76,7 @@ async def make_bundle(call: OwnCall) -> AsyncIterator[Item]:
             yield to_json(packed)
 
 
-def _friends_clock(service: "Service", options: _MakeOptions) -> Clock:
+def _friends_clock(service: Service, options: _MakeOptions) -> Clock:
     hint = N_("Your friend makes one with: lichen bundle clock FILE")
     if options.clock is None and is_feed_id(options.recipient):
         return Clock("lichen-clock 1", options.recipient, network_of(service), HOPS_DEFAULT)
@@ -92,8 +91,11 @@ def _friends_clock(service: "Service", options: _MakeOptions) -> Clock:
 
 
 async def read_bundle(call: OwnCall) -> AsyncIterator[Item]:
-    """Take messages and blobs from a bundle: ``{path, force}``; ``force`` if it is for another."""
-    service, options = call.service, _options(call, _FileOptions)
+    """Import a bundle, and stream reports like that of ``lichen bundle read --json``.
+
+    Takes ``{path, force}``; ``force`` accepts a bundle for somebody else. The last has ``done``.
+    """
+    service, options = call.service, call.options_as(_FileOptions)
     path = Path(options.path)
     head = await asyncio.to_thread(read_head, path)
     refuse_other_network(service, head.clock, path)

@@ -1,4 +1,4 @@
-"""The choices that a peer remembers about whom it talks to: read, changed and forgotten by name."""
+"""The network settings that a peer saves: reading, changing and resetting them by name."""
 
 import asyncio
 from contextlib import closing
@@ -25,11 +25,11 @@ SAVED: dict[str, tuple[str, JsonValue]] = {
     "pubs": ("lichen.pubs", True),
     "tell_strangers": ("lichen.tellStrangers", False),
 }
-"""By name: the method that changes the setting, and its default."""
+"""For each setting, the method that changes it and its default."""
 
 
 def read_saved(directory: Path) -> dict[str, JsonValue]:
-    """Return what was chosen. Takes no lock and makes nothing. Raises ``StoreError``."""
+    """Return the saved settings, without locking or creating anything. Raises ``StoreError``."""
     path = directory / LOCAL_FILE
     if is_absent(path):
         return {}
@@ -42,10 +42,13 @@ def read_saved(directory: Path) -> dict[str, JsonValue]:
 
 
 async def save_setting(call: "OwnCall") -> JsonValue:
-    """Apply and save a setting: ``name, value``. With null, it has its default again."""
+    """Apply and save a setting, and return true. Takes ``(name, value)``; null resets it.
+
+    The names are ``hops``, ``lan``, ``proxy``, ``metered``, ``pubs`` and ``tell_strangers``.
+    """
     from lichen.api.client import OfflineClient  # noqa: PLC0415 (slow, and not for reading)
 
-    name, value = (*call.args, None, None)[:2]
+    name, value = call.arg(), call.arg(1)
     if not isinstance(name, str) or name not in SAVED:
         raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(SAVED)))
     method, default = SAVED[name]

@@ -1,9 +1,9 @@
-"""Local programs calling the peer: on the Unix socket, or on the normal port with the own key.
+"""Serves muxrpc to local programs: on the Unix socket, or on the peer's port with its own key.
 
-They speak muxrpc. Each call runs its method in a task of its own. Back-pressure goes both ways:
-a method waits until the program has read what was sent before, and a program that sends more than
-its method takes is not read from until there is room. A fault of the program or the person travels
-as an error object whose ``name`` is a slug; a fault of ours is logged and told without its details.
+Each call runs in its own task. Back-pressure works both ways: a method waits until the program has
+read earlier items, and reading pauses while a program sends faster than its method consumes. A
+caller's error is sent with its slug as ``name``. An internal error is logged, and sent without
+details.
 """
 
 import asyncio
@@ -38,13 +38,13 @@ from lichen.wire.packets import missing_method
 from lichen.words import N_
 
 INBOUND_BYTES_HIGH = 1 << 20
-"""So much of one call may wait for its method before the program is read from no more."""
+"""Reading pauses when a call has more than this queued for its method."""
 INBOUND_BYTES_LOW = 1 << 18
-"""It is read from again once no call has more than this waiting."""
+"""Reading resumes when no call has more than this queued."""
 OUTBOUND_BYTES = 1 << 16
-"""Items are sent together up to this size; then other calls have their turn."""
+"""Items are batched up to this size; then other calls get a turn."""
 ITEM_BYTES = 64
-"""What an item costs beside its bytes: many small ones are no way around the limit."""
+"""The overhead counted per item, so that many small ones cannot bypass the limits."""
 
 
 class LocalSession:
@@ -56,33 +56,33 @@ class LocalSession:
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._inbound: dict[int, Inbound] = {}
         self._sinks: set[asyncio.Task[None]] = set()
-        # JavaScript takes a sink for done once it has sent the end. It then exits, or goes on.
+        # JavaScript considers a sink done once it has sent the end, and may exit right away.
         self._finishing: set[asyncio.Task[None]] = set()
-        self._room = asyncio.Event()
-        self._room.set()
+        self._drained = asyncio.Event()
+        self._drained.set()
         self._turn = asyncio.Lock()
         self._is_paused = False
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Not asked: a plain link has no handshake."""
+        """Never called: a plain link has no handshake."""
         return peer == self._service.keyring.id
 
     def ready(self, link: Link) -> None:
-        """Have a program that ends its stream wait until the method has taken everything."""
+        """Delay the reply to the end of a stream until the method has consumed all of it."""
         link.hold_ends()
 
     def drained(self, link: Link) -> None:
-        """Let the waiting methods go on."""
-        self._room.set()
+        """Wake the methods that wait to send."""
+        self._drained.set()
 
     def lost(self, link: Link, reason: str) -> None:
-        """Stop every method of this program, except a sink that has got everything."""
+        """Cancel the calls of this program, except sinks that have received all their items."""
         for task in self._tasks.values():
             if task not in self._finishing:
                 task.cancel()
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
-        """Start a call, feed it, or end it."""
+        """Start a call, queue its items, or end it."""
         match event:
             case CallReceived():
                 self._start(link, event)
@@ -91,7 +91,7 @@ class LocalSession:
                 self._pace(link)
             case CallEnded() if event.call in self._tasks:
                 inbound = self._inbound[event.call]
-                if event.error is None and inbound.is_taken:
+                if event.error is None and inbound.has_items:
                     inbound.end()
                     self._finishing |= self._sinks & {self._tasks[event.call]}
                 else:
@@ -104,7 +104,7 @@ class LocalSession:
             link.perform(EndCall(event.call, missing_method(event.name), error_details=b"{}"))
             return
         inbound = self._inbound[event.call] = Inbound(
-            lambda: self._pace(link), is_taken=kind in {CallKind.SINK, CallKind.DUPLEX}
+            lambda: self._pace(link), has_items=kind in {CallKind.SINK, CallKind.DUPLEX}
         )
         run = self._run(link, event, method, inbound, [*self._finishing])
         task = self._tasks[event.call] = asyncio.get_running_loop().create_task(run)
@@ -115,8 +115,8 @@ class LocalSession:
     def _forget(self, link: Link, call: int, task: asyncio.Task[None]) -> None:
         self._sinks.discard(task)
         self._finishing.discard(task)
-        # Not in the task: one that is cancelled before its first step runs nothing of itself. The
-        # number may be in use again.
+        # Not done in the task, which never runs if it is cancelled before its first step. The
+        # call's number may have been reused.
         if self._tasks.get(call) is task:
             del self._tasks[call], self._inbound[call]
             self._pace(link)
@@ -125,7 +125,7 @@ class LocalSession:
                 link.flush()
 
     def _pace(self, link: Link) -> None:
-        """Stop or go on reading from the program, by how much waits for its methods."""
+        """Pause or resume reading, depending on how much is queued for methods."""
         waiting = max((inbound.waiting_bytes for inbound in self._inbound.values()), default=0)
         if waiting > INBOUND_BYTES_HIGH and not self._is_paused:
             self._is_paused = True
@@ -137,11 +137,11 @@ class LocalSession:
     async def _take_turn(self, link: Link) -> None:
         """Let other calls run, and wait until the program has read enough."""
         await asyncio.sleep(0)
-        # In the order of arrival, one at a time: each may fill the pipe again.
+        # One at a time, in order of arrival: each may fill the buffer again.
         async with self._turn:
             while link.is_full:
-                self._room.clear()
-                await self._room.wait()
+                self._drained.clear()
+                await self._drained.wait()
 
     async def _run(
         self,
@@ -153,7 +153,7 @@ class LocalSession:
     ) -> None:
         outbound = Outbound(link, event)
         end = EndCall(event.call)
-        mistake: Exception | None = None
+        bug: Exception | None = None
         try:
             if sinks_before:
                 await asyncio.wait(sinks_before)
@@ -172,17 +172,17 @@ class LocalSession:
         except asyncio.CancelledError:
             end = EndCall(event.call)
         except Exception as error:  # noqa: BLE001 (logged below, once the caller has its answer)
-            mistake = error
-            fault = ApiError("failed", N_("Internal error in the peer; see its log."))
-            end = EndCall(event.call, fault.words, error_details=fault.details)
+            bug = error
+            failure = ApiError("failed", N_("Internal error in the peer; see its log."))
+            end = EndCall(event.call, failure.words, error_details=failure.details)
         outbound.send()
         if event.kind is not CallKind.ASYNC or end.error is not None:
             link.perform(end)
             link.flush()
-        if mistake is not None:
-            # Where the log goes to may be closed or full: that concerns no caller.
+        if bug is not None:
+            # A closed or full log file must not affect the caller.
             with suppress(OSError, ValueError):
-                log.error("method-failed", method=".".join(event.name), exc_info=mistake)
+                log.error("method-failed", method=".".join(event.name), exc_info=bug)
 
 
 def _end_with(call: int, error: ApiError | StoreError | JsonError) -> EndCall:
@@ -190,12 +190,12 @@ def _end_with(call: int, error: ApiError | StoreError | JsonError) -> EndCall:
         return EndCall(call, str(error), "invalid", b"{}")
     if isinstance(error, ServerError):
         return EndCall(call, error.text, error.name, error.details)
-    fault = store_fault(error) if isinstance(error, StoreError) else error
-    return EndCall(call, fault.words, fault.slug, fault.details)
+    failure = store_fault(error) if isinstance(error, StoreError) else error
+    return EndCall(call, failure.words, failure.slug, failure.details)
 
 
 class Outbound:
-    """What a method gives on one call. Items that it yields without a pause are written at once."""
+    """The outgoing items of one call. Items yielded without a pause are written together."""
 
     __slots__ = ("_bodies", "_bytes", "_event", "_link", "_type")
 
@@ -207,7 +207,7 @@ class Outbound:
         self._type = BodyType.JSON
 
     def put(self, item: Item) -> bool:
-        """Take an item; return whether the method must wait before the next."""
+        """Queue an item; return whether the method must wait before the next."""
         body, kind = (item, BodyType.JSON) if type(item) is Encoded else _encode(item)
         if self._event.kind is CallKind.ASYNC:
             self._link.perform(Answer(self._event.call, kind, body))
@@ -227,7 +227,7 @@ class Outbound:
         return True
 
     def send(self) -> None:
-        """Write what was taken."""
+        """Write the queued items."""
         bodies, self._bodies, self._bytes = self._bodies, [], 0
         if bodies:
             self._link.perform(SendItems(self._event.call, self._type, bodies))
@@ -235,26 +235,26 @@ class Outbound:
 
 
 class Inbound:
-    """What a program sends on one call, until its method takes it. ``is_taken``: it may send."""
+    """The incoming items of one call, queued for its method. ``has_items``: a sink or duplex."""
 
-    __slots__ = ("_changed", "_events", "_is_ended", "_on_taken", "is_taken", "waiting_bytes")
+    __slots__ = ("_changed", "_events", "_is_ended", "_on_consumed", "has_items", "waiting_bytes")
 
-    def __init__(self, on_taken: Callable[[], None], *, is_taken: bool) -> None:
-        self.is_taken = is_taken
+    def __init__(self, on_consumed: Callable[[], None], *, has_items: bool) -> None:
+        self.has_items = has_items
         self.waiting_bytes = 0
-        self._on_taken = on_taken
+        self._on_consumed = on_consumed
         self._events: deque[ItemsReceived] = deque()
         self._changed = asyncio.Event()
         self._is_ended = False
 
     def put(self, event: ItemsReceived) -> None:
-        """Add a run of items."""
+        """Queue a batch of items."""
         self.waiting_bytes += _size_of(event)
         self._events.append(event)
         self._changed.set()
 
     def end(self) -> None:
-        """Note that nothing more comes."""
+        """Mark the end of the stream."""
         self._is_ended = True
         self._changed.set()
 
@@ -266,7 +266,7 @@ class Inbound:
                 for item in event.items:
                     yield _decode(item, event.body_type)
                 self.waiting_bytes -= _size_of(event)
-                self._on_taken()
+                self._on_consumed()
             if self._is_ended:
                 return
             self._changed.clear()
@@ -295,4 +295,4 @@ def _encode(value: Item) -> tuple[bytes, BodyType]:
 
 
 LOCAL_API = LocalApi(later("lichen.api.methods:methods_of"), LocalSession)
-"""What every ``Service`` is given."""
+"""The API that every ``Service`` is created with."""

@@ -1,4 +1,4 @@
-"""Calling a running peer over its local socket. This imports neither store nor apps."""
+"""The client of a running peer's local socket. It imports neither store nor apps."""
 
 import asyncio
 import os
@@ -35,24 +35,23 @@ class SocketClient(LinkOwner):
     def __init__(self) -> None:
         self.link = Link(self, Connection.plain(), is_client=True)
         self._call_last = 0
-        self._asking = 0
+        self._async_calls = 0
         self._waiting: dict[int, asyncio.Queue[MuxrpcEvent]] = {}
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Not asked: a plain link has no handshake."""
+        """Never called: a plain link has no handshake."""
         return True
 
     def lost(self, link: Link, reason: str) -> None:
         """Fail every open call."""
-        fault = stopped_fault()
+        error = stopped_fault()
         for call, queue in self._waiting.items():
-            queue.put_nowait(CallEnded(call, fault.words, fault.slug, fault.details))
+            queue.put_nowait(CallEnded(call, error.words, error.slug, error.details))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
-        """Hand an event to the call it belongs to; stop reading when that one lags.
+        """Queue an event for its call, and pause reading if that call's reader lags.
 
-        While an answer is waited for, reading goes on: it may be the reader of the lagging stream
-        who waits.
+        Reading continues while an async call is open: the lagging reader may be waiting for it.
         """
         queue = self._waiting.get(event.call)
         if queue is None:
@@ -62,19 +61,19 @@ class SocketClient(LinkOwner):
                 queue.put_nowait(ItemsReceived(event.call, event.body_type, [item]))
         else:
             queue.put_nowait(event)
-        if queue.qsize() > limits.LOCAL_STREAM_ITEMS and not self._asking:
+        if queue.qsize() > limits.LOCAL_STREAM_ITEMS and not self._async_calls:
             link.pause_reading()
 
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
         """Call an async method. Raises ApiError."""
-        self._asking += 1
+        self._async_calls += 1
         self.link.resume_reading()
         try:
             async with aclosing(self._open(name, CallKind.ASYNC, args)) as answers:
                 async for value in answers:
                     return value
         finally:
-            self._asking -= 1
+            self._async_calls -= 1
         return None
 
     def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
@@ -149,7 +148,7 @@ def decode_item(body: bytes, kind: BodyType) -> JsonValue:
 
 @asynccontextmanager
 async def running_peer(home: Home) -> AsyncIterator[SocketClient | None]:
-    """Connect to the peer that runs on a data directory; None if none does."""
+    """Yield a client of the peer that runs on a data directory, or None if none does."""
     client = await connect_socket(home.socket)
     try:
         yield client

@@ -1,11 +1,9 @@
-"""Lichen's own streams of messages, under ``lichen.``: every item is a message or a link.
+"""Lichen's variants of the message streams, under ``lichen.``. They send no sync marker.
 
-Options are named as in ``ssb-db`` (createLogStream, createUserStream, createHistoryStream,
-messagesByType, links): ``limit``, ``reverse``, ``live``, ``old``, ``keys``, ``values``, ``gt``,
-``gte``, ``lt``, ``lte``. Bounds of the log are receive times (ms), those of a feed are sequences.
-``createLogStream`` also takes ``type`` and ``author``. With ``private`` the messages that the owner
-can read are opened, in a thread. A message whose signature is not checked yet
-says ``audited: false`` beside its key.
+Options are named as in ssb-db: ``limit``, ``reverse``, ``live``, ``old``, ``keys``, ``values``,
+``gt``, ``gte``, ``lt``, ``lte``. Bounds are times of receipt in ms for the log, and sequences for a
+feed. With ``private``, messages that the owner can read are decrypted, in a thread. A message whose
+signature is not checked yet has ``audited: false``.
 """
 
 import asyncio
@@ -32,8 +30,8 @@ from lichen.words import N_
 Fetch = Callable[[Page], list[Stored]]
 
 
-class _Wish(msgspec.Struct, frozen=True):
-    """The options that all streams share, checked."""
+class _Options(msgspec.Struct, frozen=True):
+    """The parsed options that all streams share."""
 
     limit: int
     reverse: bool
@@ -44,20 +42,20 @@ class _Wish(msgspec.Struct, frozen=True):
     is_private: bool
 
     def encode(self, messages: Log, stored: Stored) -> JsonValue | Encoded:
-        """Return a message in the form asked for."""
+        """Return a message in the requested form."""
         if not self.values:
             return stored.key
         return Encoded(encode_for_program(messages, stored) if self.keys else stored.data)
 
 
-def _wish(options: dict[str, JsonValue]) -> _Wish:
+def _parse_options(options: dict[str, JsonValue]) -> _Options:
     limit = options.get("limit")
-    if limit is not None and (not isinstance(limit, int) or isinstance(limit, bool)):
+    if limit is not None and type(limit) is not int:
         raise ApiError("usage", N_("{name} must be a whole number.", name="limit"))
-    return _Wish(
+    return _Options(
         limit=limit if isinstance(limit, int) and limit >= 0 else EVERYTHING,
-        reverse=bool(options.get("reverse", False)),
-        live=bool(options.get("live", False)),
+        reverse=bool(options.get("reverse")),
+        live=bool(options.get("live")),
         old=bool(options.get("old", True)),
         keys=bool(options.get("keys", True)),
         values=bool(options.get("values", True)),
@@ -72,8 +70,8 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
     views, log = call.service.store.views, call.service.store.log
     is_folded = True
     if author is not None:
-        fetch: Fetch = lambda page: views.by_author(_feed(author), page, kind=kind)  # noqa: E731
-        _feed(author)
+        fetch: Fetch = lambda page: views.by_author(parse_feed_id(author), page, kind=kind)  # noqa: E731
+        parse_feed_id(author)
         is_folded = kind is not None
     elif kind is not None:
         fetch = lambda page: views.by_type(kind, page)  # noqa: E731
@@ -92,7 +90,7 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the messages of one content type: ``{type, ...}`` or the type alone."""
-    first = call.args[0] if call.args else None
+    first = call.arg()
     kind = first if isinstance(first, str) else _text(call.options(), "type")
     if kind is None:
         raise ApiError("usage", N_("{method} takes a type.", method="messagesByType"))
@@ -101,44 +99,47 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def _stream(call: OwnCall, fetch: Fetch, *, is_folded: bool) -> AsyncIterator[Item]:
-    """Send the old part in pages, then what is new as it comes."""
-    wish = _wish(call.options())
+    """Yield the stored messages in pages, then new ones as they arrive."""
+    asked = _parse_options(call.options())
     call.service.store.follow_clock()
     page = _bounds(call)
-    if not wish.old:
+    if not asked.old:
         page = Page(after=call.service.store.log.last_no)
-    page = msgspec.structs.replace(page, newest_first=wish.reverse and not wish.live)
-    left = wish.limit
+    page = msgspec.structs.replace(page, newest_first=asked.reverse and not asked.live)
+    left = asked.limit
     is_caught_up = False
     while left:
         growth = call.service.hub.growth()
         page = msgspec.structs.replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
-        read = partial(_read, call, wish, partial(fetch, page))
+        read = partial(_read, call, asked, partial(fetch, page))
         if is_folded:
-            found = await _from_index(call, wish, page, read)
+            found = await _from_index(call, asked, page, read)
         else:
-            found = await _run(read, is_quick=is_caught_up and not wish.is_private)
+            found = await _run(read, is_quick=is_caught_up and not asked.is_private)
         for stored in found:
-            yield wish.encode(call.service.store.log, stored)
+            yield asked.encode(call.service.store.log, stored)
         left -= len(found)
         is_caught_up = not found
         if found:
             last = found[-1].received_no
             name = "before" if page.newest_first else "after"
             page = msgspec.structs.replace(page, **{name: last})
-        elif wish.live:
+        elif asked.live:
             await growth.wait()
         else:
             return
 
 
-async def _from_index(call: OwnCall, wish: _Wish, page: Page, read: Callable[[], Found]) -> Found:
-    """Wait for the views, and read: some of the newest are shown as soon as these are in.
+async def _from_index(
+    call: OwnCall, asked: _Options, page: Page, read: Callable[[], Found]
+) -> Found:
+    """Wait for the views, and read. A request for the newest few waits only for those.
 
-    Else all has to be in, for whoever goes on after the last number misses what comes before it.
+    Any other waits for the whole index: a reader that continues after its last number would miss
+    earlier messages that are indexed later.
     """
     store = call.service.store
-    if page.newest_first and wish.limit != EVERYTHING:
+    if page.newest_first and asked.limit != EVERYTHING:
         await call.peer.folded()
         return await asyncio.to_thread(read)
     while True:
@@ -149,13 +150,13 @@ async def _from_index(call: OwnCall, wish: _Wish, page: Page, read: Callable[[],
             return found
 
 
-def _read(call: OwnCall, wish: _Wish, fetch: Callable[[], list[Stored]]) -> list[Stored]:
+def _read(call: OwnCall, asked: _Options, fetch: Callable[[], list[Stored]]) -> list[Stored]:
     keyring = call.service.keyring
-    return [open_stored(keyring, each) for each in fetch()] if wish.is_private else fetch()
+    return [open_stored(keyring, each) for each in fetch()] if asked.is_private else fetch()
 
 
 async def _run(read: Callable[[], Found], *, is_quick: bool) -> Found:
-    """Read in a thread; at once where only what was just written is asked for."""
+    """Read in a thread, or directly if only the messages that were just written are wanted."""
     return read() if is_quick else await asyncio.to_thread(read)
 
 
@@ -197,23 +198,27 @@ def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[Item]:
-    wish, feed, log = _wish(call.options()), _feed(call.options().get("id")), call.service.store.log
-    left = wish.limit
-    if not wish.old:
+    asked, feed, log = (
+        _parse_options(call.options()),
+        parse_feed_id(call.options().get("id")),
+        call.service.store.log,
+    )
+    left = asked.limit
+    if not asked.old:
         first = max(first, log.received(feed) + 1)
-    is_reverse = wish.reverse and not wish.live
-    last = min(last, log.received(feed)) if not wish.live else last
+    is_reverse = asked.reverse and not asked.live
+    last = min(last, log.received(feed)) if not asked.live else last
     is_caught_up = False
     while left:
         growth = call.service.hub.growth()
         count = min(left, limits.LOCAL_STREAM_ITEMS)
         start = max(first, last - count + 1) if is_reverse else first
         end = min(last, start + count - 1)
-        read = partial(_read, call, wish, partial(log.run, feed, start, end, EVERYTHING))
-        found = await _run(read, is_quick=is_caught_up and not wish.is_private)
+        read = partial(_read, call, asked, partial(log.run, feed, start, end, EVERYTHING))
+        found = await _run(read, is_quick=is_caught_up and not asked.is_private)
         is_caught_up = not found
         for stored in reversed(found) if is_reverse else found:
-            yield wish.encode(log, stored)
+            yield asked.encode(log, stored)
         left -= len(found)
         if is_reverse:
             last = start - 1
@@ -222,7 +227,7 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
         if first > last:
             return
         if not found:
-            if not wish.live:
+            if not asked.live:
                 return
             await growth.wait()
 
@@ -230,16 +235,16 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
 async def links(call: OwnCall) -> AsyncIterator[Item]:
     """Stream links: ``{dest, source, rel, values, limit, reverse}``; ``dest`` is an id."""
     options = call.options()
-    wish = _wish(options)
+    asked = _parse_options(options)
     target, source, rel = (_text(options, name) for name in ("dest", "source", "rel"))
     if target is None or len(target) == 1:
         raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
     store = call.service.store
-    page = Page(newest_first=wish.reverse)
-    left = wish.limit
-    with_value = bool(options.get("values", False))
+    page = Page(newest_first=asked.reverse)
+    left = asked.limit
+    with_value = bool(options.get("values"))
     while left and (
-        found := await _from_index(call, wish, page, partial(store.views.links_to, target, page))
+        found := await _from_index(call, asked, page, partial(store.views.links_to, target, page))
     ):
         for link in found:
             stored = link.source
@@ -279,11 +284,12 @@ def _number(options: dict[str, JsonValue], name: str) -> float | None:
     return max(-EVERYTHING, min(value, EVERYTHING))
 
 
-def _feed(value: JsonValue) -> FeedId:
-    if not isinstance(value, str) or not is_feed_id(value):
+def parse_feed_id(value: JsonValue) -> FeedId:
+    """Return a value as a feed id. Raises ApiError."""
+    if not is_feed_id(value):
         raise ApiError(
             "usage",
             N_("{id} is not a feed id.", id=repr(value)),
             N_("Expected format: @…=.ed25519"),
         )
-    return FeedId(value)
+    return value

@@ -1,13 +1,17 @@
-"""Tokens with which scripts use the HTTP interface. Only the digest of a token is stored."""
+"""Tokens for the HTTP interface, and the methods that manage them. Only digests are stored."""
 
 import asyncio
 import hashlib
 import secrets
+import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 import msgspec
 
+from lichen.api.call import OwnCall
+from lichen.feed.canonical import JsonValue
+from lichen.node.app import Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.values import to_json
 from lichen.store.errors import NotSaved
@@ -21,13 +25,13 @@ TOKENS_MAX = 50
 NAME_CHARACTERS_MAX = 60
 """The name of a token fits into one line."""
 LIFETIME_S_MAX = 100 * 366 * 86_400
-"""Later dates cannot be shown; a token without an expiry date does the same."""
+"""Later dates cannot be displayed; a token that never expires serves the same purpose."""
 
 READ, READ_PRIVATE, PUBLISH, ADMIN = SCOPES = ("read", "read-private", "publish", "admin")
 
 
 class Token(msgspec.Struct, frozen=True):
-    """What is stored of a token. A scope is one of ``SCOPES``, or ``publish:TYPE``."""
+    """A stored token. A scope is one of ``SCOPES``, or ``publish:TYPE``."""
 
     digest: str
     name: str
@@ -36,13 +40,13 @@ class Token(msgspec.Struct, frozen=True):
     expires_s: float | None = None
 
     def allows(self, scope: str) -> bool:
-        """Tell whether the token has a scope, or one that includes it."""
+        """Return whether the token has a scope, or one that includes it."""
         wider = READ_PRIVATE if scope == READ else scope.partition(":")[0]
         return not {scope, wider, ADMIN}.isdisjoint(self.scopes)
 
     @property
     def publishes(self) -> bool:
-        """Tell whether the token can publish some type of message."""
+        """Return whether the token can publish some type of message."""
         return any(scope.startswith((PUBLISH, ADMIN)) for scope in self.scopes)
 
     def require(self, scope: str) -> None:
@@ -55,7 +59,7 @@ class Token(msgspec.Struct, frozen=True):
             )
 
     def is_expired(self, now_s: float) -> bool:
-        """Tell whether the token has expired."""
+        """Return whether the token has expired."""
         return self.expires_s is not None and now_s >= self.expires_s
 
 
@@ -80,7 +84,7 @@ def find_token(local: Local, secret: str, now_s: float) -> Token | None:
 
 
 def watch_token(local: Local, token: Token) -> Callable[[float], bool]:
-    """Return a test whether a token is valid at a time, cheap enough for each item of a stream."""
+    """Return a predicate for the token's validity at a time, cheap enough to call for each item."""
     seen, is_kept = None, False
 
     def is_valid(now_s: float) -> bool:
@@ -95,7 +99,7 @@ def watch_token(local: Local, token: Token) -> Callable[[float], bool]:
 async def create_token(
     local: Local, name: str, now_s: float, scopes: Iterable[str], lifetime_s: float | None = None
 ) -> tuple[str, Token]:
-    """Make a token, and return its secret with it. Raises ApiError."""
+    """Create a token, and return its secret and the token. Raises ApiError."""
     name, kept = clean_line(name, NAME_CHARACTERS_MAX), all_tokens(local)
     if not name:
         raise ApiError("usage", N_("Enter a name for the token."))
@@ -134,7 +138,7 @@ def _parse_scope(text: str) -> str:
 
 
 def token_named(local: Local, name: str) -> Token:
-    """Return the token that was created with a name. Raises ApiError."""
+    """Return the token with a name. Raises ApiError."""
     name = clean_line(name, NAME_CHARACTERS_MAX)
     for token in all_tokens(local):
         if token.name == name:
@@ -155,3 +159,50 @@ async def _save(local: Local, tokens: list[Token]) -> None:
 
 def _digest(secret: str) -> str:
     return hashlib.sha256(secret.encode("utf-8", "replace")).hexdigest()
+
+
+class _TokenOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    name: str
+    scopes: tuple[str, ...] = ()
+    seconds: float | None = None
+
+
+def _record(token: Token) -> dict[str, JsonValue]:
+    return {
+        "name": token.name,
+        "scopes": [*token.scopes],
+        "createdAt": token.created_s,
+        "expiresAt": token.expires_s,
+        "isExpired": token.is_expired(time.time()),
+    }
+
+
+async def create(call: OwnCall) -> JsonValue:
+    """Create a token for HTTP. Takes ``{name, scopes, seconds}``; ``seconds`` is its lifetime.
+
+    Returns it as ``lichen.tokens`` does, with its secret as ``token``. That is not shown again.
+    """
+    options = call.options_as(_TokenOptions, strict=True)
+    secret, token = await create_token(
+        call.service.store.local, options.name, int(time.time()), options.scopes, options.seconds
+    )
+    return {"token": secret, **_record(token)}
+
+
+async def list_tokens(call: OwnCall) -> JsonValue:
+    """Return ``{name, scopes, createdAt, expiresAt, isExpired}`` of each token, in Unix time."""
+    return [_record(token) for token in all_tokens(call.service.store.local)]
+
+
+async def revoke(call: OwnCall) -> JsonValue:
+    """Revoke the token ``{name}``, and return it as ``lichen.tokens`` does."""
+    token = token_named(call.service.store.local, call.options_as(_TokenOptions, strict=True).name)
+    await revoke_token(call.service.store.local, token.digest)
+    return _record(token)
+
+
+METHODS: dict[str, Method] = {
+    "lichen.createToken": answer(create),
+    "lichen.tokens": answer(list_tokens, reads="always"),
+    "lichen.revokeToken": answer(revoke),
+}

@@ -20,7 +20,7 @@ from lichen.node.logs import log
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.api.maintenance_client import Keeper
+    from lichen.api.maintenance_client import MaintenanceClient
     from lichen.node.home import Home, Settings
 
 
@@ -108,7 +108,7 @@ class Session:
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
         """Connect to the peer, or open its data directory."""
-        from lichen.api.readonly_client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
 
         async with connect(self.home, self.settings) as client:
             if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
@@ -120,12 +120,12 @@ class Session:
         async with self.client() as client:
             return await client.call(method, *args)
 
-    def keeper(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
+    def keeper(self, *, heals: bool = False) -> AbstractAsyncContextManager["MaintenanceClient"]:
         """Connect to the peer, or keep its data directory without opening it as a peer does."""
-        from lichen.api.maintenance_client import open_keeper  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.maintenance_client import open_maintenance  # noqa: PLC0415 (slow, and not for --help)
 
         log_to_stderr("warning")
-        return open_keeper(self.home, self.settings, heals=heals)
+        return open_maintenance(self.home, self.settings, heals=heals)
 
 
 @asynccontextmanager

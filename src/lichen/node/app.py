@@ -93,6 +93,8 @@ class Method(msgspec.Struct, frozen=True):
     reads: Reads = "never"
     request: type | None = None
     """The class of its request, if it is typed."""
+    doc: str | None = None
+    """The docstring of its handler, which describes an untyped method in the reference."""
 
     def only_reads(self, args: Sequence[JsonValue]) -> bool:
         """Tell whether a call changes nothing."""
@@ -122,7 +124,7 @@ def answer(
                 await writes.done(with_desk=answered is None)
         yield answered
 
-    return Method("async", run, reads)
+    return Method("async", run, reads, doc=handler.__doc__)
 
 
 def source(
@@ -142,7 +144,7 @@ def source(
             if isinstance(items, AsyncGenerator):
                 await items.aclose()
 
-    return Method(kind, run, reads)
+    return Method(kind, run, reads, doc=handler.__doc__)
 
 
 def duplex(handler: Callable[[AnyCall], AsyncIterator[Item]]) -> Method:
@@ -158,7 +160,7 @@ def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
         async for item in _nothing():
             yield item
 
-    return Method("sink", run)
+    return Method("sink", run, doc=handler.__doc__)
 
 
 def views_of(apps: "Sequence[App]") -> list[View]:

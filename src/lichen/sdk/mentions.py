@@ -1,27 +1,35 @@
-"""Who is meant by the names in a text, as a method or a form is told it, and its refusals."""
+"""Turns ``@Name`` and attached files in a text into links and ``mentions``."""
 
+import asyncio
 from collections.abc import Collection, Mapping
 
+import msgspec
 import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
+from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
-from lichen.people.mentioning import Choices, Named, Resolved, name_key
+from lichen.node.peer import Peer
+from lichen.people.mentioning import Choices, Named, Resolved, linked_in, name_key, resolve
+from lichen.text.pieces import readable_pieces, split_text
 from lichen.words import N_, Phrase
 
-WHO = "who "
-"""How the field of a form begins that says who is meant by a name; the name follows."""
+Options = Mapping[str, JsonValue]
+"""The members of a request, or the fields of a form."""
+
+CHOICE_PREFIX = "who "
+"""The prefix of a form field that says who is meant by a name; the name follows."""
 NOBODY = "nobody"
-"""The value of such a field where nobody is meant; an empty one chooses nothing."""
+"""The value of such a field if nobody is meant. An empty value leaves the choice open."""
 
 
-class SeveralFit(ApiError):  # noqa: N818 (it says what is the matter)
-    """Nothing was said, for a name in it fits several people.
+class AmbiguousNamesError(ApiError):
+    """Nothing was published, because a name in the text matches several people.
 
-    The details that a program gets hold ``people``, as a dry run gives them. ``hint`` tells how to
-    say who is meant.
+    A program finds the candidates in the error's ``people``, as in a dry run. ``hint`` says how to
+    choose one.
     """
 
     def __init__(self, open_names: Collection[Named], hint: Phrase | None = None) -> None:
@@ -35,13 +43,13 @@ class SeveralFit(ApiError):  # noqa: N818 (it says what is the matter)
 
     @property
     def details(self) -> bytes:
-        """Return the phrases and who fits as JSON text."""
-        said = orjson.loads(super().details)
-        return orjson.dumps({**said, "people": [each.to_json() for each in self.open_names]})
+        """Return the phrases and the candidates as JSON text."""
+        phrases = orjson.loads(super().details)
+        return orjson.dumps({**phrases, "people": [each.to_json() for each in self.open_names]})
 
 
 def parse_choices(given: JsonValue) -> dict[str, FeedId | None]:
-    """Read the option that says who is meant: a name to an id, or to null. Raises ``ApiError``."""
+    """Parse a request's map from each written name to a feed id or null. Raises ApiError."""
     choices: dict[str, FeedId | None] = {}
     for name, feed in given.items() if isinstance(given, dict) else ():
         if feed is not None and not is_feed_id(feed):
@@ -58,23 +66,23 @@ def parse_choices(given: JsonValue) -> dict[str, FeedId | None]:
 
 
 def choices_in(form: Mapping[str, str]) -> dict[str, FeedId | None]:
-    """Return who is meant by the names for which a form says it."""
+    """Return who is meant by each name, as chosen in a submitted form."""
     return {
-        field.removeprefix(WHO): FeedId(value) if is_feed_id(value) else None
+        field.removeprefix(CHOICE_PREFIX): FeedId(value) if is_feed_id(value) else None
         for field, value in form.items()
-        if field.startswith(WHO) and (value == NOBODY or is_feed_id(value))
+        if field.startswith(CHOICE_PREFIX) and (value == NOBODY or is_feed_id(value))
     }
 
 
 def describe_names(said: Resolved) -> dict[str, JsonValue]:
-    """Return what a dry run says of the names in a private text; nothing if there is none."""
+    """Return ``named`` and ``unknown`` for a dry run of a private text; {} if it has no names."""
     if not (said.named or said.unknown):
         return {}
     return {"named": [each.to_json() for each in said.named], "unknown": list(said.unknown)}
 
 
 def check_choices(choices: Choices, resolved: Resolved) -> None:
-    """Refuse a choice for a name that is not in the text: it is mistyped. Raises ``ApiError``."""
+    """Raise ApiError if a choice is for a name that is not in the text, such as a mistyped one."""
     written = {name_key(each.name) for each in resolved.named}
     for name in choices:
         if name_key(name) not in written:
@@ -83,3 +91,53 @@ def check_choices(choices: Choices, resolved: Resolved) -> None:
                 N_("The text does not contain @{name}.", name=name.removeprefix("@")),
                 N_("Write the name as in the text, without the @."),
             )
+
+
+class LinkedText(msgspec.Struct, frozen=True):
+    """A text with its names turned into links (``said.text``), and its message's ``mentions``."""
+
+    said: Resolved
+    mentions: list[JsonValue]
+
+    def describe(self) -> dict[str, JsonValue]:
+        """Return the members ``people`` and ``unknown`` for the result of a dry run."""
+        people: list[JsonValue] = [each.to_json() for each in self.said.named]
+        return {"people": people, "unknown": list(self.said.unknown)}
+
+    def share(self, peer: Peer) -> None:
+        """Have peers fetch the attached files. Call it after publishing the text."""
+        for piece in readable_pieces(self.said.text):
+            share_files(peer.blobs, piece)
+
+
+async def link_text(peer: Peer, text: str, options: Options) -> LinkedText:
+    """Link the names in a public text of any length, with the options ``people`` and ``dryRun``.
+
+    Raises ``AmbiguousNamesError`` if a name matches several people, except in a dry run.
+    """
+    choices = parse_choices(options.get("people"))
+    said = await resolve_names(peer, text, choices)
+    check_choices(choices, said)
+    if said.open_names and not options.get("dryRun"):
+        raise AmbiguousNamesError(said.open_names)
+    return LinkedText(said, await asyncio.to_thread(_mentions, peer, said.text))
+
+
+async def resolve_names(peer: Peer, text: str, choices: Choices) -> Resolved:
+    """Return a text with a link for each name that is unambiguous or in ``choices``."""
+    await peer.folded()
+    pieces = await asyncio.to_thread(
+        lambda: [resolve(peer, peer.id, piece, choices) for piece in split_text(text)]
+    )
+    return Resolved(
+        "".join(piece.text for piece in pieces),
+        tuple({name_key(each.name): each for piece in pieces for each in piece.named}.values()),
+        tuple(dict.fromkeys(name for piece in pieces for name in piece.unknown)),
+    )
+
+
+def _mentions(peer: Peer, text: str) -> list[JsonValue]:
+    pieces = list(readable_pieces(text))
+    found = [each for piece in pieces for each in linked_in(piece)]
+    found += [each for piece in pieces for each in file_mentions(peer.blobs, piece)]
+    return list({str(each): each for each in found}.values())

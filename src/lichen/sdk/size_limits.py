@@ -1,4 +1,4 @@
-"""Whether a content fits into a message, told before anybody is told that it does."""
+"""Checks that a content fits into a message, for use before a preview or dry run succeeds."""
 
 from collections.abc import Callable
 
@@ -11,11 +11,11 @@ from lichen.node.peer import Peer
 from lichen.words import N_, N_many, Phrase
 
 WARNING_CHARACTERS_MAX = 200
-"""Characters of a content warning: pages show no more."""
+"""The longest content warning; pages show no more."""
 
 
 def parse_warning(given: JsonValue) -> str:
-    """Return a content warning as one line; empty for none. Raises ApiError."""
+    """Return a content warning as one line, or "" for null. Raises ApiError if it is too long."""
     if given is None:
         return ""
     if isinstance(given, str) and len(line := " ".join(given.split())) <= WARNING_CHARACTERS_MAX:
@@ -28,8 +28,8 @@ def parse_warning(given: JsonValue) -> str:
     )
 
 
-def check_sealed(peer: Peer, seal: Callable[[], bytes]) -> None:
-    """Refuse what cannot be sealed, or is too long then. Raises ApiError.
+def check_encrypted_size(peer: Peer, seal: Callable[[], bytes]) -> None:
+    """Raise ApiError if a content cannot be encrypted, or would then be too long.
 
     ``seal`` returns the JSON text of the content as it would be published, or raises
     ``ContentError``.
@@ -43,7 +43,7 @@ def check_sealed(peer: Peer, seal: Callable[[], bytes]) -> None:
         ) from error
     excess = draft_units(sealed, peer.log.received(peer.id) + 1) - TEXT_UNITS_MAX
     if excess > 0:
-        # Four characters of a sealed text hold three bytes.
+        # Four characters of base64 hold three bytes.
         raise ApiError(
             "invalid",
             N_many(

@@ -15,7 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.app import App, Kind
 from lichen.node.logs import log
-from lichen.sdk.posts.entries import Entry
+from lichen.sdk.entries import Entry
 from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 200

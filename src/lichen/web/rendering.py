@@ -25,7 +25,7 @@ from lichen.node.attachments.files import undescribed
 from lichen.node.page import Shown
 from lichen.node.paths import segment_of
 from lichen.people.faces import Face
-from lichen.sdk.posts.entries import read_entry
+from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets

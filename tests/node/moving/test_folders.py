@@ -16,7 +16,7 @@ import pytest
 from commanding import run_command
 
 from lichen.api.client import OfflineClient
-from lichen.api.ssb_server.folder import refuse_other_server, serving
+from lichen.api.ssb_server.folder import refuse_other_server, serve_folder
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import BlobId, FeedState
@@ -348,9 +348,13 @@ def test_a_new_folder_gets_all_that_programs_need_and_only_one_server(
 
     async def scene() -> None:
         how = {"listens": False, "ssb_folder": str(folder)}
-        async with open_peer(**how) as first, open_peer("second", **how) as second, serving(first):
+        async with (
+            open_peer(**how) as first,
+            open_peer("second", **how) as second,
+            serve_folder(first),
+        ):
             with pytest.raises(ApiError, match="Another server"):
-                await serving(second).__aenter__()
+                await serve_folder(second).__aenter__()
             assert read_config(folder).listening == {
                 "host": "127.0.0.1",
                 "port": first.listeners.port,

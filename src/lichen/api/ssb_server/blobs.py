@@ -18,16 +18,15 @@ from lichen.node.net.blobs import ADDED
 from lichen.words import N_
 
 ADDED_BYTES_MAX = 1 << 30
-"""Far more than peers pass on. A JavaScript program does not hear that a sink failed, so it would
-lose a file that is refused."""
+"""Far more than peers forward: JavaScript ignores a failed sink, and would lose a refused file."""
 WRITE_BYTES = 1 << 18
-"""Collected for one write: git-ssb sends pieces of a few bytes."""
+"""Buffered for one write, because git-ssb sends pieces of a few bytes."""
 ARRIVALS_MAX = 10_000
-"""New blobs that wait for a program to read of them; the oldest are dropped."""
+"""New blobs queued for a slow reader; the oldest are dropped."""
 
 
 async def add(call: OwnCall) -> None:
-    """Store a stream of bytes, which must have the id if one is given. Nothing is pushed."""
+    """Store a stream of bytes, and check it against the id if one is given. Nothing is pushed."""
     expected = one_id(call) if arguments(call, "id")[0] else None
     draft, waiting = call.service.store.blobs.begin(ADDED_BYTES_MAX), bytearray()
     # One thread, so that a cancelled call does not close the file in the middle of a write.
@@ -72,16 +71,16 @@ async def ls(call: OwnCall) -> AsyncIterator[Item]:
     options, shell = call.options(), call.service.shell
     is_long, has_old = any(map(options.get, ("meta", "size", "long"))), is_on(options.get("old"))
     arrived: deque[Item] = deque(maxlen=ARRIVALS_MAX)
-    has_come = asyncio.Event()
+    has_arrived = asyncio.Event()
 
     def describe(blob: BlobId, size: int, at_s: float) -> Item:
         return {"id": blob, "size": size, "ts": int(at_s * 1000)} if is_long else blob
 
-    def hear(event: events.BlobStored) -> None:
+    def on_stored(event: events.BlobStored) -> None:
         arrived.append(describe(event.blob, event.size, time.time()))
-        has_come.set()
+        has_arrived.set()
 
-    shell.blob_listeners.append(hear)
+    shell.blob_listeners.append(on_stored)
     try:
         if has_old:
             for blob, found in (await asyncio.to_thread(shell.store.blobs.arrivals)).items():
@@ -90,12 +89,12 @@ async def ls(call: OwnCall) -> AsyncIterator[Item]:
                 return
             if is_on(options.get("sync")):
                 yield {"sync": True}
-        while await has_come.wait():
-            has_come.clear()
+        while await has_arrived.wait():
+            has_arrived.clear()
             while arrived:
                 yield arrived.popleft()
     finally:
-        shell.blob_listeners.remove(hear)
+        shell.blob_listeners.remove(on_stored)
 
 
 def changes(call: OwnCall) -> AsyncIterator[Item]:
@@ -104,7 +103,7 @@ def changes(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def create_wants(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream what peers are asked for: blob to the negative hops of whoever wants it."""
+    """Stream the wanted blobs, each with the negative hops of whoever wants it."""
     changed = changes_of(call, call.service.shell.core.blob_wants, 0)
     yield {str(blob): hops for blob, hops in (await anext(changed)).items()}
     async for wants in changed:

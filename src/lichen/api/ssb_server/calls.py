@@ -1,4 +1,4 @@
-"""What the methods share: reading arguments, and following a table as it changes."""
+"""Argument parsing and change polling for the methods of ssb-server."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -19,39 +19,39 @@ Value = TypeVar("Value")
 
 UNDEFINED = False
 """What a program receives when a method of ssb-server returns nothing."""
-CALM_S = GRAPH_DEBOUNCE_S + 0.05
-"""From a new message to the next look at a table: hops are up to date by then."""
-LOOK_S_MAX = 0.8
-"""How long a new message is waited for: settings and connections change tables without one."""
+SETTLE_S = GRAPH_DEBOUNCE_S + 0.05
+"""The delay between a new message and the next poll, by which hops are up to date."""
+POLL_S_MAX = 0.8
+"""The longest wait for a new message: settings and connections change tables without one."""
 
 
 def arguments(call: OwnCall, *names: str) -> list[JsonValue]:
-    """Return arguments that are given in this order, or by these names in an object."""
+    """Return the named arguments, given either in this order or as members of an object."""
     if call.options():
         return [call.options().get(name) for name in names]
-    return [call.args[at] if at < len(call.args) else None for at in range(len(names))]
+    return [call.arg(at) for at in range(len(names))]
 
 
 def parse_feed(value: JsonValue) -> FeedId:
     """Return a feed id. Raises ApiError."""
     feed = clean_pasted(value) if isinstance(value, str) else value
     if not is_feed_id(feed):
-        fault = ApiError("usage", N_("{id} is not a feed id.", id=repr(value)))
-        raise ServerError(fault, "TypeError")
+        error = ApiError("usage", N_("{id} is not a feed id.", id=repr(value)))
+        raise ServerError(error, "TypeError")
     return feed
 
 
 def parse_count(name: str, value: JsonValue, default: int) -> int:
-    """Return a whole number that is not negative. Raises ApiError."""
+    """Return a non-negative integer, or ``default`` for null. Raises ApiError."""
     if value is None:
         return default
-    if not isinstance(value, int) or isinstance(value, bool) or value < 0:
+    if type(value) is not int or value < 0:
         raise ApiError("usage", N_("{name} must be a whole number.", name=name))
     return value
 
 
 def is_on(value: JsonValue) -> bool:
-    """Read a switch that is on by default. The command line of ssb-server sends it as text."""
+    """Parse a flag that is on by default. The command line of ssb-server sends it as text."""
     return value not in (False, "false")
 
 
@@ -60,16 +60,16 @@ async def changes_of(
 ) -> AsyncIterator[dict[Key, Value]]:
     """Yield a table, and then the entries that have changed; removed ones have the value ``gone``.
 
-    Only the last table is kept, so a program that does not read costs no more memory.
+    Only the last table is retained, so a program that does not read uses no extra memory.
     """
     growth, before = call.service.hub.growth(), dict(read())
     yield before
     while True:
         with suppress(TimeoutError):
-            async with asyncio.timeout(LOOK_S_MAX):
+            async with asyncio.timeout(POLL_S_MAX):
                 await growth.wait()
         growth = call.service.hub.growth()
-        await asyncio.sleep(CALM_S)
+        await asyncio.sleep(SETTLE_S)
         now = dict(read())
         if now != before:
             changed = {key: value for key, value in now.items() if before.get(key) != value}

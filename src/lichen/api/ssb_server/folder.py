@@ -9,7 +9,7 @@ import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO
+from typing import BinaryIO
 
 from lichen.api.client import OfflineClient
 from lichen.node.errors import cannot_write
@@ -17,15 +17,13 @@ from lichen.node.home import Home, write_secret
 from lichen.node.logs import log
 from lichen.node.migration.config import encode_config
 from lichen.node.migration.folder import CONFIG_FILE, in_use, without_server
+from lichen.node.service import Service
 from lichen.store.binding import read_binding
 from lichen.store.disk import make_folder, new_file
 
-if TYPE_CHECKING:
-    from lichen.node.service import Service
-
 MANIFEST_FILE, SOCKET_FILE = "manifest.json", "socket"
 ANSWER_S_MAX = 1.0
-"""A socket of this machine accepts or refuses at once."""
+"""A local socket accepts or refuses a connection at once."""
 
 
 def refuse_other_server(folder: Path) -> None:
@@ -37,7 +35,7 @@ def refuse_other_server(folder: Path) -> None:
 
 
 @asynccontextmanager
-async def serving(service: "Service") -> AsyncIterator[None]:
+async def serve_folder(service: Service) -> AsyncIterator[None]:
     """Listen as the server of ``settings.ssb_folder``. Without one, only add the manifest."""
     manifest = json.dumps(await OfflineClient(service).call("manifest"), indent=2).encode()
     served, home = service.settings.ssb_folder, service.home
@@ -60,8 +58,8 @@ async def serving(service: "Service") -> AsyncIterator[None]:
         yield
 
 
-def _lock_secret(service: "Service", folder: Path) -> BinaryIO:
-    """Return the secret file, locked against a Lichen with another data directory."""
+def _lock_secret(service: Service, folder: Path) -> BinaryIO:
+    """Return the secret file, locked against a peer with another data directory."""
     home = Home(folder)
     try:
         make_folder(folder)
@@ -76,13 +74,13 @@ def _lock_secret(service: "Service", folder: Path) -> BinaryIO:
         secret.close()
         raise in_use(folder) from error
     except OSError:
-        pass  # the disk has no locks
+        pass  # the file system has no locks
     return secret
 
 
 @contextmanager
 def _if_possible(path: Path) -> Iterator[Path]:
-    """Let a peer start also on a disk that is full or has no links."""
+    """Log a failed write and continue, so that a peer starts on a full disk or without symlinks."""
     try:
         yield path
     except OSError as error:

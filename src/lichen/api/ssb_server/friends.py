@@ -2,30 +2,27 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
-from typing import TYPE_CHECKING
 
 from lichen.api.call import OwnCall
-from lichen.api.ssb_server.calls import CALM_S, changes_of, is_on, parse_count, parse_feed
+from lichen.api.ssb_server.calls import SETTLE_S, changes_of, is_on, parse_count, parse_feed
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import Contact
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW, FollowGraph
 from lichen.node.app import Item
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
+from lichen.node.service import Service
 
 _LEGACY: dict[int | None, bool] = {FOLLOW: True, BLOCK: False}
 
 Edges = dict[str, JsonValue]
 
 
-def _edges(service: "Service", source: FeedId) -> Edges:
+def _edges(service: Service, source: FeedId) -> Edges:
     edges = service.shell.core.graph.edges(source)
     return {target: _LEGACY.get(value) for target, value in edges.items()}
 
 
-def _graph(service: "Service", sources: Iterable[FeedId]) -> dict[str, Edges]:
+def _graph(service: Service, sources: Iterable[FeedId]) -> dict[str, Edges]:
     return {source: edges for source in sources if (edges := _edges(service, source))}
 
 
@@ -40,8 +37,8 @@ async def get(call: OwnCall) -> JsonValue:
         return edges.get(dest) if dest and edges else edges
     feeds = service.store.log.clock()
     if dest:
-        said = {feed: service.shell.core.graph.value(feed, dest) for feed in feeds}
-        return {feed: _LEGACY.get(value) for feed, value in said.items() if value is not None}
+        values = {feed: service.shell.core.graph.value(feed, dest) for feed in feeds}
+        return {feed: _LEGACY.get(value) for feed, value in values.items() if value is not None}
     return {**await asyncio.to_thread(_graph, service, feeds)}
 
 
@@ -51,11 +48,11 @@ async def stream(call: OwnCall) -> AsyncIterator[Item]:
     growth, clock = service.hub.growth(), service.store.log.clock()
     known = await asyncio.to_thread(_graph, service, clock)
     yield {**known}
-    # The log is ahead of the graph for a moment, so a feed is read in two rounds after it grew.
+    # The graph briefly lags behind the log, so a feed that grew is read in two rounds.
     recent = set(clock)
     while True:
         await growth.wait()
-        await asyncio.sleep(CALM_S)
+        await asyncio.sleep(SETTLE_S)
         growth, before, clock = service.hub.growth(), clock, service.store.log.clock()
         grown = {feed for feed, _ in clock.items() - before.items()}
         for source, edges in (await asyncio.to_thread(_graph, service, grown | recent)).items():
@@ -67,7 +64,7 @@ async def stream(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def hops(call: OwnCall) -> JsonValue:
-    """Return feed to hops, from ``start`` up to ``max``; negative: blocked or no longer followed.
+    """Return the hops from ``start`` to each feed, up to ``max``; negative: blocked or unfollowed.
 
     With ``reverse`` the edges are followed backwards: to followers, and to theirs.
     """
@@ -83,7 +80,7 @@ async def hops(call: OwnCall) -> JsonValue:
 
 
 def _distances(
-    service: "Service", start: FeedId, hops_max: int, is_reverse: bool
+    service: Service, start: FeedId, hops_max: int, is_reverse: bool
 ) -> dict[FeedId, float]:
     graph = FollowGraph()  # a copy: the event loop changes the original meanwhile
     for feed in service.store.log.clock():
@@ -105,7 +102,7 @@ async def _hop_changes(call: OwnCall) -> AsyncIterator[tuple[bool, dict[FeedId, 
 
 
 async def hop_stream(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream feed to hops; with ``live`` also the feeds whose hops change."""
+    """Stream ``{FEED: hops}``; with ``live`` also the feeds whose hops change."""
     async for _, changed in _hop_changes(call):
         yield {str(feed): far for feed, far in changed.items()}
 

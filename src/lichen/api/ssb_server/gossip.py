@@ -4,10 +4,9 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 from contextlib import aclosing, suppress
-from typing import TYPE_CHECKING
 
-from lichen.api import people
 from lichen.api.call import OwnCall
+from lichen.api.connections import with_dates
 from lichen.api.ssb_server.calls import UNDEFINED, arguments
 from lichen.feed.addresses import AddressError, encode_address, make_net_address, parse_net_address
 from lichen.feed.canonical import JsonValue
@@ -18,13 +17,11 @@ from lichen.node.app import Item
 from lichen.node.errors import ApiError
 from lichen.node.net.connect import id_is_no_address, parse_peer_address, reach, require_running
 from lichen.node.net.lan import LISTEN, OFF
+from lichen.node.service import Service
 from lichen.words import N_
 
-if TYPE_CHECKING:
-    from lichen.node.service import Service
-
 PING_S = 300.0
-"""After answering a ping, this side sends the next one so much later, as pull-ping does."""
+"""The delay between answering a ping and sending the next, as in pull-ping."""
 
 _SOURCES = {events.FROM_ADDRESS: "manual", events.FROM_LAN: "local", events.FROM_INVITE: "seed"}
 _CHANGES = {
@@ -35,7 +32,7 @@ _CHANGES = {
     "address-added": "discover",
     "address-removed": "remove",
 }
-"""The types of ``gossip.changes``, by the topics of notices."""
+"""The event type of ``gossip.changes`` for each notice topic."""
 
 Entry = dict[str, JsonValue]
 
@@ -50,8 +47,8 @@ def _entry(peer: FeedId, address: str, source: str, failures: int = 0) -> Entry:
     return entry | {"announcers": 1, "duration": None}
 
 
-def known_peers(service: "Service") -> dict[FeedId, Entry]:
-    """Describe the peers that are saved, nearby or dialled."""
+def known_peers(service: Service) -> dict[FeedId, Entry]:
+    """Return the entries of the peers that are saved, nearby or dialled."""
     state = service.shell.core.snapshot()
     found = {each.peer: _entry(each.peer, each.address, events.FROM_LAN) for each in state.staged}
     for saved in service.store.local.addresses():
@@ -60,23 +57,23 @@ def known_peers(service: "Service") -> dict[FeedId, Entry]:
         entry = found.setdefault(each.peer, _entry(each.peer, each.address, each.source))
         if each.is_dialling:
             entry["state"] = "connecting"
-    for link in people.with_dates(state.peers):
+    for link in with_dates(state.peers):
         if link.is_client:
             found[link.peer] = _entry(link.peer, link.address, link.source)
-        if link.peer in found:  # a peer that only called us has no address
+        if link.peer in found:  # an inbound connection has no address
             at_ms = round(link.since_s * 1000)
             found[link.peer].update(state="connected", stateChange=at_ms, client=link.is_client)
     return found
 
 
-def _all_peers(service: "Service") -> dict[FeedId, Entry]:
+def _all_peers(service: Service) -> dict[FeedId, Entry]:
     offered = service.candidates.offered.items()
     pubs = {peer: _entry(peer, address, events.FROM_PUB) for address, peer in offered}
     return pubs | known_peers(service)
 
 
 def _address(call: OwnCall) -> events.Address:
-    """Read an address: as text, ``{address}`` or ``{host, port, key}``."""
+    """Parse an address given as text, ``{address}`` or ``{host, port, key}``."""
     text, host, port, key = arguments(call, "address", "host", "port", "key")
     with suppress(AddressError):
         text = text or encode_address(make_net_address(host, port, key))
@@ -103,7 +100,7 @@ async def get(call: OwnCall) -> JsonValue:
 
 
 async def add(call: OwnCall) -> JsonValue:
-    """Save an address and begin to dial it; return the peer."""
+    """Save an address and start dialling it; return the peer."""
     service, address = call.service, _address(call)
     if address.peer == call.peer.id:
         return UNDEFINED
@@ -116,7 +113,7 @@ async def add(call: OwnCall) -> JsonValue:
     return _entry(address.peer, address.address, address.source)
 
 
-def _is_saved(service: "Service", address: events.Address) -> bool:
+def _is_saved(service: Service, address: events.Address) -> bool:
     return any(each.address == address.address for each in service.store.local.addresses())
 
 
@@ -141,7 +138,7 @@ async def connect(call: OwnCall) -> JsonValue:
         raise id_is_no_address(peer)
     elif entry.get("state") != "connected":
         address = str(entry["address"])
-        if entry["source"] == events.FROM_PUB:  # a stranger wrote it
+        if entry["source"] == events.FROM_PUB:  # announced by a stranger
             await service.http_client.require_public(address)
         await reach(service.context, events.Address(address, peer))
     return {"id": peer}
@@ -191,7 +188,7 @@ async def _switch(call: OwnCall, *, is_on: bool) -> JsonValue:
     if kind == "global":
         service.candidates.set_pubs(is_on)
     elif kind == "local":
-        if not is_on or service.lan.mode == OFF:  # announcing is for the person to allow
+        if not is_on or service.lan.mode == OFF:  # only the user may turn announcing on
             await service.set_lan(LISTEN if is_on else OFF)
     elif not is_on or kind not in ("friends", "seed"):  # these two are always on
         raise ApiError("usage", N_("kind must be one of: {names}.", names="global, local"))
@@ -202,15 +199,15 @@ async def ping(call: OwnCall) -> AsyncIterator[Item]:
     """Exchange the time with a program, in turns. Programs use it to keep a connection open."""
     is_our_turn = False
     while True:
-        heard = asyncio.ensure_future(anext(call.items, None))
+        received = asyncio.ensure_future(anext(call.items, None))
         try:
-            is_asked, _ = await asyncio.wait([heard], timeout=PING_S if is_our_turn else None)
+            is_asked, _ = await asyncio.wait([received], timeout=PING_S if is_our_turn else None)
             if not is_asked:
                 yield _now_ms()
-            if await heard is None:
+            if await received is None:
                 return
         finally:
-            heard.cancel()
+            received.cancel()
         is_our_turn = bool(is_asked)
         if is_asked:
             yield _now_ms()

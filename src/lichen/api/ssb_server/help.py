@@ -1,4 +1,4 @@
-"""Descriptions of methods in the form of muxrpc-usage, which command lines show as their help."""
+"""Help texts in the format of muxrpc-usage, which command lines display."""
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
@@ -49,7 +49,7 @@ OPTIONS = {
     "type:message": ("string", "the type of the content"),
     "values": ("boolean", "include the values of messages"),
 }
-"""Type and description. What follows a colon tells options with the same name apart."""
+"""Type and description. A suffix after a colon distinguishes options with the same name."""
 
 _STREAM = "live old reverse limit"
 _RANGE = f"{_STREAM} gt gte lt lte keys values private"

@@ -1,8 +1,7 @@
-"""The methods of ssb-invite. A code is kept with the friend links, and is listed with them."""
+"""The methods of ssb-invite. Codes are stored and listed with the friend links."""
 
 import os
 from base64 import b64encode
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -16,12 +15,10 @@ from lichen.node.errors import ApiError
 from lichen.node.invites import join, rendezvous
 from lichen.node.net.connect import require_running
 from lichen.node.net.runs import encode_key_value
+from lichen.node.service import Service
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 
 async def create(call: OwnCall) -> JsonValue:
@@ -41,8 +38,8 @@ async def create(call: OwnCall) -> JsonValue:
     return code
 
 
-def _place(service: "Service", external: JsonValue, transport: str) -> NetAddress:
-    """Return the own address that most people can reach, with this transport if there is one."""
+def _place(service: Service, external: JsonValue, transport: str) -> NetAddress:
+    """Return the most widely reachable own address, preferring this transport."""
     scopes = ("public", "local", "device")
     found = [parse_net_address(each) for scope in scopes for each in addresses_in(service, scope)]
     if not found or (service.route.proxy and not external):  # it would reveal what a proxy hides

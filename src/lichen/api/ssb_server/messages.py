@@ -1,13 +1,12 @@
-"""The methods of ssb-db about feeds: where they stand, adding signed messages, deleting.
+"""The methods of ssb-db for feeds: their state, adding signed messages, and deleting.
 
-The own feed is never changed here. A message that was signed elsewhere could take the place of one
-that is being published, and the feed would be forked.
+These never change the own feed: a message signed elsewhere could take the sequence of one that is
+being published, and fork the feed.
 """
 
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING
 
 from lichen.api.call import OwnCall
 from lichen.api.methods import find_message
@@ -18,16 +17,14 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.runs import encode_key_value
+from lichen.node.service import Service
 from lichen.node.values import finish
 from lichen.store.ingest import IngestResult
 from lichen.store.log import Log, Stored
 from lichen.words import N_, phrase_of
 
-if TYPE_CHECKING:
-    from lichen.node.service import Service
-
-UNDECIDED_MAX = 500
-"""Messages of one write stream that wait for the writer, which stores them together."""
+PENDING_MAX = 500
+"""Messages of one write stream that may be queued for the writer, which stores them in batches."""
 RUN_BYTES = 1 << 20
 """How much of a feed is read at once."""
 
@@ -59,8 +56,8 @@ async def latest_sequence(call: OwnCall) -> JsonValue:
     feed = _feed(call)
     if sequence := call.service.store.log.received(feed):
         return sequence
-    fault = ApiError("not-found", N_("No message of {id} is available here.", id=feed))
-    raise ServerError(fault, "Error", f"not found:{feed}")
+    error = ApiError("not-found", N_("No message of {id} is available here.", id=feed))
+    raise ServerError(error, "Error", f"not found:{feed}")
 
 
 async def get_vector_clock(call: OwnCall) -> JsonValue:
@@ -85,7 +82,7 @@ async def add(call: OwnCall) -> Item:
     if isinstance(raw, Rejected):
         raise _invalid(raw.reason, "UsageError")
     _refuse_own(service, raw.author)
-    # A program that signs twice for one place gets an error, and its feed is not marked as forked.
+    # A program that signs one sequence twice gets an error; its feed is not marked as forked.
     async with service.lock("add"):
         if raw.sequence <= log.received(raw.author):
             raise _invalid(Reason.SEQUENCE_GAP)
@@ -97,9 +94,9 @@ async def add(call: OwnCall) -> Item:
 
 
 async def create_write_stream(call: OwnCall) -> None:
-    """Store a stream of signed messages. As in ssb-db, invalid and known ones are left out."""
+    """Store a stream of signed messages. As in ssb-db, invalid and known ones are skipped."""
     service, has_own = call.service, False
-    undecided: deque[asyncio.Task[IngestResult]] = deque()
+    pending: deque[asyncio.Task[IngestResult]] = deque()
     try:
         async for item in call.items:
             raw = _parse(service, item)
@@ -108,22 +105,22 @@ async def create_write_stream(call: OwnCall) -> None:
             if raw.author == service.keyring.id:
                 has_own = True
                 continue
-            undecided.append(asyncio.create_task(_ingest(service, raw)))
-            if len(undecided) > UNDECIDED_MAX:
-                await asyncio.shield(undecided.popleft())
+            pending.append(asyncio.create_task(_ingest(service, raw)))
+            if len(pending) > PENDING_MAX:
+                await asyncio.shield(pending.popleft())
     finally:
-        await asyncio.shield(asyncio.gather(*undecided))
+        await asyncio.shield(asyncio.gather(*pending))
     if has_own:
         _refuse_own(service, service.keyring.id)
 
 
-def _parse(service: "Service", item: Item) -> RawMessage | Rejected:
+def _parse(service: Service, item: Item) -> RawMessage | Rejected:
     if not isinstance(item, dict):
         return Rejected(Reason.NOT_OBJECT)
     return service.format.parse(encode_compact(item).encode("utf-8", "replace"))
 
 
-async def _ingest(service: "Service", raw: RawMessage) -> IngestResult:
+async def _ingest(service: Service, raw: RawMessage) -> IngestResult:
     result = await asyncio.wrap_future(service.store.ingest([raw]))
     service.shell.ingested(result, None)
     return result
@@ -134,7 +131,7 @@ def _invalid(reason: Reason, name: str = "Error") -> ApiError:
     return ServerError(ApiError("invalid", words), name)
 
 
-def _refuse_own(service: "Service", feed: FeedId) -> None:
+def _refuse_own(service: Service, feed: FeedId) -> None:
     if feed == service.keyring.id:
         raise ApiError("refused", N_("Only publish and lichen import can change your own feed."))
 
@@ -162,7 +159,7 @@ def _keys(log: Log, feed: FeedId) -> list[JsonValue]:
 
 
 async def rebuild(call: OwnCall) -> JsonValue:
-    """Build all views anew from the log; return when that is done."""
+    """Rebuild all views from the log, and return when that is done."""
     store = call.service.store
     names = [each.name for each in store.views.progress()]
     await asyncio.wrap_future(store.rebuild(names))

@@ -1,13 +1,20 @@
-"""The methods of ssb-server, apart from streams and queries. Each is imported on first use."""
+"""The table of the methods of ssb-server. Each handler is imported on first use."""
 
 from typing import Any
 
+from lichen.api import streams as own
 from lichen.node.app import Method, answer, duplex, sink, source
 from lichen.node.later import later
+
+_WITH_HELP = ("blobs", "friends", "gossip", "links2", "ooo", "query")
 
 
 def _in(place: str) -> Any:
     return later(f"{__package__}.{place}")
+
+
+def _stream(place: str) -> Method:
+    return source(_in(f"streams.{place}"), reads="always")
 
 
 def _help(group: str) -> Method:
@@ -62,11 +69,26 @@ METHODS: dict[str, Method] = {
     "invite.accept": answer(_in("invites:accept")),
     "invite.create": answer(_in("invites:create")),
     "ooo.get": answer(_in("ooo:get"), reads="always"),
+    "private.publish": answer(_in("private:publish")),
+    "private.unbox": answer(_in("private:unbox"), reads="always"),
+    "private.read": source(_in("query.handlers:read_private")),
+    "query.read": source(_in("query.handlers:read_messages")),
+    "query.explain": answer(_in("query.handlers:explain"), reads="always"),
+    "backlinks.read": source(_in("query.handlers:read_backlinks")),
+    "links2.read": source(_in("query.handlers:read_links")),
+    "createLogStream": _stream("messages:create_log_stream"),
+    "createRawLogStream": _stream("messages:create_raw_log_stream"),
+    "createSequenceStream": _stream("messages:create_sequence_stream"),
+    "createUserStream": _stream("messages:create_user_stream"),
+    "createHistoryStream": _stream("messages:create_history_stream"),
+    "createFeedStream": _stream("messages:create_feed_stream"),
+    "messagesByType": _stream("messages:messages_by_type"),
+    "links": _stream("links:links"),
+    "lichen.createLogStream": source(own.create_log_stream, reads="always"),
+    "lichen.createUserStream": source(own.create_user_stream, reads="always"),
+    "lichen.createHistoryStream": source(own.create_history_stream, reads="always"),
+    "lichen.messagesByType": source(own.messages_by_type, reads="always"),
+    "lichen.links": source(own.links, reads="always"),
     "help": _help(""),
-    "blobs.help": _help("blobs"),
-    "friends.help": _help("friends"),
-    "gossip.help": _help("gossip"),
-    "links2.help": _help("links2"),
-    "ooo.help": _help("ooo"),
-    "query.help": _help("query"),
+    **{f"{name}.help": _help(name) for name in _WITH_HELP},
 }

@@ -1,36 +1,32 @@
-"""Getting one message without its feed ("out of order"), from connected peers that run ssb-ooo.
+"""Fetches one message without its feed ("out of order") from connected peers that run ssb-ooo.
 
-Such a message is verified and handed to the program. It is not stored, and this peer does not
-answer such questions of others.
+The message is verified and returned, but not stored. This peer does not answer such requests.
 """
 
 import asyncio
 import time
 from contextlib import ExitStack, suppress
-from typing import TYPE_CHECKING
 
 import msgspec
 
 from lichen.api.call import OwnCall
 from lichen.api.methods import find_message
-from lichen.api.ssb_server.calls import LOOK_S_MAX, arguments, parse_count
+from lichen.api.ssb_server.calls import POLL_S_MAX, arguments, parse_count
 from lichen.feed.message import FeedId, Message, MsgId, Rejected
 from lichen.feed.refs import is_msg_id
 from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.relays import RelayedCall
 from lichen.node.net.runs import encode_for_program
+from lichen.node.service import Service
 from lichen.people.circle import BLOCKS
 from lichen.wire.events import BodyType, CallKind, ItemsReceived, MuxrpcEvent, SendItems
 from lichen.words import N_
 
-if TYPE_CHECKING:
-    from lichen.node.service import Service
-
 TIMEOUT_MS = 5_000
-"""How long a message is waited for unless the program says otherwise, as in ssb-ooo."""
+"""The default timeout, as in ssb-ooo."""
 ITEMS_MAX = 100
-"""Items that are read from one peer for one question; it sends its own questions as well."""
+"""Items read from one peer for one request; they include that peer's own requests."""
 
 _decode_answers = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
 
@@ -44,9 +40,9 @@ async def get(call: OwnCall) -> Item:
             async with asyncio.timeout(timeout_ms / 1000 or None):
                 message = await _fetch(service, key)
         except TimeoutError:
-            fault = ApiError("not-found", N_("The message {id} is not available here.", id=key))
+            error = ApiError("not-found", N_("The message {id} is not available here.", id=key))
             words = f"ooo.get: took more than timeout:{timeout_ms}"
-            raise ServerError(fault, "Error", words) from None
+            raise ServerError(error, "Error", words) from None
         if message is not None:
             parts = (key.encode(), message.data, time.time() * 1000)
             return Encoded(b'{"key":"%b","value":%b,"timestamp":%d,"ooo":true}' % parts)
@@ -54,7 +50,7 @@ async def get(call: OwnCall) -> Item:
     return Encoded(encoded[:-1] + b',"ooo":true}')
 
 
-async def _fetch(service: "Service", key: MsgId) -> Message | None:
+async def _fetch(service: Service, key: MsgId) -> Message | None:
     """Ask every peer that is or gets connected; return None once the log has the message."""
     found: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
     asked: set[FeedId] = set()
@@ -64,33 +60,31 @@ async def _fetch(service: "Service", key: MsgId) -> Message | None:
                 asked.add(peer)
                 with suppress(ConnectionError):
                     calls.callback(_ask(service, peer, key, found).drop)
-            await asyncio.wait([found], timeout=LOOK_S_MAX)
+            await asyncio.wait([found], timeout=POLL_S_MAX)
             if found.done():
                 return found.result()
     return None
 
 
-def _ask(
-    service: "Service", peer: FeedId, key: MsgId, found: asyncio.Future[Message]
-) -> RelayedCall:
+def _ask(service: Service, peer: FeedId, key: MsgId, found: asyncio.Future[Message]) -> RelayedCall:
     call, items_left = (
         service.shell.relays.open(peer, ("ooo", "stream"), CallKind.DUPLEX),
         ITEMS_MAX,
     )
 
-    def hear(event: MuxrpcEvent | None) -> None:
+    def receive(event: MuxrpcEvent | None) -> None:
         nonlocal items_left
         for item in event.items[:items_left] if isinstance(event, ItemsReceived) else ():
             items_left -= 1
             if not found.done() and (message := parse_answer(service, key, item)):
                 found.set_result(message)
 
-    call.hear = hear
+    call.hear = receive
     call.send(SendItems(call.number, BodyType.JSON, (msgspec.json.encode({key: -1}),)))
     return call
 
 
-def parse_answer(service: "Service", key: MsgId, item: bytes) -> Message | None:
+def parse_answer(service: Service, key: MsgId, item: bytes) -> Message | None:
     """Return the message in an item, if it has the id, is signed, and its author is not blocked."""
     try:
         chained = service.format.chain_text(bytes(_decode_answers(item)[key]))

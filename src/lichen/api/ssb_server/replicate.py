@@ -15,7 +15,7 @@ from lichen.node.peer import Peer
 from lichen.words import N_
 
 REQUESTS_MAX = 10_000
-"""Feeds that programs may request: each one is a note to every peer."""
+"""Feeds that programs may request; each one costs a note to every peer."""
 
 
 class _Requests:
@@ -24,7 +24,7 @@ class _Requests:
     def __init__(self, peer: Peer) -> None:
         self._peer = peer
         self._feeds: set[FeedId] = set()
-        self._is_told = True
+        self._is_applied = True
 
     async def change(self, feed: FeedId, *, is_wanted: bool) -> None:
         if not is_wanted:
@@ -33,25 +33,25 @@ class _Requests:
             self._feeds.add(feed)
         else:
             raise ApiError("limit", N_("At most {most} feeds can be requested.", most=REQUESTS_MAX))
-        self._is_told = False
-        asyncio.get_running_loop().call_soon(self._tell)
+        self._is_applied = False
+        asyncio.get_running_loop().call_soon(self._apply)
         await asyncio.sleep(0)
 
-    def _tell(self) -> None:
-        if not self._is_told:
-            self._is_told = True
+    def _apply(self) -> None:
+        if not self._is_applied:
+            self._is_applied = True
             self._peer.further.keep_feeds(dict.fromkeys(self._feeds, inf))
 
 
 async def request(call: OwnCall) -> JsonValue:
-    """Replicate a feed that the follow graph does not reach; ``(id, false)`` ends that."""
+    """Replicate a feed outside the follow graph; ``(id, false)`` stops that."""
     feed, replicate = arguments(call, "id", "replicate")
     await call.peer.shared(_Requests).change(parse_feed(feed), is_wanted=is_on(replicate))
     return UNDEFINED
 
 
 async def block(call: OwnCall) -> JsonValue:
-    """Withhold a feed from a peer, or end that: ``(from, to, blocking)``. Nothing is published."""
+    """Withhold a feed from a peer, or stop: ``(from, to, blocking)``. Nothing is published."""
     feed, peer, blocking = arguments(call, "from", "to", "blocking")
     is_withheld = bool(blocking) and is_on(blocking)
     call.service.shell.deliver(events.FeedWithheld(parse_feed(feed), parse_feed(peer), is_withheld))
@@ -99,7 +99,7 @@ async def changes(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def peer_status(call: OwnCall) -> JsonValue:
-    """Return how much of a feed is here, and what each connected peer has said of it."""
+    """Return the stored sequence of a feed, and the one that each connected peer reports."""
     feed = parse_feed(arguments(call, "id")[0] or call.peer.id)
     peers: dict[str, JsonValue] = {}
     for session in call.service.shell.core.ebt_sessions():

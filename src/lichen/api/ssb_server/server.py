@@ -1,10 +1,9 @@
-"""What the server says of itself: addresses, permissions, version and progress.
+"""The methods that describe the server: addresses, permissions, version and progress.
 
-Positions in the log are numbers of receipt, where ssb-server has offsets in its file.
+Positions in the log are receipt numbers, where ssb-server has file offsets.
 """
 
 from ipaddress import ip_address
-from typing import TYPE_CHECKING
 
 from lichen.api.call import OwnCall
 from lichen.api.ssb_server.calls import arguments
@@ -14,11 +13,9 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import feed_key_bytes, is_feed_id
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.connect import refuse_blocked
+from lichen.node.service import Service
 from lichen.version import __version__
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 
 async def version(_call: OwnCall) -> JsonValue:
@@ -34,8 +31,8 @@ async def auth(call: OwnCall) -> JsonValue:
     try:
         if is_feed_id(feed):
             refuse_blocked(call.service.context, feed)
-    except ApiError as fault:
-        raise ServerError(fault, "Error", "client is blocked") from None
+    except ApiError as error:
+        raise ServerError(error, "Error", "client is blocked") from None
     return False
 
 
@@ -48,7 +45,7 @@ async def address(call: OwnCall) -> JsonValue:
     return ";".join(found) or None
 
 
-def addresses_in(service: "Service", scope: str) -> list[str]:
+def addresses_in(service: Service, scope: str) -> list[str]:
     """Return the network addresses that can be reached from a scope."""
     found = service.listeners.addresses() if service.listeners else []
     return [each for each in found if scope in _scopes(parse_net_address(each).host)]
@@ -87,7 +84,7 @@ async def progress(call: OwnCall) -> JsonValue:
     return _progress(call.service)
 
 
-def _progress(service: "Service") -> JsonValue:
+def _progress(service: Service) -> JsonValue:
     def steps(current: int, target: int) -> JsonValue:
         return {"start": current if current == target else 0, "current": current, "target": target}
 
@@ -98,12 +95,12 @@ def _progress(service: "Service") -> JsonValue:
     return found
 
 
-def _views(service: "Service") -> dict[str, int]:
+def _views(service: Service) -> dict[str, int]:
     last_no = service.store.log.last_no
     return {each.name: (last_no - each.behind) or -1 for each in service.store.views.progress()}
 
 
-def status_members(service: "Service") -> dict[str, JsonValue]:
+def status_members(service: Service) -> dict[str, JsonValue]:
     """Return the members that ``status`` has in ssb-server."""
     since, views = service.store.log.last_no or -1, _views(service)
     return {

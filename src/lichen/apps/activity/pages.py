@@ -19,7 +19,7 @@ from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch
 from lichen.node.paths import message_of, segment_of
 from lichen.node.private.facts import FactsView
 from lichen.people.circle import circle_of
-from lichen.sdk.moderation.mutes import terms_of
+from lichen.sdk.mutes import terms_of
 from lichen.words import N_
 
 COUNTED_MAX = 100

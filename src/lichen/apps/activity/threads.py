@@ -14,7 +14,7 @@ from lichen.node.hub import content_of
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
 from lichen.people.hiding.choices import THREAD_FACT, parse_mute
-from lichen.sdk.moderation.mutes import parse_terms, set_mute
+from lichen.sdk.mutes import parse_terms, set_mute
 from lichen.words import N_
 
 FACT = THREAD_FACT

@@ -9,8 +9,9 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
 from lichen.node.paths import segment_of
 from lichen.people.circle import circle_of
-from lichen.sdk.posts.asking import Options, message_at, number_in
-from lichen.sdk.posts.forms import TextForm, Typed
+from lichen.sdk.forms import message_at, query_number
+from lichen.sdk.mentions import Options
+from lichen.sdk.text_form import FormState, TextForm
 
 WRITE = "/articles/write"
 
@@ -22,7 +23,7 @@ def path_of(key: str) -> str:
 
 async def show_articles(visit: Visit) -> Answer:
     """List articles; with ``?hidden`` also the hidden ones, and why they are."""
-    peer, before, shows_hidden = visit.peer, number_in(visit, "before"), "hidden" in visit.query
+    peer, before, shows_hidden = visit.peer, query_number(visit, "before"), "hidden" in visit.query
     await peer.folded()
     found, older = await asyncio.to_thread(list_articles, peer, before, shows_hidden=shows_hidden)
     circle = circle_of(peer, peer.id)
@@ -85,7 +86,7 @@ def _form(visit: Visit) -> TextForm:
     return TextForm(visit, "article", {"title": "", "summary": "", "text": ""})
 
 
-async def _show_form(visit: Visit, typed: Typed) -> Shown:
+async def _show_form(visit: Visit, typed: FormState) -> Shown:
     data = await _form(visit).shown(typed) | {"path": WRITE}
     return Shown("articles/write.html", data, 400 if typed.fault else 200)
 

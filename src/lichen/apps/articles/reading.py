@@ -12,8 +12,7 @@ from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.circle import Circle, circle_of
 from lichen.people.hiding.rules import Cause
-from lichen.sdk.posts.asking import find_entry
-from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.entries import Entry, find_entry, read_entry
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.words import N_
 

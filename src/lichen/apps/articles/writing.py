@@ -10,10 +10,8 @@ from lichen.feed.refs import blob_id_from_bytes, is_blob_id
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import ADDED, SENT
 from lichen.node.peer import Peer
-from lichen.sdk.posts.answers import published
-from lichen.sdk.posts.asking import Options
-from lichen.sdk.posts.entries import read_entry
-from lichen.sdk.posts.linking import Linked, link_text
+from lichen.sdk.entries import published, read_entry
+from lichen.sdk.mentions import LinkedText, Options, link_text
 from lichen.store.views.queries import Page
 from lichen.text.beginning import first_words
 from lichen.words import N_
@@ -58,7 +56,7 @@ async def publish_article(peer: Peer, options: Options) -> dict[str, JsonValue]:
     return {"id": stored.key, **published(stored if is_new else None)}
 
 
-def _offer_files(peer: Peer, linked: Linked) -> None:
+def _offer_files(peer: Peer, linked: LinkedText) -> None:
     """Give anybody the own files in the text: the message may have had no room to name them."""
     for mention in linked.mentions:
         blob = mention.get("link") if isinstance(mention, dict) else None

@@ -8,7 +8,7 @@ import msgspec
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.peer import Peer
 from lichen.people.circle import circle_of
-from lichen.sdk.posts.entries import read_entry, title_of
+from lichen.sdk.entries import read_entry, title_of
 from lichen.words import N_
 
 PAGE_LINES = 50

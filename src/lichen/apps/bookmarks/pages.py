@@ -8,7 +8,7 @@ from lichen.apps.bookmarks.listing import PAGE_LINES, REASONS, Line, lines_of
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.sdk.posts.asking import message_at, number_in
+from lichen.sdk.forms import message_at, query_number
 from lichen.store.log import Stored
 
 
@@ -26,7 +26,7 @@ def message_part(peer: Peer, stored: Stored) -> Shown:
 async def show_bookmarks(visit: Visit) -> Answer:
     """List the bookmarks."""
     await visit.peer.folded()
-    keys, start = await bookmarks_of(visit.peer), number_in(visit, "start") or 0
+    keys, start = await bookmarks_of(visit.peer), query_number(visit, "start") or 0
     end = start + PAGE_LINES
     lines = await asyncio.to_thread(lines_of, visit.peer, keys[start:end])
     return await _show_lines(visit, lines, None, f"start={end}" if keys[end:] else "")
@@ -52,7 +52,9 @@ async def show_tag(visit: Visit) -> Answer:
     """List the messages with a tag."""
     peer, tag = visit.peer, message_at(visit)
     await peer.folded()
-    lines, older = await asyncio.to_thread(tags.tagged_with, peer, tag, number_in(visit, "before"))
+    lines, older = await asyncio.to_thread(
+        tags.tagged_with, peer, tag, query_number(visit, "before")
+    )
     name = await asyncio.to_thread(tags.name_of, peer, tag)
     return await _show_lines(visit, lines, name, f"before={older}" if older else "")
 

@@ -11,8 +11,7 @@ from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
-from lichen.sdk.posts.answers import published
-from lichen.sdk.posts.asking import message_id
+from lichen.sdk.entries import message_id, published
 from lichen.words import N_
 
 

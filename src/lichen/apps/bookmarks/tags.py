@@ -16,7 +16,7 @@ from lichen.node.peer import Peer
 from lichen.people.abouts import encode_name
 from lichen.people.circle import circle_of
 from lichen.people.names import names_of
-from lichen.sdk.posts.asking import find_entry
+from lichen.sdk.entries import find_entry
 from lichen.store.log import Stored, feed_mark
 from lichen.store.views.queries import EVERYTHING, SqlValue
 from lichen.text.lines import clean_line

@@ -26,8 +26,8 @@ from lichen.node.peer import Peer
 from lichen.node.private.groups import INVITED_MAX
 from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk.mentions import SeveralFit
-from lichen.sdk.size_limits import check_sealed
+from lichen.sdk.mentions import AmbiguousNamesError
+from lichen.sdk.size_limits import check_encrypted_size
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -167,7 +167,7 @@ async def send(peer: Peer, group: Group, prepared: Prepared) -> Stored:
     """
     if prepared.said.open_names:
         hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
-        raise SeveralFit(prepared.said.open_names, hint)
+        raise AmbiguousNamesError(prepared.said.open_names, hint)
     stored = await peer.groups.publish(prepared.content, group.info.id)
     share_files(peer.blobs, prepared.said.text)
     return stored
@@ -201,4 +201,4 @@ def check_content(peer: Peer, group: Group, content: dict[str, JsonValue]) -> No
         box = box2(plain, peer.id, None, [keyed.recipient], message_key=NO_ENTROPY)
         return encode_boxed(Boxed(BoxKind.BOX2, box))
 
-    check_sealed(peer, seal)
+    check_encrypted_size(peer, seal)

@@ -18,7 +18,7 @@ from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.node.peer import Peer
 from lichen.node.private.groups import GroupInfo
 from lichen.people.circle import as_marks, circle_of
-from lichen.sdk.posts.private import PrivatePost
+from lichen.sdk.entries import PrivatePost
 from lichen.store.log import Stored, feed_mark
 
 UNREAD_SEARCH_MAX = 1_000

@@ -15,7 +15,7 @@ from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.node.private.groups import Invitation
 from lichen.node.values import phrase_json
-from lichen.sdk.mentions import check_choices, parse_choices
+from lichen.sdk.mentions import check_choices, describe_names, parse_choices
 from lichen.sdk.methods import method_table
 from lichen.sdk.size_limits import parse_warning
 from lichen.words import N_

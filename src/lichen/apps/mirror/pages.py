@@ -15,8 +15,7 @@ from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.values import to_json
 from lichen.people.names import feeds_named
 from lichen.people.view import NamesView, PrivateNamesView
-from lichen.sdk.forms import NAME_TYPED_MAX, number_in
-from lichen.sdk.posts.asking import feed_at
+from lichen.sdk.forms import NAME_TYPED_MAX, feed_at, number_in
 from lichen.words import N_
 
 PAGE_FEEDS = 40

@@ -14,8 +14,8 @@ from lichen.node.values import finish
 from lichen.people.circle import BLOCKS
 from lichen.people.hiding import choices
 from lichen.people.hiding.rules import plain_words
-from lichen.sdk.moderation import blocks
-from lichen.sdk.moderation.mutes import parse_reason, parse_terms, set_mute
+from lichen.sdk import blocks
+from lichen.sdk.mutes import parse_reason, parse_terms, set_mute
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -41,7 +41,9 @@ async def block(peer: Peer, options: Options) -> tuple[list[blocks.Content], lis
     """Block somebody: ``{id, reason, private, dryRun}``. Return the contents and their messages."""
     feed, reason = other_feed(peer, options), parse_reason(options)
     async with peer.lock(blocks.LOCK):
-        said = await blocks.to_block(peer, feed, reason, is_private=bool(options.get("private")))
+        said = await blocks.block_contents(
+            peer, feed, reason, is_private=bool(options.get("private"))
+        )
         return said, await peer.publish(said) if said and not options.get("dryRun") else []
 
 
@@ -58,7 +60,7 @@ async def remove(peer: Peer, options: Options) -> Space:
 async def unblock(peer: Peer, options: Options) -> bool:
     """End the block of ``id``: a private one privately, with the follow that came before it."""
     async with peer.lock(blocks.LOCK):
-        said = await blocks.to_unblock(peer, other_feed(peer, options))
+        said = await blocks.unblock_contents(peer, other_feed(peer, options))
         return bool(said and await peer.publish(said))
 
 

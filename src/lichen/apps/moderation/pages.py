@@ -12,7 +12,7 @@ from lichen.node.paths import feed_of
 from lichen.node.peer import Peer
 from lichen.node.values import finish
 from lichen.people.hiding.rules import threshold
-from lichen.sdk.moderation.mutes import terms_of
+from lichen.sdk.mutes import terms_of
 from lichen.words import N_
 
 PAGE_PEOPLE = 40

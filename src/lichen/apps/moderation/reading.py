@@ -11,7 +11,7 @@ from lichen.node.private.facts import FactsView
 from lichen.people.circle import BLOCKS, Circle, circle_of, public_blockers
 from lichen.people.hiding.choices import Mute
 from lichen.people.hiding.rules import BLOCK, CIRCLE, LIST, MUTE, Cause, hidden_people
-from lichen.sdk.moderation.blocks import said_by_owner, said_publicly
+from lichen.sdk.blocks import own_contacts, public_contacts
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
@@ -58,7 +58,7 @@ def causes_in(circle: Circle) -> list[Cause]:
 def explain(peer: Peer, circle: Circle, causes: Sequence[Cause]) -> list[Person]:
     """Read the reasons for which people are hidden."""
     blocked = {each.feed for each in causes if each.feed and each.kind == BLOCK}
-    own = {each.target: each for each in said_by_owner(peer, blocked)} if blocked else {}
+    own = {each.target: each for each in own_contacts(peer, blocked)} if blocked else {}
     people = []
     for cause in causes:
         feed = cause.feed
@@ -69,7 +69,7 @@ def explain(peer: Peer, circle: Circle, causes: Sequence[Cause]) -> list[Person]
         elif feed in own:
             people.append(Person(feed, cause, {peer.id: own[feed].reason}, own[feed].is_private))
         else:
-            said = said_publicly(peer, cause.by, [feed])
+            said = public_contacts(peer, cause.by, [feed])
             people.append(Person(feed, cause, {each.source: each.reason for each in said}))
     return people
 
@@ -91,7 +91,7 @@ def effects_of(peer: Peer, circle: Circle, owner: FeedId) -> dict[FeedId, str]:
 
 def with_reasons(peer: Peer, owner: FeedId, effects: Sequence[tuple[FeedId, str]]) -> list[Listed]:
     """Read why the owner of a list blocks these people."""
-    said = said_publicly(peer, [owner], [feed for feed, _ in effects])
+    said = public_contacts(peer, [owner], [feed for feed, _ in effects])
     reasons = {each.target: each.reason for each in said if each.value == BLOCKS}
     return [Listed(feed, effect, reasons.get(feed, "")) for feed, effect in effects]
 

@@ -15,8 +15,8 @@ from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
-from lichen.sdk.mentions import SeveralFit
-from lichen.sdk.size_limits import check_sealed
+from lichen.sdk.mentions import AmbiguousNamesError
+from lichen.sdk.size_limits import check_encrypted_size
 from lichen.store.log import Stored
 from lichen.words import N_
 
@@ -87,7 +87,7 @@ def _check(peer: Peer, prepared: Prepared) -> None:
     """Raise ApiError if the message could not be published, so that a dry run reports it too."""
     content: JsonValue = {**prepared.content, "recps": list(prepared.recps)}
     text = encode_compact(content).encode("utf-8", "surrogatepass")
-    check_sealed(peer, lambda: seal_content(text, peer.id, NO_ENTROPY))
+    check_encrypted_size(peer, lambda: seal_content(text, peer.id, NO_ENTROPY))
 
 
 async def send(peer: Peer, prepared: Prepared) -> Stored:
@@ -97,7 +97,7 @@ async def send(peer: Peer, prepared: Prepared) -> Stored:
     """
     if prepared.said.open_names:
         hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
-        raise SeveralFit(prepared.said.open_names, hint)
+        raise AmbiguousNamesError(prepared.said.open_names, hint)
     stored = await peer.private.publish(prepared.content, prepared.recps)
     share_files(peer.blobs, prepared.said.text)
     return stored

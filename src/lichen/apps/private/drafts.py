@@ -9,7 +9,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.page import digest_of
 from lichen.node.peer import Peer
-from lichen.sdk.forms import FormDrafts, Typed
+from lichen.sdk.forms import FormDraft, FormDrafts
 from lichen.text.beginning import first_words
 
 
@@ -57,7 +57,7 @@ def drafts_of(peer: Peer, others: Collection[FeedId] | None = None) -> list[Draf
 def save(peer: Peer, draft: Draft, form: Mapping[str, str], now_ms: float) -> None:
     """Save a draft, or delete it if its text is empty. Raises StoreError."""
     place: dict[str, JsonValue] = {"people": [*draft.others], "answers": draft.answers}
-    _forms(peer).keep(Typed(draft.word, draft.text, place, draft.since), form, now_ms)
+    _forms(peer).keep(FormDraft(draft.word, draft.text, place, draft.since), form, now_ms)
 
 
 def drop(peer: Peer, word: str, form: Mapping[str, str]) -> None:

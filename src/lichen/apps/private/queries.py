@@ -25,7 +25,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_said
 from lichen.node.peer import Peer
 from lichen.people.circle import Circle, as_marks, circle_of
-from lichen.sdk.posts.private import PrivatePost
+from lichen.sdk.entries import PrivatePost
 
 CONVERSATIONS_MAX = 2_000
 """How many of the newest conversations are searched for unread ones."""

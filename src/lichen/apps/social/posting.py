@@ -16,7 +16,7 @@ from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.mentioning import Resolved
-from lichen.sdk.mentions import SeveralFit, check_choices, parse_choices
+from lichen.sdk.mentions import AmbiguousNamesError, check_choices, parse_choices
 from lichen.sdk.size_limits import parse_warning
 from lichen.store.records import Records
 from lichen.words import N_
@@ -58,7 +58,7 @@ async def post(peer: Peer, options: Options) -> Published:
     )
     if not options.get("dryRun"):
         if resolved.open_names:
-            raise SeveralFit(resolved.open_names)
+            raise AmbiguousNamesError(resolved.open_names)
         published = await publish(peer, content, options)
         share_files(peer.blobs, resolved.text)
         return published

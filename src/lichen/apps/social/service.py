@@ -30,7 +30,7 @@ from lichen.people import abouts
 from lichen.people import names as known_names
 from lichen.people.circle import BLOCKS, FOLLOWS, circle_of
 from lichen.people.faces import faces
-from lichen.sdk.moderation.blocks import to_unblock
+from lichen.sdk.blocks import unblock_contents
 from lichen.words import N_, Phrase
 
 NAMES_ASKED_MAX = 1000
@@ -179,7 +179,7 @@ async def follow(peer: Peer, options: Options) -> Published:
 async def unfollow(peer: Peer, options: Options) -> Published:
     """Follow or block a feed no longer: ``{id, dryRun}``."""
     feed = _other_feed(peer, options, N_("You cannot unfollow yourself."))
-    if (end := await to_unblock(peer, feed)) and "recps" in end[0]:  # it was a private block
+    if (end := await unblock_contents(peer, feed)) and "recps" in end[0]:  # it was a private block
         return Published(end[0], None if options.get("dryRun") else (await peer.publish(end))[0])
     is_already = peer.relation(feed) not in {FOLLOWS, BLOCKS}
     return await publish(peer, abouts.encode_unfollow(feed), options, is_already=is_already)

@@ -27,7 +27,7 @@ from lichen.node.attachments.kinds import FIRST_BYTES, media_type
 from lichen.node.net.runs import encode_key_value
 from lichen.node.page import OwnVisit
 from lichen.people.names import own_fields_for
-from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.entries import Entry, read_entry
 from lichen.store.blobs import Blobs
 from lichen.store.errors import BlobMissing
 from lichen.store.log import Log, Stored

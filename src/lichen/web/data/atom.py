@@ -18,8 +18,8 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Sent, Shown, Visit
 from lichen.people.circle import circle_of
 from lichen.people.faces import faces
-from lichen.sdk.posts.asking import feed_at, message_at
-from lichen.sdk.posts.entries import Entry, read_entry, title_of
+from lichen.sdk.entries import Entry, read_entry, title_of
+from lichen.sdk.forms import feed_at, message_at
 from lichen.store.log import Stored
 from lichen.store.log.values import Revised
 from lichen.text.lines import clean_line

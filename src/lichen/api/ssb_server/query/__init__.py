@@ -1,1 +1,1 @@
-"""The methods that take a map-filter-reduce query: see docs/queries.md."""
+"""The methods that take a map-filter-reduce query: see docs/reference/ssb-server.md."""

@@ -31,7 +31,7 @@ class Plan(msgspec.Struct, frozen=True):
     steps: list[JsonValue]
 
     def only_text(self, *field: str) -> str | None:
-        """Return the text that a field has in the whole range, if there is one."""
+        """Return the string that a field equals throughout the range, if there is one."""
         fields = self.order.stored_fields if self.order else []
         for each, low, high in zip(fields, self.low, self.high, strict=False):
             if not isinstance(low, str) or low != high:
@@ -41,7 +41,7 @@ class Plan(msgspec.Struct, frozen=True):
         return None
 
     def is_whole_range(self) -> bool:
-        """Tell whether the answer is every record of the range, as it is."""
+        """Return whether the result is every record of the range, unchanged."""
         match self.steps:
             case [{"$filter": pattern, **others}] if self.order and not others:
                 return len(self.order.place(self.low)) < PLACE_BYTES_MAX and self._ensures(pattern)
@@ -66,7 +66,7 @@ def make_plan(table: Table, steps: list[JsonValue], named: JsonValue, *, reverse
         if (order := table.orders.get(to_text(named))) is None:
             raise invalid({"index": named})
     elif order := _sorted_by(table, member(steps[-1], "$sort") if steps else None):
-        # ssb-query sorts all the same, which undoes `reverse` and sees what a map has left.
+        # ssb-query sorts anyway, which undoes `reverse` and applies to the output of a map.
         is_plain = all(member(step, "$filter") is not UNDEFINED for step in steps[:-1])
         if table is not MESSAGES or (is_plain and not reverse):
             steps = steps[:-1]

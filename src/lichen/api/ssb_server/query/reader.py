@@ -1,6 +1,6 @@
 """Reads the records of a plan in pages: from an index, from one feed, or from the log.
 
-``private.read`` decrypts all that the owner can read; the other queries what is given unasked.
+``private.read`` decrypts all that the owner can read; other queries follow ``streams.visibility``.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ from lichen.api.ssb_server.query.values import decode_text, encode_value
 from lichen.api.ssb_server.streams.engine import log_pages, page_sizes, ranges
 from lichen.api.ssb_server.streams.index import Hit, Span
 from lichen.api.ssb_server.streams.options import Bounds
-from lichen.api.ssb_server.streams.visibility import open_given
+from lichen.api.ssb_server.streams.visibility import open_visible
 from lichen.feed.message import FeedId
 from lichen.node.app import Encoded
 from lichen.node.net.runs import encode_for_program
@@ -64,7 +64,7 @@ class Reader:
             await asyncio.wrap_future(store.wait_folded(PrivateView.name))
 
     def undecoded(self, after: int, last: int) -> Iterator[list[Encoded]] | None:
-        """Return the old answer if the index alone decides it, which halves the work; else None."""
+        """Return the old items undecoded if the index alone selects them, which halves the work."""
         is_simple = self._plan.table is MESSAGES or self._dest is not None
         if self._indexed is None or not is_simple or not self._plan.is_whole_range():
             return None
@@ -161,7 +161,7 @@ class Reader:
 
     def _decoded(self, page: list[Stored]) -> dict[int, tuple[Record, bytes]]:
         """Return each message as ``{key, value, timestamp}`` and as text, by ``received_no``."""
-        # Links are found again by their place, so they are read as the index read them.
+        # Links are matched by their sort key, so decode them as the index did.
         decode = (
             decode_text if self._plan.table in (MESSAGES, PRIVATE) or self._dest else decode_value
         )
@@ -171,7 +171,7 @@ class Reader:
     def _texts(self, page: list[Stored]) -> list[bytes]:
         if readable := self._readable(page):
             keyring = self._call.service.keyring
-            opened = open_stored if self._plan.table is PRIVATE else open_given
+            opened = open_stored if self._plan.table is PRIVATE else open_visible
             page = [opened(keyring, m) if m.received_no in readable else m for m in page]
         return [encode_for_program(self._store.log, stored) for stored in page]
 
@@ -195,7 +195,7 @@ class Reader:
 
 
 def _resolved_time_text(stored: Stored) -> bytes:
-    """Return ``resolved_time`` as JSON. Only ids and numbers stand before the claimed time."""
+    """Return ``resolved_time`` as JSON. Only ids and numbers precede the claimed time."""
     start = stored.data.index(_CLAIMED) + len(_CLAIMED)
     claimed = stored.data[start : stored.data.index(b",", start)]
     return claimed if 0 != float(claimed) < stored.received_ms else orjson.dumps(stored.received_ms)

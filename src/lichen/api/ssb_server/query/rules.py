@@ -1,7 +1,7 @@
 """The rules of the npm package map-filter-reduce 3 that concern one value: filters and maps.
 
-A rule is compiled once into a function. A rule that means nothing raises ``ApiError`` then; the
-function raises nothing, whatever a message contains.
+A rule is compiled once into a function. An invalid rule raises ``ApiError`` at that point; the
+function never raises, whatever a message contains.
 """
 
 import math
@@ -27,17 +27,17 @@ from lichen.words import N_
 
 Rule = Callable[[object], object]
 SHOWN_CHARACTERS_MAX = 200
-"""Of an invalid rule in an error: enough to find it in the query."""
+"""How much of an invalid rule an error quotes: enough to find it in the query."""
 
 
 def invalid(rule: JsonValue) -> ApiError:
-    """Return the error for a part of a query that means nothing."""
+    """Return the error for an invalid part of a query."""
     shown = encode_compact(rule)[:SHOWN_CHARACTERS_MAX]
     return ApiError("usage", N_("This part of the query is not valid: {part}", part=shown))
 
 
 def has_operator(rule: dict[str, JsonValue]) -> bool:
-    """Tell whether an object names operators, and not members."""
+    """Return whether the keys of an object are operators rather than member names."""
     return any(name.startswith("$") for name in rule)
 
 
@@ -146,7 +146,7 @@ def _prefix(start: JsonValue) -> Rule:
 
 
 def _among(choices: JsonValue) -> Rule:
-    """Give ``~choices.indexOf(value)``, in a time that does not grow with the list."""
+    """Compile ``~choices.indexOf(value)``, with constant lookup time for a list."""
     if isinstance(choices, str):
         return lambda value: ~choices.find(to_text(value))
     if not isinstance(choices, list):

@@ -1,7 +1,7 @@
 """The steps of a query: ``$filter``, ``$map``, ``$reduce`` and ``$sort``.
 
-A step turns pages of rows into pages of rows. It gives a page, possibly empty, for each one it
-takes. So whoever runs a query regains control after a bounded amount of work, and can stop there.
+A step turns pages of rows into pages of rows, and yields a page, possibly empty, for each one that
+it reads. So the caller regains control after a bounded amount of work, and can stop there.
 """
 
 import math
@@ -10,21 +10,26 @@ from functools import partial
 from itertools import islice
 from operator import itemgetter
 
-from lichen.api.ssb_server.query.reducers import Reducer, compile_reduce, finished
 from lichen.api.ssb_server.query.rules import (
     Rule,
     compile_filter,
     compile_map,
+    compile_rule,
+    has_operator,
     invalid,
     parse_path,
+    whole,
 )
 from lichen.api.ssb_server.query.values import (
+    UNDEFINED,
     at_path,
     decode_text,
     encode_value,
     inverted,
     is_truthy,
+    member,
     order_key,
+    to_number,
 )
 from lichen.api.ssb_server.streams.engine import PAGE_ITEMS_MAX
 from lichen.feed.canonical import JsonValue
@@ -36,21 +41,25 @@ Row = tuple[object, bytes | None]
 """A value, with its JSON text if that is known: a stored message keeps its bytes."""
 Pages = Iterator[list[Row]]
 Step = Callable[[Pages], Pages]
+Reducer = Callable[[object, object], object]
+"""Takes the total so far and an item, and returns the new total."""
+Hold = Callable[[object], None]
+"""Called with each value that is retained in memory."""
 
 HELD_BYTES_MAX = 128 << 20
 """Estimated memory of the ``$sort`` and ``$reduce`` steps of a query; 100,000 messages fit."""
 ROW_BYTES = 200
-"""What Python needs for a held row beside its text."""
+"""The memory overhead of a retained row."""
 DECODED_FACTOR = 3
-"""A decoded value is about so many times as large as its text."""
+"""The size of a decoded value relative to its JSON text."""
 RULES_MAX = 100
-"""Parts of a query, each of which costs time for every message. Real queries have about ten."""
+"""Each rule costs time for every message. Real queries have about ten."""
 GROWTH_MAX = 1000
-"""Copies of an item that maps could put into one result; their numbers multiply."""
+"""Copies of an item that maps could put into one result; successive maps multiply them."""
 
 
 class _Budget:
-    """The memory that one query may still fill."""
+    """The memory that one query may still use."""
 
     def __init__(self) -> None:
         self._left = HELD_BYTES_MAX
@@ -123,7 +132,7 @@ def _reduce(reduce: Reducer, pages: Pages) -> Pages:
 
 
 def _compile_order(paths: list[JsonValue]) -> Callable[[object], bytes]:
-    """``$reverse`` holds for its path and for all later ones, as in compare-at-paths."""
+    """Compile a sort key. ``$reverse`` also applies to later paths, as in compare-at-paths."""
     rising: list[tuple[str, ...]] = []
     falling: list[tuple[str, ...]] = []
     for path in paths:
@@ -150,7 +159,7 @@ def _sort(key_of: Callable[[object], bytes], budget: _Budget, pages: Pages) -> P
 
 
 def paged(rows: Iterator[Row]) -> Pages:
-    """Cut rows into pages, of which there is at least one."""
+    """Split rows into pages, at least one."""
     yield list(islice(rows, PAGE_ITEMS_MAX))
     while page := list(islice(rows, PAGE_ITEMS_MAX)):
         yield page
@@ -166,3 +175,79 @@ def _growth(rule: JsonValue) -> int:
     if isinstance(rule, dict):
         return sum(_growth(each) for name, each in rule.items() if name != "$filter") or 1
     return math.prod(map(_growth, rule)) if isinstance(rule, list) else 1
+
+
+class _Groups(dict[bytes, object]):
+    """The total of each group, by the order key of the values that define it."""
+
+
+def compile_reduce(rule: JsonValue, hold: Hold) -> Reducer:
+    """Compile an aggregate, or an object of them. Other members define groups."""
+    group_by: list[Rule] = []
+    reduce = _compile(rule, group_by, hold)
+
+    def reduce_group(total: object, item: object) -> object:
+        groups = total if isinstance(total, _Groups) else _Groups()
+        key = b"".join([order_key(shared(item)) for shared in group_by])
+        is_new = key not in groups
+        groups[key] = reduce(groups.get(key, UNDEFINED), item)
+        if is_new:
+            hold(finished(groups[key]))
+        return groups
+
+    return reduce_group if group_by else reduce
+
+
+def finished(total: object) -> object:
+    """Return a total with its groups as ordered lists."""
+    if isinstance(total, _Groups):
+        return [finished(total[key]) for key in sorted(total)]
+    if isinstance(total, dict):
+        return {name: finished(each) for name, each in total.items()}
+    return total
+
+
+def _compile(rule: JsonValue, group_by: list[Rule], hold: Hold) -> Reducer:
+    if isinstance(rule, dict):
+        if not has_operator(rule):
+            parts = [(name, _compile(each, group_by, hold)) for name, each in rule.items()]
+            return lambda total, item: {name: go(member(total, name), item) for name, go in parts}
+        reducers: dict[str, Reducer] = {**_REDUCERS, "$collect": partial(_collect, hold)}
+        if names := [name for name in rule if name in reducers]:
+            reduce, operand = reducers[names[0]], compile_rule(rule[names[0]])
+            return lambda total, item: reduce(total, operand(item))
+        if "$reduce" in rule:
+            return compile_reduce(rule["$reduce"], hold)
+    group_by.append(shared := compile_rule(rule))
+    return lambda _total, item: shared(item)
+
+
+def _collect(hold: Hold, total: object, value: object) -> object:
+    hold(value)
+    collected = total if isinstance(total, list) else []
+    collected.append(value)
+    return collected
+
+
+def _sum(total: object, value: object) -> object:
+    return whole(sum(filter(is_truthy, (to_number(total), to_number(value))), 0.0))
+
+
+def _product(total: object, value: object) -> object:
+    return whole(math.prod(map(to_number, filter(is_truthy, (total, value))), start=1.0))
+
+
+def _extreme(choose: Callable[[float, float], float], total: object, value: object) -> object:
+    if total is UNDEFINED:
+        return value
+    one, other = to_number(total), to_number(value)
+    return math.nan if math.isnan(one) or math.isnan(other) else whole(choose(one, other))
+
+
+_REDUCERS: dict[str, Reducer] = {
+    "$count": lambda total, _value: total + 1 if isinstance(total, int) else 1,
+    "$sum": _sum,
+    "$product": _product,
+    "$max": partial(_extreme, max),
+    "$min": partial(_extreme, min),
+}

@@ -4,28 +4,36 @@ Names and fields of the orders are those of ssb-query, ssb-backlinks and ssb-lin
 chosen one decides the order of the answer. Each has an index that is built on its first use.
 """
 
+import re
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import msgspec
 
-from lichen.api.ssb_server.query.links import destinations, relations
-from lichen.api.ssb_server.query.values import UNDEFINED, at_path, order_key
+from lichen.api.ssb_server.query.values import UNDEFINED, at_path, is_truthy, member, order_key
 from lichen.api.ssb_server.streams.index import Index
+from lichen.api.ssb_server.streams.links import links_of
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
 from lichen.store.views.rows import FoldRow
 
 Record = dict[str, Any]
 Additions = Callable[[Record], list[Record]]
-"""Gives for a message ``{value, timestamp}`` the further members of each of its records."""
+"""Returns the extra members of each record of a message ``{value, timestamp}``."""
 
 INDEX_VERSION = 1
 PLACE_BYTES_MAX = 400
-"""Of the fields of a record in an index, so that long names cannot inflate it; two ids take 110."""
+"""The longest sort key in an index, so that long names cannot inflate it. Two ids take 110."""
+CHANNEL_CHARACTERS_MAX = 29
+"""Including the ``#``, as in ssb-backlinks."""
+_CHANNEL = re.compile(r"#[^\s#]+")
+_NOT_IN_CHANNELS = re.compile(r'[\s,.?!<>()\[\]"#]')
+_LINK_DETAILS = {"vote": ("value",), "flag": ("reason",), "image": ("type", "size")}
 _RECEIPT = {("timestamp",), ("ts",)}
 
 
 class Order:
-    """Records by some fields, then by receipt. A record that lacks a field is not listed."""
+    """Records sorted by some fields, then by receipt. Those that lack a field are omitted."""
 
     def __init__(self, table: str, name: str, fields: str, additions: Additions) -> None:
         self.name = name
@@ -39,11 +47,11 @@ class Order:
         self._additions = additions
 
     def place(self, values: list[object]) -> bytes:
-        """Return where these values of the fields stand in the index."""
+        """Return the sort key for these values of the fields."""
         return b"".join(map(order_key, values[: len(self.stored_fields)]))[:PLACE_BYTES_MAX]
 
     def listed(self, message: Record) -> Iterator[tuple[bytes, Record]]:
-        """Yield place and further members of each different record of a message."""
+        """Yield the sort key and extra members of each distinct record of a message."""
         seen: dict[bytes, Record] = {}
         for added in self._additions(message):
             record = message | added
@@ -64,7 +72,7 @@ class Order:
 
 
 class Table(msgspec.Struct, frozen=True):
-    """The records of one method. Of two orders that suit a query equally, the first is taken."""
+    """The records of one method. If two orders suit a query equally, the first is used."""
 
     additions: Additions
     orders: dict[str, Order]
@@ -91,6 +99,64 @@ def _links(message: Record) -> list[Record]:
         {"source": value["author"], "dest": dest, "rel": rel, "ts": message["timestamp"]}
         for dest, rel in relations(value["content"])
     ]
+
+
+def destinations(content: JsonValue) -> list[str]:
+    """Return the links of ssb-backlinks: each id or ``#channel`` at any depth, once."""
+    found: dict[str, None] = {}
+    for name, value in content.items() if isinstance(content, dict) else ():
+        for text in _texts(value):
+            dest = _channel(text) if name == "channel" else text
+            if len(dest) <= CHANNEL_CHARACTERS_MAX and _CHANNEL.fullmatch(dest):
+                found[_channel(dest)] = None
+            elif _is_id(dest):
+                found[dest] = None
+    return [*found]
+
+
+def relations(content: JsonValue) -> Iterator[tuple[str, list[object]]]:
+    """Yield ``dest`` and ``rel`` of each link of ssb-links; ``rel`` is its name and details."""
+    if isinstance(content, dict):
+        for name, dest, link in links_of(content):
+            yield dest, [name, *map(_without_objects, _details(name, dest, link, content))]
+
+
+def _details(name: str, dest: str, link: object, content: dict[str, JsonValue]) -> list[object]:
+    title = member(link, "name")
+    if name == "mentions" and dest[0] == "@":
+        return ["@" + (title.lower() if isinstance(title, str) else "")]
+    if name == "mentions" and dest[0] == "&":
+        file = member(link, "filename")
+        return [file if is_truthy(file) else title, member(link, "size")]
+    if name == "about" and isinstance(content.get("name"), str):
+        return [content["name"]]
+    if name == "contact":
+        return [content.get("following", UNDEFINED), content.get("blocking", UNDEFINED)]
+    return [member(link, detail) for detail in _LINK_DETAILS.get(name, ())]
+
+
+def _without_objects(value: object) -> object:
+    if isinstance(value, list):
+        return [_without_objects(each) for each in value]
+    return encode_compact(value) if isinstance(value, dict) else value
+
+
+def _texts(value: JsonValue) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, list | dict):
+        for each in value.values() if isinstance(value, dict) else value:
+            yield from _texts(each)
+
+
+def _channel(text: str) -> str:
+    return "#" + _NOT_IN_CHANNELS.sub("", text.lower())
+
+
+def _is_id(text: str) -> bool:
+    if text.startswith("%"):
+        return is_msg_id(text.replace(".cloaked", ".sha256"))
+    return text.startswith(("@", "&")) and (is_feed_id(text) or is_blob_id(text))
 
 
 def _private(message: Record) -> list[Record]:
@@ -125,4 +191,4 @@ LINKS = _table(
 PRIVATE = _table(
     "private", _private, TSP="timestamp", ATY="value.author value.content.type timestamp"
 )
-"""Of ssb-private. Readable private messages are few, so these orders need no index."""
+"""The table of ssb-private. Readable private messages are few, so its orders need no index."""

@@ -59,7 +59,7 @@ def is_truthy(value: object) -> bool:
 
 
 def is_same(one: object, other: object) -> bool:
-    """Return ``one === other`` for values from two texts: no two lists or objects are the same."""
+    """Return ``one === other`` for values parsed separately: lists and objects always differ."""
     return one == other and type_of(one) == type_of(other) and not isinstance(one, list | dict)
 
 
@@ -94,7 +94,7 @@ def comparable(one: object, other: object) -> tuple[str, str] | tuple[float, flo
 def order_key(value: object) -> bytes:
     """Return bytes that sort as null, booleans, numbers, texts, objects, lists, undefined.
 
-    No key is the beginning of another, so keys can be joined.
+    No key is a prefix of another, so keys can be concatenated.
     """
     if isinstance(value, str):
         text = _units(value).replace("\1", "\1\2").replace("\0", "\1\1")
@@ -107,12 +107,12 @@ def order_key(value: object) -> bytes:
 
 
 def inverted(key: bytes) -> bytes:
-    """Return an order key that sorts the other way round."""
+    """Return an order key that sorts in reverse."""
     return key.translate(_INVERTED)
 
 
 def to_json(value: object) -> JsonValue:
-    """Return what JSON keeps of a value: undefined is left out of objects, and null elsewhere."""
+    """Return a value as JSON keeps it: undefined is omitted from objects, and null elsewhere."""
     if isinstance(value, dict):
         return {name: to_json(each) for name, each in value.items() if each is not UNDEFINED}
     if isinstance(value, list):

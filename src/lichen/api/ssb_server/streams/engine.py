@@ -1,7 +1,7 @@
 """Runs a stream of ssb-server: old items in pages, then ``{"sync": true}``, then new items.
 
-A ``received_no`` divides old from new, so that no message is missed or given twice. A page is read
-only when the caller has taken the one before.
+A ``received_no`` divides old from new, so that no message is missed or sent twice. A page is read
+only when the caller has consumed the previous one.
 """
 
 import asyncio
@@ -18,13 +18,13 @@ from lichen.store.store import Store
 from lichen.store.views.queries import EVERYTHING
 
 PAGE_ITEMS_FIRST = 16
-"""Messages of a first page: many callers want only a few, and all want the first soon."""
+"""The first page is small: many callers want only a few messages, and all want the first soon."""
 PAGE_ITEMS_MAX = 256
-"""Messages of a page: some 2 ms of work, and what is held for a caller who does not read."""
+"""About 2 ms of work, and all that is buffered for a caller who does not read."""
 PAGE_S_SLOW = 0.005
 """A page that takes longer waited for the disk, or had much to decrypt."""
 STEPS_WITHOUT_TURN = 2
-"""One page and the end: a short stream does not wait behind long ones."""
+"""One page and the end, so that a short stream does not wait behind long ones."""
 SYNC = Encoded(b'{"sync":true}')
 
 Read = Callable[[int, int], Iterator[Sequence[Item]]]
@@ -80,10 +80,10 @@ async def stream(
 
 
 class _Pages:
-    """Reads the pages of one stream so that nobody else waits long.
+    """Reads the pages of one stream without blocking other work for long.
 
-    The way through a thread costs more than a page from memory. So a page is read in one only
-    after a slow page, or after an empty one: the stream then searches, and may sort next.
+    Switching to a thread costs more than reading a cached page. So a thread is used only after a
+    slow page, or after an empty one: the stream is then searching, and may sort next.
     """
 
     def __init__(self, call: OwnCall, pages: Iterator[Sequence[Item]]) -> None:
@@ -112,7 +112,7 @@ class _Pages:
 
 
 def page_sizes() -> Iterator[int]:
-    """Yield for ever how many messages the next page has."""
+    """Yield the sizes of successive pages, endlessly."""
     size = PAGE_ITEMS_FIRST
     while True:
         yield size
@@ -120,7 +120,7 @@ def page_sizes() -> Iterator[int]:
 
 
 def ranges(after: int, last: int, *, reverse: bool = False) -> Iterator[tuple[int, int]]:
-    """Cut the numbers with ``after < number <= last`` into pages: the first and last of each."""
+    """Split the numbers with ``after < number <= last`` into pages; yield their first and last."""
     for size in page_sizes():
         if after >= last:
             return

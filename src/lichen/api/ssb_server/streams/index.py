@@ -1,7 +1,7 @@
-"""Ordered indexes over the public messages and the private ones that are given unasked.
+"""Ordered indexes of the public messages, and of the private ones that ``visibility`` admits.
 
-An index is built when a program first needs it, so that it costs other people nothing. It is two
-late views with the same rows: of public messages in views.db, of opened ones in private.db.
+An index is built when a program first needs it, so other users do not pay for it. It consists of
+two late views with the same schema: public messages in views.db, decrypted ones in private.db.
 """
 
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
@@ -17,7 +17,7 @@ import msgspec
 import orjson
 
 from lichen.api.ssb_server.streams.engine import page_sizes
-from lichen.api.ssb_server.streams.visibility import is_given
+from lichen.api.ssb_server.streams.visibility import is_visible
 from lichen.store.log import link_mark
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE
@@ -26,17 +26,17 @@ from lichen.store.views.rows import LATE, FoldRow
 from lichen.words import N_
 
 Place = float | bytes
-"""What orders the entries of a part, before the order of receipt. A part has one kind of them."""
+"""The sort key within a part; ties are in order of receipt. All keys of a part have one type."""
 Entries = Callable[[FoldRow], Iterable[tuple[str, Place]]]
-"""Gives the parts in which a message is listed, and its place in each."""
+"""Returns the parts in which a message is listed, each with its sort key."""
 Hit = tuple[Place, int]
-"""A place and a ``received_no``."""
+"""A sort key and a ``received_no``."""
 HIGHEST = b"\xff"
-"""Above all numbers, and all text in UTF-8."""
+"""Sorts after all numbers and all UTF-8 text."""
 
 
 class Span(msgspec.Struct, frozen=True):
-    """What to read of a part: places from ``low`` to ``high``, both included."""
+    """A range of a part: the sort keys from ``low`` to ``high``, both included."""
 
     part: str
     low: Place = -math.inf
@@ -45,24 +45,24 @@ class Span(msgspec.Struct, frozen=True):
 
 
 class Index:
-    """Lists of messages, called parts. A part is stored as a hash of its name."""
+    """Named, sorted lists of messages, called parts. Only a hash of a part's name is stored."""
 
     def __init__(self, name: str, version: int, entries: Entries, *, opens: bool = True) -> None:
-        """``version`` counts up with ``entries``. Without ``opens`` no message is decrypted."""
+        """Raise ``version`` when ``entries`` changes. Without ``opens`` nothing is decrypted."""
         self._opens = opens
-        self._public = _Half(f"{LATE}{name}", version, entries, is_private=False)
-        self._private = _Half(f"{LATE}{name}_private", version, entries, is_private=True)
+        self._public = _IndexView(f"{LATE}{name}", version, entries, is_private=False)
+        self._private = _IndexView(f"{LATE}{name}_private", version, entries, is_private=True)
 
     async def ready(self, store: Store, last: int) -> None:
         """Wait until the index holds the log up to a ``received_no``."""
-        halves = self._halves(store)
-        for views, half in halves:
+        sides = self._sides(store)
+        for views, view in sides:
             try:
-                views.folded(half.name)
+                views.folded(view.name)
             except KeyError:
-                await asyncio.wrap_future(store.add_view(half, half.file))
-        if not all(views.shows(half.name, last) for views, half in halves):
-            await asyncio.wrap_future(store.wait_folded(*(half.name for _, half in halves)))
+                await asyncio.wrap_future(store.add_view(view, view.file))
+        if not all(views.shows(view.name, last) for views, view in sides):
+            await asyncio.wrap_future(store.wait_folded(*(view.name for _, view in sides)))
 
     def pages(self, store: Store, span: Span, after: int, last: int) -> Iterator[list[Hit]]:
         """Yield in order the entries of messages with ``after < received_no <= last``.
@@ -70,28 +70,28 @@ class Index:
         Pages are empty while the index is rebuilt. No transaction stays open between two pages.
         """
         at = (span.high, last + 1) if span.reverse else (span.low, after)
-        halves, sizes = self._halves(store), page_sizes()
-        while halves:
+        sides, sizes = self._sides(store), page_sizes()
+        while sides:
             size, hits, with_entries = next(sizes), list[Hit](), []
-            for views, half in halves:
-                read = partial(half.page, views, span, at, (after, last), size)
-                while (found := views.if_shown(half.name, last, read)) is None:
+            for views, view in sides:
+                read = partial(view.page, views, span, at, (after, last), size)
+                while (found := views.if_shown(view.name, last, read)) is None:
                     yield []
                 if found:
                     hits += found
-                    with_entries.append((views, half))
-            halves = with_entries if len(hits) >= size else []
+                    with_entries.append((views, view))
+            sides = with_entries if len(hits) >= size else []
             if page := sorted(hits, reverse=span.reverse)[:size]:
                 yield page
                 at = page[-1]
 
-    def _halves(self, store: Store) -> list[tuple[Views, "_Half"]]:
+    def _sides(self, store: Store) -> list[tuple[Views, "_IndexView"]]:
         private = store.further.get(PRIVATE_FILE) if self._opens else None
         return [(store.views, self._public), *([(private, self._private)] if private else [])]
 
 
-class _Half:
-    """The view of an index in one file."""
+class _IndexView:
+    """The public or the private view of an index."""
 
     title = N_("Index for other programs")
 
@@ -108,7 +108,7 @@ class _Half:
             """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """List each message. A place may follow from a time of receipt, which can be corrected."""
+        """Index messages. A sort key may depend on a time of receipt, which can be corrected."""
         times = {row.received_no: row.received_ms for row in rows}
         known = db.execute(
             f"SELECT received_no, received_ms FROM {self.name}_times"
@@ -123,13 +123,13 @@ class _Half:
             [
                 (_mark(part), place, row.received_no)
                 for row in rows
-                if self.file is None or is_given(row)
+                if self.file is None or is_visible(row)
                 for part, place in self._entries(row)
             ],
         )
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
-        """Forget messages, whose entries are found by going through all."""
+        """Remove the entries of messages, with a full scan."""
         for table in (self.name, f"{self.name}_times"):
             db.execute(
                 f"DELETE FROM {table} WHERE received_no IN (SELECT value FROM json_each(?))",

@@ -13,7 +13,7 @@ from lichen.api.ssb_server.streams.engine import log_pages, stream
 from lichen.api.ssb_server.streams.index import HIGHEST, Hit, Index, Span
 from lichen.api.ssb_server.streams.messages import Pages
 from lichen.api.ssb_server.streams.options import Options, flow_of, options_of, wrong_type
-from lichen.api.ssb_server.streams.visibility import given_row
+from lichen.api.ssb_server.streams.visibility import visible_row
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
 from lichen.node.app import Encoded, Item
@@ -25,7 +25,7 @@ from lichen.store.views.rows import FoldRow
 from lichen.words import N_
 
 SOURCE_CHARACTERS = 12
-"""So much of an author's id orders the index; the whole id is read with the message."""
+"""The prefix of an author's id that the index sorts by; the whole id is read with the message."""
 _SIGILS = {"feed": "@", "msg": "%", "blob": "&"}
 _IS_ID: dict[str, Callable[[object], bool]] = {"@": is_feed_id, "%": is_msg_id, "&": is_blob_id}
 _BY_SOURCE, _BY_DEST, _OF_REL = "source", "dest", "rel "
@@ -57,14 +57,18 @@ def _is_link(text: str) -> bool:
     return is_id is not None and is_id(text.partition("?")[0])
 
 
-def _kept(text: str) -> str:
-    """Return a text as the index has it: without the separator, and without half characters."""
+def _as_indexed(text: str) -> str:
+    """Return a text as the index stores it: without the separator and without lone surrogates."""
     return text.replace("\0", "\ufffd").encode("utf-8", "replace").decode()
 
 
 def _pairs(row: FoldRow) -> list[tuple[str, str]]:
     found = links_of(row.content)
-    return [*dict.fromkeys((_kept(rel[:REL_CHARACTERS_MAX]), _kept(to)) for rel, to, _ in found)]
+    return [
+        *dict.fromkeys(
+            (_as_indexed(rel[:REL_CHARACTERS_MAX]), _as_indexed(to)) for rel, to, _ in found
+        )
+    ]
 
 
 def _entries(row: FoldRow) -> Iterator[tuple[str, bytes]]:
@@ -97,15 +101,15 @@ class _Links:
         rel = options.get("rel") or ""
         if not isinstance(rel, str):
             raise wrong_type("rel", "string")
-        self.rel = _kept(rel[:REL_CHARACTERS_MAX])
+        self.rel = _as_indexed(rel[:REL_CHARACTERS_MAX])
         self._is_reverse = bool(options.get("reverse"))
         self._is_private = options.get("private") is True
         self._has_meta = options.get("meta") is not False
         self._has_keys = options.get("keys") is not False
         self._has_values = options.get("values") is True
         if not (self._has_meta or self._has_keys or self._has_values):
-            fault = ApiError("usage", N_("One of keys, values and meta must be true."))
-            raise ServerError(fault, "Error")
+            error = ApiError("usage", N_("One of keys, values and meta must be true."))
+            raise ServerError(error, "Error")
 
     def old(self, after: int, last: int) -> Pages:
         """Yield the links of messages from the index."""
@@ -123,7 +127,7 @@ class _Links:
                 self._item(stored, rel, dest)
                 for stored in page
                 if _fits(stored.feed, self.source)
-                for rel, dest in _pairs(given_row(self._service.keyring, stored))
+                for rel, dest in _pairs(visible_row(self._service.keyring, stored))
                 if self._wants(rel, dest)
             ]
 
@@ -174,5 +178,5 @@ def _end_of(options: Options, name: str) -> str:
     if isinstance(value, str):
         value = _SIGILS.get(value, value)
         if not value or value in _IS_ID or _is_link(value):
-            return _kept(value)
+            return _as_indexed(value)
     raise wrong_type(name, "id|filter")

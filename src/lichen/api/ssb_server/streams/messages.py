@@ -11,7 +11,7 @@ from lichen.api.call import OwnCall
 from lichen.api.ssb_server.streams.engine import PAGE_ITEMS_MAX, log_pages, ranges, stream
 from lichen.api.ssb_server.streams.index import Index, Place, Span
 from lichen.api.ssb_server.streams.options import (
-    Form,
+    ItemFormat,
     Options,
     bounds_of,
     feed_of,
@@ -20,7 +20,7 @@ from lichen.api.ssb_server.streams.options import (
     number_of,
     options_of,
 )
-from lichen.api.ssb_server.streams.visibility import given_row
+from lichen.api.ssb_server.streams.visibility import visible_row
 from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
 from lichen.store.log import Stored
@@ -47,7 +47,7 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
         return own.create_log_stream(call)  # only Lichen has these options
     if options.get("raw"):
         return create_raw_log_stream(call)
-    log, bounds, form = call.service.store.log, bounds_of(options), Form(call, options)
+    log, bounds, form = call.service.store.log, bounds_of(options), ItemFormat(call, options)
 
     def read(after: int, last: int, *, reverse: bool = False) -> Pages:
         for page in log_pages(log, *bounds.received(log, after, last), reverse=reverse):
@@ -57,9 +57,9 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 
 def create_raw_log_stream(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream ``{seq, value}``. ``seq`` and the bounds are a ``received_no``."""
+    """Stream ``{seq, value}``. ``seq`` and the bounds are receipt numbers."""
     options = options_of(call)
-    log, bounds, form = call.service.store.log, bounds_of(options), Form(call, options)
+    log, bounds, form = call.service.store.log, bounds_of(options), ItemFormat(call, options)
 
     def read(after: int, last: int, *, reverse: bool = False) -> Pages:
         for page in log_pages(log, *bounds.whole(after, last), reverse=reverse):
@@ -104,7 +104,7 @@ def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 def _stream_feed(call: OwnCall, options: Options) -> AsyncIterator[Item]:
     log, feed, bounds = call.service.store.log, feed_of(options), bounds_of(options)
-    form, reverse = Form(call, options), bool(options.get("reverse"))
+    form, reverse = ItemFormat(call, options), bool(options.get("reverse"))
 
     def old(_after: int, last: int) -> Pages:
         for part in ranges(*bounds.whole(0, log.received(feed)), reverse=reverse):
@@ -129,14 +129,14 @@ def _stream_feed(call: OwnCall, options: Options) -> AsyncIterator[Item]:
 
 def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the messages of a ``type``, private ones too. Bounds are times of receipt."""
-    first = call.args[0] if call.args else None
+    first = call.arg()
     options: Options = {"type": first} if isinstance(first, str) else call.options()
     kind = options.get("type")
     if not isinstance(kind, str):
         words = N_("{method} takes a type.", method="messagesByType")
         raise missing("type", "string", ApiError("usage", words))
     store, keyring, log = call.service.store, call.service.keyring, call.service.store.log
-    bounds, form = bounds_of(options), Form(call, options)
+    bounds, form = bounds_of(options), ItemFormat(call, options)
     span = Span(kind, 0, 0, bool(options.get("reverse")))
 
     def old(after: int, last: int) -> Pages:
@@ -145,7 +145,7 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
 
     def new(after: int, last: int) -> Pages:
         for page in log_pages(log, *bounds.received(log, after, last)):
-            yield form.items([each for each in page if given_row(keyring, each).type == kind])
+            yield form.items([each for each in page if visible_row(keyring, each).type == kind])
 
     return stream(call, flow_of(options), old, new, TYPES.ready)
 
@@ -153,7 +153,7 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
 def create_feed_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream all messages in the order of ``rts``, which the bounds refer to."""
     options, store = options_of(call), call.service.store
-    bounds, form = bounds_of(options, is_half_open=True), Form(call, options)
+    bounds, form = bounds_of(options, is_half_open=True), ItemFormat(call, options)
     span = Span("", bounds.low, bounds.high, bool(options.get("reverse")))
 
     def items(page: Sequence[Stored], times: Mapping[int, Place]) -> Sequence[Item]:

@@ -7,9 +7,9 @@ import msgspec
 
 from lichen.api.call import OwnCall
 from lichen.api.ssb_server.streams.engine import Flow
+from lichen.api.streams import parse_feed_id
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.refs import is_feed_id
 from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.runs import encode_for_program
@@ -23,26 +23,26 @@ _SWITCHES = ("live", "reverse", "keys", "values")
 
 
 def wrong_type(name: str, kind: str, words: str = "") -> ServerError:
-    """Return the fault of an option with a wrong value; ``words`` say it for people."""
-    # ssb-db has the number of the argument and the name in each other's place.
+    """Return the error for an option of the wrong type; ``words`` is the message for people."""
+    # ssb-db swaps the number of the argument and the name in this text.
     text = f'.0 of param {name} must be of type "{kind}"'
     words = words or N_("{name} must be of the type {kind}.", name=name, kind=kind)
     return ServerError(ApiError("usage", words), "UsageError", text)
 
 
-def missing(name: str, kind: str, fault: ApiError) -> ServerError:
-    """Return the fault of an option that is required."""
-    return ServerError(fault, "UsageError", f'Param 0 must have a .{name} of type "{kind}"')
+def missing(name: str, kind: str, error: ApiError) -> ServerError:
+    """Return the error for a missing option."""
+    return ServerError(error, "UsageError", f'Param 0 must have a .{name} of type "{kind}"')
 
 
 def options_of(call: OwnCall, *, is_required: bool = False) -> Options:
-    """Return the first argument. Raises ApiError."""
-    first = call.args[0] if call.args else None
+    """Return the options object, with its flags checked. Raises ApiError."""
+    first = call.arg()
     if not isinstance(first, dict | list) and (first or is_required):
-        fault = ApiError("usage", N_("The first argument must be an object with options."))
+        error = ApiError("usage", N_("The first argument must be an object with options."))
         if first:
-            raise ServerError(fault, "TypeError")
-        raise ServerError(fault, "UsageError", "Param 0 is required")
+            raise ServerError(error, "TypeError")
+        raise ServerError(error, "UsageError", "Param 0 is required")
     options = call.options()
     for name in _SWITCHES:
         if not isinstance(options.get(name) or False, int | float):
@@ -51,7 +51,7 @@ def options_of(call: OwnCall, *, is_required: bool = False) -> Options:
 
 
 def number_of(options: Options, name: str) -> float | None:
-    """Return an option that is a number, within what SQLite takes. Raises ApiError."""
+    """Return a numeric option, clamped to what SQLite accepts. Raises ApiError."""
     value = options.get(name)
     if value is None or value is False or value == "":
         return None
@@ -62,11 +62,10 @@ def number_of(options: Options, name: str) -> float | None:
 
 def feed_of(options: Options) -> FeedId:
     """Return the option ``id``. Raises ApiError."""
-    value = options.get("id")
-    if not isinstance(value, str) or not is_feed_id(value):
-        words = N_("{id} is not a feed id.", id=repr(value))
-        raise missing("id", "feedId", ApiError("usage", words, N_("Expected format: @…=.ed25519")))
-    return FeedId(value)
+    try:
+        return parse_feed_id(options.get("id"))
+    except ApiError as error:
+        raise missing("id", "feedId", error) from None
 
 
 def flow_of(options: Options) -> Flow:
@@ -87,7 +86,7 @@ class Bounds(msgspec.Struct, frozen=True):
     high: float
 
     def whole(self, after: int, last: int) -> tuple[int, int]:
-        """Narrow the whole numbers with ``after < number <= last``."""
+        """Narrow the range ``after < number <= last`` to the integers within these bounds."""
         return max(after, math.ceil(self.low) - 1), min(last, math.floor(self.high))
 
     def received(self, log: Log, after: int, last: int) -> tuple[int, int]:
@@ -115,8 +114,8 @@ def bounds_of(options: Options, *, is_half_open: bool = False) -> Bounds:
     return Bounds(low, high)
 
 
-class Form:
-    """How messages are given, by ``keys``, ``values`` and ``private``."""
+class ItemFormat:
+    """Formats messages as the options ``keys``, ``values`` and ``private`` say."""
 
     def __init__(self, call: OwnCall, options: Options) -> None:
         self._service = call.service

@@ -26,8 +26,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
-from lichen.sdk.posts.asking import Options
-from lichen.sdk.posts.linking import Linked, link_text
+from lichen.sdk.mentions import LinkedText, Options, link_text
 from lichen.store.views.queries import EVERYTHING
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -78,12 +77,12 @@ def parse_asked(options: Options) -> Asked:
         raise ApiError("usage", str(error)) from error
 
 
-async def _link(peer: Peer, asked: Asked) -> Linked:
+async def _link(peer: Peer, asked: Asked) -> LinkedText:
     text = (asked.text or "").replace("\r\n", "\n").strip("\n").rstrip()
     return await link_text(peer, text, {"people": {**asked.people}})
 
 
-async def _publish(peer: Peer, repo: Repo, members: Content, linked: Linked) -> MsgId:
+async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText) -> MsgId:
     if linked.mentions:
         members["mentions"] = linked.mentions
     stored = await publish_to(peer, repo, members)

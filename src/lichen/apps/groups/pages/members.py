@@ -12,7 +12,7 @@ from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.peer import Peer
 from lichen.node.private.groups import INVITED_MAX
 from lichen.people.choosing import people_called
-from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in
+from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
 from lichen.words import Phrase
 
 
@@ -149,7 +149,7 @@ async def _show_picker(
         "offered": offered,
         "refused": reasons,
         "invited": group.info.members if group else (),
-        "field": CHOSEN,
+        "field": CHOSEN_PREFIX,
         "invited_max": INVITED_MAX,
         "note": visit.form.get("text", ""),
         "fault": error,

@@ -21,7 +21,7 @@ from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.people.mentioning import Resolved
-from lichen.sdk.forms import WORD_CHARACTERS_MAX, FormDrafts, Typed, new_word, number_in
+from lichen.sdk.forms import FORM_ID_CHARACTERS_MAX, FormDraft, FormDrafts, new_form_id, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.store.errors import StoreError
 from lichen.text.beginning import first_words
@@ -30,7 +30,7 @@ from lichen.text.beginning import first_words
 class Form(msgspec.Struct, frozen=True):
     """The state of the compose form, and the reason for showing it again."""
 
-    draft: Typed
+    draft: FormDraft
     said: Resolved = Resolved("")
     """The text with its mentions resolved."""
     is_preview: bool = False
@@ -83,7 +83,7 @@ async def _show_group(visit: Visit, group: Group, typed: Form | None = None) -> 
         "unread": unread[group.mark],
         "path": path_of(group.info.root),
         "typed": typed,
-        "new_word": new_word(),
+        "new_word": new_form_id(),
     }
     return Shown("groups/group.html", shown, 400 if typed.fault else 200)
 
@@ -108,7 +108,7 @@ async def _show_thread(visit: Visit, group: Group, key: MsgId, typed: Form | Non
         "is_first": before is None,
         "path": path_of(group.info.root, key),
         "typed": typed,
-        "new_word": new_word(),
+        "new_word": new_form_id(),
     }
     with suppress(StoreError):
         queries.mark_thread_read(peer, group, found)
@@ -162,7 +162,7 @@ async def _initial_form(visit: Visit, group: Group, thread: MsgId | None = None)
             return Form(draft)
         with suppress(StoreError):
             _drafts(peer).drop(draft.word, {})
-    return Form(Typed("", "", since=peer.log.received(peer.id)))
+    return Form(FormDraft("", "", since=peer.log.received(peer.id)))
 
 
 async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Moved | Form:
@@ -197,15 +197,17 @@ def _drafts(peer: Peer) -> FormDrafts:
     return FormDrafts(peer.private.drafts, "group")
 
 
-def _draft_in(visit: Visit, group: Group, thread: MsgId | None) -> Typed:
+def _draft_in(visit: Visit, group: Group, thread: MsgId | None) -> FormDraft:
     """Return the draft in the submitted form."""
     form = visit.form
-    word, since = form.get("draft", "")[:WORD_CHARACTERS_MAX], number_in(form, "since")
-    return Typed(word, form.get("text", ""), {"group": group.info.id, "thread": thread}, since or 0)
+    word, since = form.get("draft", "")[:FORM_ID_CHARACTERS_MAX], number_in(form, "since")
+    return FormDraft(
+        word, form.get("text", ""), {"group": group.info.id, "thread": thread}, since or 0
+    )
 
 
 async def _find_sent(
-    visit: Visit, group: Group, thread: MsgId | None, draft: Typed
+    visit: Visit, group: Group, thread: MsgId | None, draft: FormDraft
 ) -> MsgId | None:
     find = actions.find_sent
     return await asyncio.to_thread(find, visit.peer, group, thread, draft.text, draft.since)

@@ -17,7 +17,7 @@ from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
 from lichen.people.choosing import people_called
-from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in
+from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
 from lichen.words import N_
 
 NAMED_MAX = 3
@@ -44,7 +44,7 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     peer, find = visit.peer, visit.form.get("find", "")[:NAME_TYPED_MAX].strip()
     await peer.folded()
     await queries.folded(peer)
-    chosen = chosen_in(visit.form or {CHOSEN + visit.query.get("with", ""): ""})
+    chosen = chosen_in(visit.form or {CHOSEN_PREFIX + visit.query.get("with", ""): ""})
     found = await asyncio.to_thread(people_called, peer, peer.id, find, besides=chosen)
     groups = [each for each in await asyncio.to_thread(peer.groups.all) if not each.is_left]
     names = await asyncio.to_thread(

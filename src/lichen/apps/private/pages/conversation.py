@@ -22,7 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.people.mentioning import Resolved, resolve
-from lichen.sdk.forms import WORD_CHARACTERS_MAX, new_word, number_in
+from lichen.sdk.forms import FORM_ID_CHARACTERS_MAX, new_form_id, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.store.errors import StoreError
 
@@ -88,7 +88,7 @@ async def _show(
             "is_first": before is None,
             "others_max": OTHERS_MAX,
             "draft": draft,
-            "new_word": new_word(),
+            "new_word": new_form_id(),
             "begun": other_drafts,
             "answered": answered,
             "said": said,
@@ -156,7 +156,7 @@ def _draft_in(visit: Visit) -> Draft:
     """Return the draft in the submitted form. Raises ApiError for a malformed path."""
     form, answers = visit.form, visit.form.get("answers", "")
     return Draft(
-        form.get("draft", "")[:WORD_CHARACTERS_MAX],
+        form.get("draft", "")[:FORM_ID_CHARACTERS_MAX],
         people_at(visit),
         form.get("text", ""),
         MsgId(answers) if is_msg_id(answers) else None,

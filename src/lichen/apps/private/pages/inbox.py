@@ -11,7 +11,7 @@ from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.people.choosing import people_called
-from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in, number_in
+from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in, number_in
 
 DRAFTS_LISTED_MAX = 20
 
@@ -74,7 +74,7 @@ async def choose(visit: Visit) -> Answer:
             "called": name,
             "chosen": chosen,
             "offered": offered,
-            "field": CHOSEN,
+            "field": CHOSEN_PREFIX,
             "is_asked": query.get("act") == "write",
             "others_max": OTHERS_MAX,
             "path_of": path_of,

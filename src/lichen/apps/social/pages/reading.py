@@ -22,7 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
 from lichen.people.circle import Circle, circle_of
-from lichen.sdk.posts.entries import read_entry
+from lichen.sdk.entries import read_entry
 from lichen.text.references import channel_meant
 
 WELCOMED = "welcomed"

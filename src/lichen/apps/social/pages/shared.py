@@ -2,9 +2,11 @@
 
 from lichen.feed.message import FeedId
 from lichen.node.page import Visit
-from lichen.sdk.posts.asking import feed_at as feed_at  # noqa: PLC0414 (released here)
-from lichen.sdk.posts.asking import message_at as message_at  # noqa: PLC0414 (released here)
-from lichen.sdk.posts.asking import number_in as number_in  # noqa: PLC0414 (released here)
+from lichen.sdk.forms import feed_at as feed_at  # noqa: PLC0414 (released here)
+from lichen.sdk.forms import message_at as message_at  # noqa: PLC0414 (released here)
+from lichen.sdk.forms import query_number
+
+number_in = query_number
 
 
 def viewer_of(visit: Visit) -> FeedId:

@@ -3,9 +3,9 @@
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.posts.entries import Entry as Entry  # noqa: PLC0414 (released here)
-from lichen.sdk.posts.entries import order_of as order_of  # noqa: PLC0414 (released here)
-from lichen.sdk.posts.entries import read_entry as read_entry  # noqa: PLC0414 (released here)
+from lichen.sdk.entries import Entry as Entry  # noqa: PLC0414 (released here)
+from lichen.sdk.entries import order_of as order_of  # noqa: PLC0414 (released here)
+from lichen.sdk.entries import read_entry as read_entry  # noqa: PLC0414 (released here)
 
 
 class Gap(msgspec.Struct, frozen=True):

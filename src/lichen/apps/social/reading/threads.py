@@ -14,7 +14,7 @@ from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.circle import Circle, as_hex, as_marks, circle_of
 from lichen.people.hiding.rules import Cause
-from lichen.sdk.posts.entries import title_of as title_of  # noqa: PLC0414 (released here)
+from lichen.sdk.entries import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.store.log import Stored, feed_mark, message_mark
 from lichen.store.records import Records
 

@@ -6,9 +6,10 @@ from lichen.apps.social.revising.service import check_revisable, delete, edit, v
 from lichen.feed.revisions import DELETION, EDIT
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import segment_of
-from lichen.sdk.posts.asking import Options, find_entry, message_at, number_in
-from lichen.sdk.posts.entries import Entry
-from lichen.sdk.posts.forms import TextForm, Typed
+from lichen.sdk.entries import Entry, find_entry
+from lichen.sdk.forms import message_at, query_number
+from lichen.sdk.mentions import Options
+from lichen.sdk.text_form import FormState, TextForm
 
 
 async def show_editing(visit: Visit) -> Answer:
@@ -54,7 +55,7 @@ async def send_deletion(visit: Visit) -> Answer:
 
 async def show_history(visit: Visit) -> Answer:
     """Show the texts that a post had."""
-    entry, before = await find_entry(visit.peer, message_at(visit)), number_in(visit, "before")
+    entry, before = await find_entry(visit.peer, message_at(visit)), query_number(visit, "before")
     data = {
         "entry": entry,
         "before": before,
@@ -69,7 +70,7 @@ async def _open(visit: Visit) -> tuple[Entry, TextForm]:
     return entry, TextForm(visit, f"edit-{segment_of(entry.key)}", {"text": entry.text})
 
 
-async def _show_form(form: TextForm, typed: Typed) -> Shown:
+async def _show_form(form: TextForm, typed: FormState) -> Shown:
     data = await form.shown(typed) | {"path": f"/message/{form.visit.path['message']}/edit"}
     return Shown("social/revising/edit.html", data, 400 if typed.fault else 200)
 

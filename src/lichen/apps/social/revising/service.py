@@ -12,9 +12,8 @@ from lichen.node.app import Call, Item, Method, source
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
-from lichen.sdk.posts.asking import find_entry
-from lichen.sdk.posts.entries import Entry, read_entry
-from lichen.sdk.posts.linking import link_text
+from lichen.sdk.entries import Entry, find_entry, read_entry
+from lichen.sdk.mentions import link_text
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
 

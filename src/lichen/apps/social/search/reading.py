@@ -31,7 +31,7 @@ from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
 from lichen.feed.message import FeedId
 from lichen.people.abouts import parse_about
 from lichen.people.circle import Circle, as_list, circle_of
-from lichen.sdk.posts.entries import Entry, title_of
+from lichen.sdk.entries import Entry, title_of
 from lichen.store.records import Records
 
 WINDOW = 1_000

@@ -87,7 +87,7 @@ async def sync_command(
     code is 0 if you are up to date and enough peers have your newest message, 5 if no peer was
     reached, and 3 otherwise.
     """
-    from lichen.api.online import online_client  # noqa: PLC0415
+    from lichen.api.client import online_client  # noqa: PLC0415
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
 
     log_to_stderr("warning")

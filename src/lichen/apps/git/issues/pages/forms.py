@@ -23,8 +23,9 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, digest_of
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.sdk.posts.asking import Options, message_at
-from lichen.sdk.posts.forms import TextForm, Typed
+from lichen.sdk.forms import message_at
+from lichen.sdk.mentions import Options
+from lichen.sdk.text_form import FormState, TextForm
 from lichen.text.lines import split_commas
 
 
@@ -44,7 +45,7 @@ class Sheet(msgspec.Struct, frozen=True):
         return TextForm(visit, f"git-{digest_of(self.path)}", self.blank, self.repo.is_private)
 
     async def show(
-        self, visit: Visit, typed: Typed | None = None, fault: ApiError | None = None
+        self, visit: Visit, typed: FormState | None = None, fault: ApiError | None = None
     ) -> Shown:
         """Return the page. ``fault`` is that of a button outside the text form."""
         form = self.form(visit)

@@ -20,7 +20,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Shown, Visit, digest_of
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
-from lichen.sdk.posts.asking import message_at, number_in
+from lichen.sdk.forms import message_at, query_number
 from lichen.store.views.queries import EVERYTHING
 
 ISSUES_SHOWN_MAX = 50
@@ -52,7 +52,7 @@ async def show_list(kind: str, visit: Visit) -> Shown:
     await reading.folded(peer)
     wishes = {name: visit.query.get(name, "") for name in ("label", "assignee", "search")}
     wishes["state"] = visit.query.get("state", "open")
-    every = reading.issues_of(peer, mirror.repo, kind, number_in(visit, "before") or EVERYTHING)
+    every = reading.issues_of(peer, mirror.repo, kind, query_number(visit, "before") or EVERYTHING)
     found = await asyncio.to_thread(reading.choose, peer, every, ISSUES_SHOWN_MAX + 1, **wishes)
     data = {
         "tab": "pulls" if kind == PULL else "issues",
@@ -85,7 +85,7 @@ async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
 
 def events_shown(visit: Visit, issue: Issue) -> tuple[int, int]:
     """Return where the page of a discussion begins and ends; by default it is the last."""
-    end = min(number_in(visit, "before") or EVERYTHING, len(issue.events))
+    end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
     return max(0, end - EVENTS_SHOWN_MAX), end
 
 

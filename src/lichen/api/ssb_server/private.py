@@ -1,11 +1,11 @@
-"""Private messages for local programs, as the plug-in ssb-private offers them."""
+"""The methods of ssb-private, except its query."""
 
 from lichen.api.call import OwnCall
 from lichen.api.ssb_server.streams.visibility import is_record
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Encoded, Item, Method, answer
+from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_key_value
 from lichen.words import N_
@@ -14,8 +14,8 @@ _PLACE = ("previous", "author", "sequence", "timestamp", "hash")
 
 
 async def publish(call: OwnCall) -> Item:
-    """Publish a content for some people, ``(content, recps)``; return the message as signed."""
-    content, recps = (*call.args, None, None)[:2]
+    """Publish ``(content, recps)`` encrypted, and return the signed message."""
+    content, recps = call.arg(), call.arg(1)
     if not isinstance(content, dict) or not isinstance(recps, list):
         raise ApiError(
             "usage",
@@ -26,8 +26,8 @@ async def publish(call: OwnCall) -> Item:
 
 
 async def unbox(call: OwnCall) -> Item:
-    """Open private text, or a message ``{key, value}`` that has one; false: it cannot be opened."""
-    asked = call.args[0] if call.args else None
+    """Decrypt a ciphertext or a message ``{key, value}``; return false if it is for others."""
+    asked = call.arg()
     if isinstance(asked, str):
         # git-ssb-web calls this form for any message that a visitor names, and shows the answer.
         content = _open(call, asked, {})
@@ -44,7 +44,7 @@ async def unbox(call: OwnCall) -> Item:
 
 
 def _open(call: OwnCall, text: str, value: dict[str, JsonValue]) -> JsonValue:
-    """Return what is in a private text; None if it is for others."""
+    """Return the content of a ciphertext; None if it is for others."""
     author, previous = value.get("author"), value.get("previous")
     unsealed = call.service.keyring.unseal(
         text,
@@ -52,9 +52,3 @@ def _open(call: OwnCall, text: str, value: dict[str, JsonValue]) -> JsonValue:
         MsgId(previous) if isinstance(previous, str) else None,
     )
     return None if unsealed is None else unsealed.content.value
-
-
-METHODS: dict[str, Method] = {
-    "private.publish": answer(publish),
-    "private.unbox": answer(unbox, reads="always"),
-}

@@ -1,4 +1,4 @@
-"""The calls: ``{query, limit, reverse, live, old, sync}``, or the query alone as JSON text."""
+"""The query methods. They take ``{query, limit, reverse, live, old, sync}`` or a JSON text."""
 
 from collections.abc import AsyncIterator, Iterator
 
@@ -41,14 +41,14 @@ def read_private(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def explain(call: OwnCall) -> Item:
-    """Tell which order and range ``query.read`` would read, or that it would scan the log."""
+    """Return the order and range that ``query.read`` would read, or that it would scan the log."""
     options = _options(call)
     plan, flow = _plan(MESSAGES, options), flow_of(options)
-    told = {"reverse": bool(options.get("reverse")), "old": flow.old, "live": flow.live}
+    flags = {"reverse": bool(options.get("reverse")), "old": flow.old, "live": flow.live}
     if plan.order is None:
-        return {"scan": True, **told, "sync": bool(options.get("sync"))}
+        return {"scan": True, **flags, "sync": bool(options.get("sync"))}
     chosen = {"gte": plan.low, "lte": plan.high, "index": plan.order.name, "scores": plan.scores}
-    return to_json({**chosen, **told, **({"sync": options["sync"]} if "sync" in options else {})})
+    return to_json({**chosen, **flags, **({"sync": options["sync"]} if "sync" in options else {})})
 
 
 def _read(call: OwnCall, table: Table) -> AsyncIterator[Item]:
@@ -74,7 +74,7 @@ def _read(call: OwnCall, table: Table) -> AsyncIterator[Item]:
 
 
 def _ordering(plan: Plan, *, reverse: bool) -> list[JsonValue]:
-    """Return the steps that give old records the one order that has no index."""
+    """Return the steps that sort old records into ``ATY``, the one order without an index."""
     if plan.order is not PRIVATE.orders["ATY"]:
         return []
     first = [step for step in plan.steps[:1] if isinstance(step, dict) and [*step] == ["$filter"]]
@@ -86,7 +86,7 @@ def _ordering(plan: Plan, *, reverse: bool) -> list[JsonValue]:
 
 
 def _options(call: OwnCall) -> Options:
-    first = call.args[0] if call.args else None
+    first = call.arg()
     return first if isinstance(first, dict) else {"query": first}
 
 

@@ -1,8 +1,7 @@
-"""A form in which a text is written: its drafts, files, names, preview and faults.
+"""A form for writing a text, with drafts, attachments, mentions, a preview and errors.
 
-A draft has a place, ``PURPOSE WORD``. The word is drawn for the form, so that two windows keep
-their texts apart. Each field lies on the desk at ``form PURPOSE WORD FIELD``. The template is
-``web/text_form.html``.
+Its template is ``web/text_form.html``. Each form gets a random id, so that two windows keep their
+texts apart. A field is saved as the draft ``form PURPOSE ID FIELD``.
 """
 
 import re
@@ -16,16 +15,14 @@ from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.page import Moved, Sent, Visit, digest_of
 from lichen.people.mentioning import Resolved
-from lichen.sdk.mentions import choices_in
-from lichen.sdk.posts.asking import Options
-from lichen.sdk.posts.linking import resolve_names
+from lichen.sdk.mentions import Options, choices_in, resolve_names
 from lichen.store.errors import DraftRefused, StoreError
 
 _is_word = re.compile(r"[0-9a-f]{16}").fullmatch
 
 
-class Typed(msgspec.Struct, frozen=True):
-    """What a form shows. ``saved_ms``: when its draft was saved; ``said``: its preview."""
+class FormState(msgspec.Struct, frozen=True):
+    """The state of a ``TextForm``, with its id (``word``), preview (``said``) and ``fault``."""
 
     purpose: str
     word: str
@@ -36,51 +33,54 @@ class Typed(msgspec.Struct, frozen=True):
 
     @property
     def was(self) -> str:
-        """Return what tells whether the draft was changed since the form was shown."""
+        """Return the digest of the fields, which shows whether another window changed the draft."""
         return digest_of(self.fields)
 
 
 class TextForm(msgspec.Struct, frozen=True):
-    """One form during one visit. ``blank``: its fields, with ``text``, before anything is typed."""
+    """A text form during one request. ``blank`` has its initial fields, which include ``text``."""
 
     visit: Visit
     purpose: str
     blank: Mapping[str, str]
     is_private: bool = False
-    """Its files are encrypted, and it keeps no drafts."""
+    """Encrypt attached files, and save no drafts."""
 
-    def drafts(self) -> dict[str, Typed]:
-        """Return the drafts by their words, the one saved last first."""
-        found: dict[str, Typed] = {}
+    def drafts(self) -> dict[str, FormState]:
+        """Return the drafts by form id, the most recently saved first."""
+        found: dict[str, FormState] = {}
         for key, kept in self.visit.peer.desk.drafts().items():
             if key.startswith(f"form {self.purpose} "):
                 word, name = key.split(" ")[2:]
-                empty = Typed(self.purpose, word, dict.fromkeys(self.blank, ""), kept.saved_ms)
+                empty = FormState(self.purpose, word, dict.fromkeys(self.blank, ""), kept.saved_ms)
                 found.setdefault(word, empty).fields[name] = kept.text
         return found
 
-    def open(self) -> Typed:
-        """Return the draft that ``?draft`` names, else the last one; with ``?anew`` none."""
+    def open(self) -> FormState:
+        """Return the draft named by ``?draft``, or else the newest; with ``?anew`` a blank form."""
         drafts = {} if "anew" in self.visit.query else self.drafts()
         word = self.visit.query.get("draft") or next(iter(drafts), "")
-        return drafts.get(word) or Typed(self.purpose, secrets.token_hex(8), dict(self.blank))
+        return drafts.get(word) or FormState(self.purpose, secrets.token_hex(8), dict(self.blank))
 
     def save(self) -> Sent:
-        """Keep what an open page sends while somebody types. Raises ``StoreError``."""
-        typed = self._sent()
-        self._keep(typed.word, typed.fields)
+        """Save the draft that a page sends while the user types. Raises ``StoreError``."""
+        typed = self._submitted()
+        self._save(typed.word, typed.fields)
         return Sent(b"", "text/plain")
 
     def drop(self, word: str) -> None:
-        """Forget a draft."""
-        self._keep(word, self.blank)
+        """Delete the draft with a form id."""
+        self._save(word, self.blank)
 
-    async def send(self, publish: Callable[[Options], Awaitable[str]], back: str) -> Typed | Moved:
-        """Do what the pressed button says; return the form to show again, or where to go.
+    async def send(
+        self, publish: Callable[[Options], Awaitable[str]], back: str
+    ) -> FormState | Moved:
+        """Handle a submitted form. Return the form to show again, or a redirect.
 
-        ``publish`` gives the path of what it published. ``back`` follows a discarded draft.
+        ``publish`` gets the fields and ``people``, and returns the path of what it published.
+        ``back`` is the path to go to if the draft is discarded.
         """
-        typed, act = self._sent(), self.visit.form.get("act")
+        typed, act = self._submitted(), self.visit.form.get("act")
         said = fault = None
         try:
             if act != "discard":
@@ -89,7 +89,7 @@ class TextForm(msgspec.Struct, frozen=True):
                 choices = choices_in(self.visit.form)
                 said = await resolve_names(self.visit.peer, written.text, choices)
                 if act != "publish" or written.has_new or said.open_names:
-                    self._keep(typed.word, typed.fields)
+                    self._save(typed.word, typed.fields)
                     return msgspec.structs.replace(typed, said=said)
                 people = {each.name: each.feed for each in said.named}
                 back = await publish({**typed.fields, "people": {**people}})
@@ -97,15 +97,15 @@ class TextForm(msgspec.Struct, frozen=True):
             fault = store_fault(error)
         except ApiError as error:
             fault = error
-            with suppress(DraftRefused):  # the form comes back whole in any case
-                self._keep(typed.word, typed.fields)
+            with suppress(DraftRefused):  # the form is shown again with its text
+                self._save(typed.word, typed.fields)
         else:
             self.drop(typed.word)
             return Moved(back)
         return msgspec.structs.replace(typed, said=said, fault=fault)
 
-    async def shown(self, typed: Typed) -> dict[str, object]:
-        """Return the data of the template."""
+    async def shown(self, typed: FormState) -> dict[str, object]:
+        """Return the data for the template."""
         named = typed.said.named if typed.said else ()
         return {
             "typed": typed,
@@ -114,18 +114,18 @@ class TextForm(msgspec.Struct, frozen=True):
             "faces": await self.visit.peer.faces(fit.feed for each in named for fit in each.fits),
         }
 
-    def _sent(self) -> Typed:
+    def _submitted(self) -> FormState:
         form = self.visit.form
         fields = {name: form.get(name, "") for name in self.blank}
         word = form.get("draft", "").rpartition(" ")[2]
         kept = self.drafts().get(word)
-        # Without scripts, another window may have written at this place in the meantime.
+        # Without JavaScript, another window may have saved this draft in the meantime.
         is_taken = kept and kept.fields != fields and form.get("was", kept.was) != kept.was
         if is_taken or not _is_word(word):
             word = secrets.token_hex(8)
-        return Typed(self.purpose, word, fields)
+        return FormState(self.purpose, word, fields)
 
-    def _keep(self, word: str, fields: Mapping[str, str]) -> None:
+    def _save(self, word: str, fields: Mapping[str, str]) -> None:
         if self.is_private:
             return
         desk, now_ms = self.visit.peer.desk, self.visit.now * 1000

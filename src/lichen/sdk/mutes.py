@@ -1,4 +1,4 @@
-"""Muting a person, a thread or a word. A mute is a fact of the person: no other peer acts on it."""
+"""Mutes of people, threads and words. A mute is a private fact, so no other peer acts on it."""
 
 import datetime as dt
 import time
@@ -19,11 +19,11 @@ from lichen.people.hiding.choices import (
 from lichen.words import N_
 
 LAST_DAY = dt.date(2999, 12, 31)
-"""Every earlier day can be written in every time zone."""
+"""The latest end of a mute. Every earlier day can be formatted in every time zone."""
 
 
 def parse_reason(typed: Mapping[str, JsonValue]) -> str:
-    """Return the ``reason`` of a form or a call. Raises ApiError."""
+    """Return the member ``reason`` of a form or request. Raises ApiError if it is too long."""
     reason = typed.get("reason") or ""
     if not isinstance(reason, str) or len(reason) > REASON_CHARACTERS_MAX:
         raise ApiError(
@@ -34,20 +34,20 @@ def parse_reason(typed: Mapping[str, JsonValue]) -> str:
 
 
 def parse_terms(typed: Mapping[str, JsonValue]) -> Mute:
-    """Return the mute for ``reason`` and ``until``: a last day, or a span. Raises ApiError."""
+    """Parse ``reason`` and ``until`` (a last day, or a span such as ``7d``). Raises ApiError."""
     until = str(typed.get("until") or "").strip()
     return Mute(parse_reason(typed), _end_s(until) * 1000 if until else None)
 
 
 def terms_of(mute: Mute | None) -> dict[str, str]:
-    """Return a mute as a form shows it."""
+    """Return the form fields ``reason`` and ``until`` for a mute."""
     mute = mute or Mute()
     day = time.strftime("%Y-%m-%d", time.localtime(mute.until_ms / 1000)) if mute.until_ms else ""
     return {"reason": mute.reason, "until": day}
 
 
 async def set_mute(peer: Peer, kind: str, name: str, mute: Mute | None) -> bool:
-    """Keep a mute as a fact of a kind, None to end it; tell whether that changed anything."""
+    """Save a mute as a fact of a kind, or end it with None. Return whether anything changed."""
     async with peer.lock(kind):
         await peer.private.folded(FactsView.name)
         facts, now_ms = peer.private.facts, time.time() * 1000
@@ -63,8 +63,8 @@ def _end_s(until: str) -> int:
     try:
         today = dt.date.fromtimestamp(now_s)  # noqa: DTZ012 (the owner's day)
         end_s = _end_of(min(parse_day(until, today), LAST_DAY))
-    except ApiError as fault:
-        fault.hint = N_("Give the last day as YYYY-MM-DD, or a span such as 12h, 7d or 2w.")
+    except ApiError as error:
+        error.hint = N_("Give the last day as YYYY-MM-DD, or a span such as 12h, 7d or 2w.")
         raise
     if end_s <= now_s:
         raise ApiError("usage", N_("The last day of the mute is in the past."))

@@ -1,0 +1,111 @@
+"""Builds the contact messages that start and end a block, public or private, with a reason.
+
+The latest contact message about a person counts, here and in ssb-friends, and one without
+``following: true`` unfollows. So ending a private block repeats the follow that preceded it.
+"""
+
+import asyncio
+from collections.abc import Collection, Iterator
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.content import contact_of
+from lichen.feed.message import FeedId
+from lichen.node.peer import Peer
+from lichen.people.abouts import encode_block, encode_follow, encode_unfollow
+from lichen.people.circle import BLOCKS, FOLLOWS, as_list, as_marks
+from lichen.people.hiding.choices import reason_in
+from lichen.store.log import Stored, feed_mark
+from lichen.store.views.private import PrivateView
+from lichen.store.views.rows import decode_row
+
+LOCK = "social.relation"
+"""The name of the lock to hold while reading a relation and then changing it."""
+
+Content = dict[str, JsonValue]
+
+
+class ContactMessage(msgspec.Struct, frozen=True):
+    """A follow, block or unfollow of ``target`` by ``source``, as one contact message states it."""
+
+    source: FeedId
+    target: FeedId
+    sequence: int
+    value: int
+    reason: str
+    is_private: bool
+
+
+def public_contacts(
+    peer: Peer, sources: Collection[FeedId], targets: Collection[FeedId]
+) -> list[ContactMessage]:
+    """Return the latest public contact message of each source about each target."""
+    rows = peer.views.read(
+        "SELECT received_no FROM contacts WHERE source IN (SELECT value FROM json_each(?))"
+        " AND target IN (SELECT value FROM json_each(?))",
+        (as_marks(sources), as_list(targets)),
+    )
+    found = peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])
+    return [one for each in found for one in _parse_contact(each, decode_row(each).content, False)]
+
+
+def own_contacts(peer: Peer, targets: Collection[FeedId]) -> list[ContactMessage]:
+    """Return the owner's latest public and all private contacts about some people, oldest first."""
+    rows = peer.private.views.read(
+        "SELECT received_no FROM private_contacts WHERE feed = ?", (feed_mark(peer.id),)
+    )
+    found = public_contacts(peer, [peer.id], targets)
+    for stored in peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)]):
+        opened = peer.private.get(stored.key)
+        if opened is not None and opened.recps == (peer.id,) and opened.group is None:
+            found += [
+                each
+                for each in _parse_contact(stored, opened.content, True)
+                if each.target in targets
+            ]
+    return sorted(found, key=lambda each: each.sequence)
+
+
+async def block_contents(
+    peer: Peer, feed: FeedId, reason: str, *, is_private: bool
+) -> list[Content]:
+    """Return the contents to publish for a block; an empty list if that block is in force."""
+    contacts = await _history(peer, feed)
+    is_same = contacts and (contacts[-1].value, contacts[-1].is_private) == (BLOCKS, is_private)
+    if is_same and reason in {"", contacts[-1].reason}:
+        return []
+    content = encode_block(feed)
+    if reason:
+        content["reason"] = reason
+    return [*_public_end(contacts), {**content, "recps": [peer.id]}] if is_private else [content]
+
+
+async def unblock_contents(peer: Peer, feed: FeedId) -> list[Content]:
+    """Return the contents to publish to end a block; an empty list if there is none."""
+    if peer.relation(feed) != BLOCKS:
+        return []
+    contacts = await _history(peer, feed)
+    before = next((each.value for each in reversed(contacts) if each.value != BLOCKS), None)
+    content = encode_follow(feed) if before == FOLLOWS else encode_unfollow(feed)
+    return _public_end(contacts) or [{**content, "recps": [peer.id]}]
+
+
+async def _history(peer: Peer, feed: FeedId) -> list[ContactMessage]:
+    await peer.folded("contacts")
+    await peer.private.folded(PrivateView.name)
+    return await asyncio.to_thread(own_contacts, peer, {feed})
+
+
+def _public_end(contacts: Collection[ContactMessage]) -> list[Content]:
+    blocks = (each for each in contacts if each.value == BLOCKS and not each.is_private)
+    return [encode_unfollow(each.target) for each in blocks]
+
+
+def _parse_contact(
+    stored: Stored, content: JsonValue, is_private: bool
+) -> Iterator[ContactMessage]:
+    if isinstance(content, dict) and (one := contact_of(stored.feed, stored.sequence, content)):
+        yield ContactMessage(
+            one.source, one.target, one.sequence, one.value, reason_in(content), is_private
+        )

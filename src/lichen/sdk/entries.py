@@ -1,0 +1,174 @@
+"""Messages decoded for display.
+
+Content comes from strangers: members of the wrong type count as absent, and lone surrogates, which
+no page can encode, become U+FFFD.
+"""
+
+from typing import Self
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue, parse_json
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import Said
+from lichen.feed.refs import is_msg_id, normalize_channel
+from lichen.feed.threads import (
+    Mention,
+    Place,
+    ThreadMessage,
+    message_links,
+    parse_mentions,
+    parse_place,
+)
+from lichen.node.errors import ApiError
+from lichen.node.net.runs import encode_key_value
+from lichen.node.peer import Peer
+from lichen.people.rules import believable_ms
+from lichen.store.log import Stored
+from lichen.store.log.values import Revised
+from lichen.store.revisions.view import RevisionsView
+from lichen.store.views.rows import decode_value
+from lichen.text.beginning import first_words as excerpt_of
+from lichen.text.titles import first_words
+from lichen.words import N_
+
+
+class Entry(msgspec.Struct, frozen=True):
+    """A decoded message of any type. If it is still encrypted, it has no ``type`` or ``content``.
+
+    ``text``, ``channel`` and ``mentions`` are those of a post, empty for other types.
+    ``claimed_ms`` is the author's clock, ``received_ms`` this machine's; see ``shown_ms``.
+    """
+
+    key: MsgId
+    feed: FeedId
+    sequence: int
+    received_no: int
+    received_ms: float
+    claimed_ms: float
+    type: str | None
+    text: str
+    channel: str | None
+    content: dict[str, JsonValue]
+    is_private: bool
+    place: Place
+    mentions: tuple[Mention, ...]
+    stored: Stored
+    change: str = ""
+    """``edited`` or ``deleted`` if its author changed it; ``content`` is the current version."""
+
+    @property
+    def shown_ms(self) -> float:
+        """Return the time to show: the claimed one, but not after receipt or before SSB existed."""
+        return believable_ms(self.claimed_ms, self.received_ms)
+
+    @property
+    def message(self) -> ThreadMessage:
+        """Return what is needed to sort this message into its thread."""
+        return order_of(self.stored)
+
+
+def order_of(stored: Stored) -> ThreadMessage:
+    """Return what is needed to sort a message into its thread, without decoding it.
+
+    Times of receipt are unique within a log, so the claimed time is never needed.
+    """
+    return ThreadMessage(stored.key, message_links(stored.signed.data), stored.received_ms, 0.0)
+
+
+def read_entry(stored: Stored, opened: dict[str, JsonValue] | None = None) -> Entry:
+    """Decode a stored message. For a private one, pass its decrypted content as ``opened``."""
+    value = decode_value(stored.data)
+    content, timestamp = value.get("content"), value.get("timestamp")
+    members = content if isinstance(content, dict) else opened or {}
+    kind = members.get("type")
+    is_post = kind == "post"
+    text = members.get("text") if is_post else None
+    channel = members.get("channel") if is_post else None
+    # Keyword arguments would take a tenth longer.
+    return Entry(
+        stored.key,
+        stored.feed,
+        stored.sequence,
+        stored.received_no,
+        stored.received_ms,
+        float(timestamp) if isinstance(timestamp, int | float) else 0.0,
+        kind if isinstance(kind, str) else None,
+        text if isinstance(text, str) else "",
+        normalize_channel(channel) if isinstance(channel, str) else None,
+        members,
+        members is not content,
+        parse_place(members),
+        parse_mentions(members["mentions"]) if is_post and "mentions" in members else (),
+        stored,
+        stored.change if isinstance(stored, Revised) else "",
+    )
+
+
+def title_of(entry: Entry) -> str:
+    """Return the title of an entry, or else the first words of its text.
+
+    An entry with a content warning is titled by the warning alone.
+    """
+    warning = entry.content.get("contentWarning")
+    if isinstance(warning, str) and warning:
+        return first_words(warning)
+    title = entry.content.get("title")
+    return first_words(title if isinstance(title, str) and not entry.text else entry.text)
+
+
+async def find_entry(peer: Peer, key: JsonValue) -> Entry:
+    """Return the message with an id, with its edits applied. Raises ApiError if it is missing."""
+    await peer.folded(RevisionsView.name)
+    stored = peer.log.get(message_id(key))
+    if stored is None:
+        raise ApiError("not-found", N_("The message {id} is not available here.", id=str(key)))
+    return read_entry(stored)
+
+
+def message_id(given: JsonValue) -> MsgId:
+    """Return a value as a message id. Raises ApiError if it is not one."""
+    if not is_msg_id(given):
+        raise ApiError("usage", N_("{id} is not a message id.", id=repr(given)))
+    return given
+
+
+def published(stored: Stored | None) -> dict[str, JsonValue]:
+    """Return a method's result: ``{message}``, or ``{already: true}`` if nothing was published."""
+    if stored is None:
+        return {"already": True}
+    return {"message": parse_json(encode_key_value(stored))}
+
+
+class PrivatePost(msgspec.Struct, frozen=True):
+    """A decrypted post. ``said`` is its content, and ``claimed_ms`` its author's timestamp."""
+
+    stored: Stored
+    said: Said
+    claimed_ms: float
+
+    @classmethod
+    def of(cls, stored: Stored, said: Said) -> Self:
+        """Return the post for a stored message and its decrypted content."""
+        claimed_ms = decode_value(stored.data).get("timestamp")
+        return cls(stored, said, claimed_ms if isinstance(claimed_ms, int | float) else 0)
+
+    @property
+    def key(self) -> MsgId:
+        """Return the id of the message."""
+        return self.stored.key
+
+    @property
+    def feed(self) -> FeedId:
+        """Return the author."""
+        return self.stored.feed
+
+    @property
+    def shown_ms(self) -> float:
+        """Return the time to show: the claimed one, as far as it is plausible."""
+        return believable_ms(self.claimed_ms, self.stored.received_ms)
+
+    @property
+    def words(self) -> str:
+        """Return a one-line summary: the content warning, or else the first words."""
+        return excerpt_of(self.said.warning or self.said.text)

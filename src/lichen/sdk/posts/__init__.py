@@ -1,1 +1,0 @@
-"""Public messages as all apps and the web app read and write them."""
