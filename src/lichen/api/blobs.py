@@ -16,13 +16,7 @@ from lichen.gossip.limits import BLOB_FRAME_BYTES
 from lichen.node.app import Binary, Item, Method, answer, source
 from lichen.node.attachments.files import attach_path
 from lichen.node.errors import ApiError, ServerError
-from lichen.node.net.blob_quota import (
-    KINDS,
-    QUOTA_BYTES_MAX,
-    QUOTA_BYTES_MIN,
-    quota_of,
-    survey,
-)
+from lichen.node.net.blob_quota import KINDS, QUOTA_BYTES_MAX, QUOTA_BYTES_MIN, quota_of, survey
 from lichen.node.net.blobs import ADDED, PINNED
 from lichen.node.values import to_json
 from lichen.store.blobs import EMPTY_BLOB

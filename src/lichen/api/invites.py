@@ -90,7 +90,7 @@ async def join(call: OwnCall) -> JsonValue:
 async def invite_friend(call: OwnCall) -> JsonValue:
     """Create a friend link, and return it as ``invite.list`` does.
 
-    Takes ``{name, note, days, room, address, local}``, all optional, as ``lichen invite`` does.
+    Takes the optional ``{name, note, days, room, address, local}`` of ``lichen invite friend``.
     """
     options = call.options_as(rendezvous.LinkOptions)
     return _describe(await rendezvous.invite_friend(call.service, options))

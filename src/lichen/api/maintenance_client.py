@@ -42,8 +42,7 @@ class OfflineMaintenance:
     is_live = False
 
     def __init__(self, home: Home, settings: Settings) -> None:
-        self._home = home
-        self._settings = settings
+        self._home, self._settings = home, settings
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Run a task and yield its records. Raises ApiError."""
@@ -79,17 +78,14 @@ class RepairClient:
     is_live = True
 
     def __init__(self, home: Home, settings: Settings, peer: SocketClient) -> None:
-        self._home = home
-        self._settings = settings
-        self._peer = peer
+        self._home, self._settings, self._peer = home, settings, peer
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Run a task and yield its records. Raises ApiError."""
         options = args[0] if args and isinstance(args[0], dict) else {}
         if not await self._is_known_to_be_damaged():
-            async for record in self._peer.source(
-                name, {**options, "depth": "full", "heal": False}
-            ):
+            check_only: JsonValue = {**options, "depth": "full", "heal": False}
+            async for record in self._peer.source(name, check_only):
                 if found_damage(record):
                     break
                 yield record

@@ -179,7 +179,8 @@ async def graph(call: OwnCall) -> JsonValue:
 def import_file(call: OwnCall) -> AsyncIterator[Item]:
     """Import a file of JSON messages, also gzipped, or the folder or log of a JavaScript peer.
 
-    Takes ``{path, verify, noViews, waitAudit, onlyNew}``, as ``lichen import`` does. Streams
+    Takes ``{path, noViews, waitAudit}`` as ``lichen import`` does. ``verify: "all"`` checks every
+    signature at once, and ``onlyNew`` reads only what a folder has gained since its import. Streams
     ``{read, accepted, duplicates, forks, refused, rejected, unaudited, cut, paused, done}``.
     """
     from lichen.api.file_import import run_import  # noqa: PLC0415 (rarely needed)

@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from functools import partial
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
@@ -30,7 +31,7 @@ from lichen.words import N_
 Fetch = Callable[[Page], list[Stored]]
 
 
-class _Options(msgspec.Struct, frozen=True):
+class _Flags(msgspec.Struct, frozen=True):
     """The parsed options that all streams share."""
 
     limit: int
@@ -48,11 +49,11 @@ class _Options(msgspec.Struct, frozen=True):
         return Encoded(encode_for_program(messages, stored) if self.keys else stored.data)
 
 
-def _parse_options(options: dict[str, JsonValue]) -> _Options:
+def _parse_flags(options: dict[str, JsonValue]) -> _Flags:
     limit = options.get("limit")
     if limit is not None and type(limit) is not int:
         raise ApiError("usage", N_("{name} must be a whole number.", name="limit"))
-    return _Options(
+    return _Flags(
         limit=limit if isinstance(limit, int) and limit >= 0 else EVERYTHING,
         reverse=bool(options.get("reverse")),
         live=bool(options.get("live")),
@@ -68,24 +69,20 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
     options = call.options()
     kind, author = _text(options, "type"), _text(options, "author")
     views, log = call.service.store.views, call.service.store.log
-    is_folded = True
     if author is not None:
-        fetch: Fetch = lambda page: views.by_author(parse_feed_id(author), page, kind=kind)  # noqa: E731
-        parse_feed_id(author)
-        is_folded = kind is not None
-    elif kind is not None:
-        fetch = lambda page: views.by_type(kind, page)  # noqa: E731
-    else:
-        is_folded = False
+        of_author = partial(views.by_author, parse_feed_id(author), kind=kind)
+        return _stream(call, of_author, is_folded=kind is not None)
+    if kind is not None:
+        return messages_by_type(call)
 
-        def fetch(page: Page) -> list[Stored]:
-            if page.newest_first:
-                found = log.before(page.before, page.limit)
-                return [stored for stored in found if stored.received_no > page.after]
-            found = log.since(page.after, page.limit)
-            return [stored for stored in found if stored.received_no < page.before]
+    def fetch(page: Page) -> list[Stored]:
+        if page.newest_first:
+            found = log.before(page.before, page.limit)
+            return [stored for stored in found if stored.received_no > page.after]
+        found = log.since(page.after, page.limit)
+        return [stored for stored in found if stored.received_no < page.before]
 
-    return _stream(call, fetch, is_folded=is_folded)
+    return _stream(call, fetch, is_folded=False)
 
 
 def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
@@ -94,52 +91,47 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     kind = first if isinstance(first, str) else _text(call.options(), "type")
     if kind is None:
         raise ApiError("usage", N_("{method} takes a type.", method="messagesByType"))
-    views = call.service.store.views
-    return _stream(call, lambda page: views.by_type(kind, page), is_folded=True)
+    return _stream(call, partial(call.service.store.views.by_type, kind), is_folded=True)
 
 
 async def _stream(call: OwnCall, fetch: Fetch, *, is_folded: bool) -> AsyncIterator[Item]:
     """Yield the stored messages in pages, then new ones as they arrive."""
-    asked = _parse_options(call.options())
+    flags = _parse_flags(call.options())
     call.service.store.follow_clock()
     page = _bounds(call)
-    if not asked.old:
+    if not flags.old:
         page = Page(after=call.service.store.log.last_no)
-    page = msgspec.structs.replace(page, newest_first=asked.reverse and not asked.live)
-    left = asked.limit
+    page = replace(page, newest_first=flags.reverse and not flags.live)
+    left = flags.limit
     is_caught_up = False
     while left:
         growth = call.service.hub.growth()
-        page = msgspec.structs.replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
-        read = partial(_read, call, asked, partial(fetch, page))
+        page = replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
+        read = partial(_read, call, flags, partial(fetch, page))
         if is_folded:
-            found = await _from_index(call, asked, page, read)
+            found = await _from_index(call, flags, page, read)
         else:
-            found = await _run(read, is_quick=is_caught_up and not asked.is_private)
+            found = await _run(read, is_quick=is_caught_up and not flags.is_private)
         for stored in found:
-            yield asked.encode(call.service.store.log, stored)
+            yield flags.encode(call.service.store.log, stored)
         left -= len(found)
         is_caught_up = not found
         if found:
-            last = found[-1].received_no
-            name = "before" if page.newest_first else "after"
-            page = msgspec.structs.replace(page, **{name: last})
-        elif asked.live:
+            page = _next_page(page, found[-1])
+        elif flags.live:
             await growth.wait()
         else:
             return
 
 
-async def _from_index(
-    call: OwnCall, asked: _Options, page: Page, read: Callable[[], Found]
-) -> Found:
+async def _from_index(call: OwnCall, flags: _Flags, page: Page, read: Callable[[], Found]) -> Found:
     """Wait for the views, and read. A request for the newest few waits only for those.
 
     Any other waits for the whole index: a reader that continues after its last number would miss
     earlier messages that are indexed later.
     """
     store = call.service.store
-    if page.newest_first and asked.limit != EVERYTHING:
+    if page.newest_first and flags.limit != EVERYTHING:
         await call.peer.folded()
         return await asyncio.to_thread(read)
     while True:
@@ -150,9 +142,9 @@ async def _from_index(
             return found
 
 
-def _read(call: OwnCall, asked: _Options, fetch: Callable[[], list[Stored]]) -> list[Stored]:
+def _read(call: OwnCall, flags: _Flags, fetch: Callable[[], list[Stored]]) -> list[Stored]:
     keyring = call.service.keyring
-    return [open_stored(keyring, each) for each in fetch()] if asked.is_private else fetch()
+    return [open_stored(keyring, each) for each in fetch()] if flags.is_private else fetch()
 
 
 async def _run(read: Callable[[], Found], *, is_quick: bool) -> Found:
@@ -198,27 +190,27 @@ def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[Item]:
-    asked, feed, log = (
-        _parse_options(call.options()),
+    flags, feed, log = (
+        _parse_flags(call.options()),
         parse_feed_id(call.options().get("id")),
         call.service.store.log,
     )
-    left = asked.limit
-    if not asked.old:
+    left = flags.limit
+    if not flags.old:
         first = max(first, log.received(feed) + 1)
-    is_reverse = asked.reverse and not asked.live
-    last = min(last, log.received(feed)) if not asked.live else last
+    is_reverse = flags.reverse and not flags.live
+    last = min(last, log.received(feed)) if not flags.live else last
     is_caught_up = False
     while left:
         growth = call.service.hub.growth()
         count = min(left, limits.LOCAL_STREAM_ITEMS)
         start = max(first, last - count + 1) if is_reverse else first
         end = min(last, start + count - 1)
-        read = partial(_read, call, asked, partial(log.run, feed, start, end, EVERYTHING))
-        found = await _run(read, is_quick=is_caught_up and not asked.is_private)
+        read = partial(_read, call, flags, partial(log.run, feed, start, end, EVERYTHING))
+        found = await _run(read, is_quick=is_caught_up and not flags.is_private)
         is_caught_up = not found
         for stored in reversed(found) if is_reverse else found:
-            yield asked.encode(log, stored)
+            yield flags.encode(log, stored)
         left -= len(found)
         if is_reverse:
             last = start - 1
@@ -227,7 +219,7 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
         if first > last:
             return
         if not found:
-            if not asked.live:
+            if not flags.live:
                 return
             await growth.wait()
 
@@ -235,16 +227,15 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
 async def links(call: OwnCall) -> AsyncIterator[Item]:
     """Stream links: ``{dest, source, rel, values, limit, reverse}``; ``dest`` is an id."""
     options = call.options()
-    asked = _parse_options(options)
+    flags = _parse_flags(options)
     target, source, rel = (_text(options, name) for name in ("dest", "source", "rel"))
     if target is None or len(target) == 1:
         raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
     store = call.service.store
-    page = Page(newest_first=asked.reverse)
-    left = asked.limit
-    with_value = bool(options.get("values"))
+    page = Page(newest_first=flags.reverse)
+    left = flags.limit
     while left and (
-        found := await _from_index(call, asked, page, partial(store.views.links_to, target, page))
+        found := await _from_index(call, flags, page, partial(store.views.links_to, target, page))
     ):
         for link in found:
             stored = link.source
@@ -253,19 +244,18 @@ async def links(call: OwnCall) -> AsyncIterator[Item]:
             if left == 0:
                 return
             left -= 1
-            item: dict[str, JsonValue] = {
-                "source": stored.feed,
-                "rel": link.rel,
-                "dest": target,
-                "key": stored.key,
-            }
-            if with_value:
+            item: dict[str, JsonValue] = {"source": stored.feed, "rel": link.rel, "dest": target}
+            item["key"] = stored.key
+            if options.get("values"):
                 item["value"] = msgspec.json.decode(stored.data)
             if not store.log.is_checked(stored):
                 item["audited"] = False
             yield item
-        name = "before" if page.newest_first else "after"
-        page = msgspec.structs.replace(page, **{name: found[-1].source.received_no})
+        page = _next_page(page, found[-1].source)
+
+
+def _next_page(page: Page, last: Stored) -> Page:
+    return replace(page, **{"before" if page.newest_first else "after": last.received_no})
 
 
 def _text(options: dict[str, JsonValue], name: str) -> str | None:
@@ -287,9 +277,6 @@ def _number(options: dict[str, JsonValue], name: str) -> float | None:
 def parse_feed_id(value: JsonValue) -> FeedId:
     """Return a value as a feed id. Raises ApiError."""
     if not is_feed_id(value):
-        raise ApiError(
-            "usage",
-            N_("{id} is not a feed id.", id=repr(value)),
-            N_("Expected format: @…=.ed25519"),
-        )
+        words = N_("{id} is not a feed id.", id=repr(value))
+        raise ApiError("usage", words, N_("Expected format: @…=.ed25519"))
     return value

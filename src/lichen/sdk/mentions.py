@@ -54,8 +54,7 @@ def parse_choices(given: JsonValue) -> dict[str, FeedId | None]:
     for name, feed in given.items() if isinstance(given, dict) else ():
         if feed is not None and not is_feed_id(feed):
             raise ApiError(
-                "usage",
-                N_("{id} is not the id of a {kind}.", id=repr(feed), kind=N_("feed")),
+                "usage", N_("{id} is not the id of a {kind}.", id=repr(feed), kind=N_("feed"))
             )
         choices[name] = feed
     if given is not None and not isinstance(given, dict):

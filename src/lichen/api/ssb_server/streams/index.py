@@ -48,7 +48,7 @@ class Index:
     """Named, sorted lists of messages, called parts. Only a hash of a part's name is stored."""
 
     def __init__(self, name: str, version: int, entries: Entries, *, opens: bool = True) -> None:
-        """Raise ``version`` when ``entries`` changes. Without ``opens`` nothing is decrypted."""
+        """Increase ``version`` when ``entries`` changes. ``opens``: also index private messages."""
         self._opens = opens
         self._public = _IndexView(f"{LATE}{name}", version, entries, is_private=False)
         self._private = _IndexView(f"{LATE}{name}_private", version, entries, is_private=True)
