@@ -68,7 +68,7 @@ These methods imitate ssb-server and its plug-ins, or are variants of those.
 """
 OWN_GROUPS = {
     "Messages and follows": "methods",
-    "Status": "status",
+    "Status and health": "status",
     "Allowing publishing": "pause",
     "Blobs": "blobs",
     "Connections": "connections",
