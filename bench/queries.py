@@ -53,12 +53,12 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus import generate_corpus
 from lichen.node.app import views_of
 from lichen.people.network import network_of, read_network
-from lichen.sdk.posts.entries import read_entry
+from lichen.sdk.entries import read_entry
 from lichen.store.binding import read_binding
 from lichen.store.log import Stored
 from lichen.store.schema import delete_database
 from lichen.store.store import Store
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 
 MESSAGES = 100_000
 LARGE = 1_000_000
@@ -216,7 +216,7 @@ def choose(store: Store, own: FeedId) -> Subjects:
     author = max(others, key=lambda one: one[1])[0]
     cards = timeline.home_page(store, own, limit=50).cards
     card = min(cards, key=lambda each: abs(each.reply_count - REPLIES))
-    votes = map(read_entry, store.views.by_type("vote", Page(limit=200)))
+    votes = map(read_entry, store.views.by_type("vote", LogPage(limit=200)))
     targets = [MsgId(vote.link) for vote in (parse_vote(each.content) for each in votes) if vote]
     likes = {
         key: sum(one.count for one in said) for key, said in reactions(store, own, targets).items()
@@ -228,7 +228,7 @@ def choose(store: Store, own: FeedId) -> Subjects:
 def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object]]:
     """Return the queries, as pages and programs make them."""
     views, own = store.views, about.own
-    ten, fifty, thousand = Page(limit=10), Page(limit=50), Page(limit=1000)
+    ten, fifty, thousand = LogPage(limit=10), LogPage(limit=50), LogPage(limit=1000)
     middle = store.log.last_no // 2
 
     def profile() -> object:
@@ -245,7 +245,7 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
         "the replies of a thread": lambda: views.by_link(about.root, thousand, rel="root"),
         "the latest 50 of an author": lambda: views.by_author(about.author, fifty),
         "50 of an author long ago": lambda: views.by_author(
-            about.author, Page(limit=50, before=middle)
+            about.author, LogPage(limit=50, before=middle)
         ),
         "the latest 50 posts of an author": lambda: views.by_author(
             about.author, fifty, kind="post"

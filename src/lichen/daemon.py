@@ -12,9 +12,9 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcon
 
 import msgspec
 
-from lichen.api.client import running_peer
-from lichen.api.readonly_client import HOLDER_POLL_S, HOLDER_S_MAX, TOLD_AFTER_S, waiting_words
+from lichen.api.client import HOLDER_POLL_S, HOLDER_S_MAX, NOTIFY_AFTER_S, waiting_words
 from lichen.api.sessions import LOCAL_API
+from lichen.api.socket_client import running_peer
 from lichen.node.app import App
 from lichen.node.apps import run_app_work
 from lichen.node.errors import ApiError
@@ -97,7 +97,7 @@ class Run(msgspec.Struct):
                 is_held = isinstance(error.__cause__, DataDirLocked)
                 if not is_held or waited_s > HOLDER_S_MAX or await self._is_peer_there():
                     raise
-                if waited_s >= TOLD_AFTER_S and not has_warned:
+                if waited_s >= NOTIFY_AFTER_S and not has_warned:
                     self.on_wait(waiting_words(error))
                     has_warned = True
                 await asyncio.sleep(HOLDER_POLL_S)
@@ -141,9 +141,9 @@ async def _listening(service: Service) -> AsyncIterator[None]:
         await service.listen()
         yield
         return
-    from lichen.api.ssb_server.folder import serving  # noqa: PLC0415 (rarely needed)
+    from lichen.api.ssb_server.folder import serve_folder  # noqa: PLC0415 (rarely needed)
 
-    async with serving(service):
+    async with serve_folder(service):
         yield
 
 
@@ -159,7 +159,7 @@ def run_service(
 ) -> int:
     """Run a peer until it is asked to stop, and return the exit code.
 
-    ``frontend`` is entered once the peer is serving, and left before it closes. ``on_wait`` receives a
+    ``frontend`` is entered once the peer is serving, and left before it closes. ``on_wait`` gets a
     message if the start has to wait for a lock. Raises ApiError if the peer cannot start.
     """
     asyncio.run(Run(home, apps, announce, on_ready, frontend, on_wait).run(settings))

@@ -14,7 +14,7 @@ import apsw
 import orjson
 import pytest
 
-from lichen.apps.mirror import replicator
+from lichen.api import maintenance_client
 from lichen.cli.exits import Exit
 from lichen.daemon import LOCK_POLL_S
 from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
@@ -212,11 +212,10 @@ def test_a_peer_that_is_paused_for_repair_can_be_stopped(peer: Peer, lichen: Lic
 def test_what_dies_instead_of_coming_back_is_reported(
     peer: Peer, lichen: Lichen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from lichen.api import maintenance_client  # noqa: PLC0415 (not in other tests' imports)
 
     begin(peer, lichen)
     peer.corrupt(11)
-    source = replicator.LoneKeeper.source
+    source = maintenance_client.OfflineMaintenance.source
 
     async def and_kill(self: Any, name: str, *args: Any) -> Any:
         peer.process.kill()
@@ -224,7 +223,7 @@ def test_what_dies_instead_of_coming_back_is_reported(
         async for record in source(self, name, *args):
             yield record
 
-    monkeypatch.setattr(maintenance_client.LoneKeeper, "source", and_kill)
+    monkeypatch.setattr(maintenance_client.OfflineMaintenance, "source", and_kill)
     ended = lichen("fsck", "--heal", "--home", str(peer.home))
     assert ended.code == Exit.PARTLY_DONE
     assert "The peer has not resumed. Start it: lichen start" in ended.err

@@ -7,8 +7,6 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.apps.mirror import app, replicator
-from lichen.apps.mirror import replicator as blobs
-from lichen.apps.mirror import replicator as keeper
 from lichen.node.apps import run_app_work
 from lichen.node.offline import sync
 
@@ -110,8 +108,8 @@ def test_sync_mirrors_without_background_work(
                 reports = [each async for each in sync.SyncRun(mirror, sync.Goal(replicas=0)).run()]
                 assert (reports[-1].is_timed_out, mirror.blobs.size(blob)) == (False, size)
 
-    monkeypatch.setattr(blobs, "SOUGHT_MAX", 1)
-    monkeypatch.setattr(keeper, "TURN_S", 1e12)
+    monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)
+    monkeypatch.setattr(replicator, "TURN_S", 1e12)
     monkeypatch.setattr(sync, "QUIET_S", 0.05)
     asyncio.run(scene())
 

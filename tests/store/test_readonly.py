@@ -13,7 +13,7 @@ from lichen.store.lock import DirectoryLock
 from lichen.store.readonly import ReadOnlyStore
 from lichen.store.store import Store
 from lichen.store.views import base_views
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
@@ -53,7 +53,7 @@ def test_nothing_changes_where_one_only_reads(open_store: OpenStore, author: Mak
     beside = look(store.directory)
     try:
         beside.wait_folded().result(10)
-        assert [m.sequence for m in beside.views.by_type("post", Page())] == [3, 2, 1]
+        assert [m.sequence for m in beside.views.by_type("post", LogPage())] == [3, 2, 1]
         assert beside.local.setting("hops") == 3
         beside.local.set_setting("hops", 1).result(10)
         with pytest.raises(BlobMissing):

@@ -17,7 +17,7 @@ from lichen.store.errors import StoreReadFailed
 from lichen.store.store import Store
 from lichen.store.views import FoldRow, View, base_views
 from lichen.store.views.intervals import count, first_gap, with_interval
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
 
 MakeAuthor = Callable[[int], Any]
@@ -337,7 +337,7 @@ def test_reading_views_cannot_change_them(store: Store) -> None:
 def test_half_a_character_is_in_no_table(store: Store, author: MakeAuthor) -> None:
     store.ingest(author(1).posts(1)).result(10)
     fold(store)
-    assert store.views.by_type("post\ud800", Page()) == []
+    assert store.views.by_type("post\ud800", LogPage()) == []
     assert store.views.contacts_with_prefix("@\udcff", 10) == []
 
 
@@ -355,30 +355,30 @@ def test_queries_give_pages_in_both_orders(store: Store, author: MakeAuthor) -> 
     def keys(found: list[Any]) -> list[str]:
         return [stored.key for stored in found]
 
-    assert keys(views.by_type("post", Page())) == [m.key for m in reversed(posts)]
-    assert keys(views.by_type("post", Page(newest_first=False, limit=2, after=1))) == [
+    assert keys(views.by_type("post", LogPage())) == [m.key for m in reversed(posts)]
+    assert keys(views.by_type("post", LogPage(newest_first=False, limit=2, after=1))) == [
         posts[1].key,
         posts[2].key,
     ]
-    assert keys(views.by_author(bob.id, Page(limit=3))) == [
+    assert keys(views.by_author(bob.id, LogPage(limit=3))) == [
         m.key for m in reversed(bob.messages[1:])
     ]
-    last = views.by_author(bob.id, Page(limit=3))[-1]
-    assert keys(views.by_author(bob.id, Page(before=last.received_no))) == [bob.messages[0].key]
-    assert keys(views.by_author(ada.id, Page(), kind="vote")) == [ada.messages[3].key]
-    assert keys(views.by_author(ada.id, Page(newest_first=False, limit=2), kind="post")) == [
+    last = views.by_author(bob.id, LogPage(limit=3))[-1]
+    assert keys(views.by_author(bob.id, LogPage(before=last.received_no))) == [bob.messages[0].key]
+    assert keys(views.by_author(ada.id, LogPage(), kind="vote")) == [ada.messages[3].key]
+    assert keys(views.by_author(ada.id, LogPage(newest_first=False, limit=2), kind="post")) == [
         m.key for m in ada.messages[:2]
     ]
-    assert keys(views.by_link(root, Page())) == [
+    assert keys(views.by_link(root, LogPage())) == [
         ada.messages[3].key,
         bob.messages[3].key,
         bob.messages[2].key,
     ]
-    assert keys(views.by_link(root, Page(), rel="vote.link")) == [
+    assert keys(views.by_link(root, LogPage(), rel="vote.link")) == [
         ada.messages[3].key,
         bob.messages[3].key,
     ]
-    assert [link.rel for link in views.links_to(root, Page(newest_first=False))] == [
+    assert [link.rel for link in views.links_to(root, LogPage(newest_first=False))] == [
         "branch",
         "root",
         "vote.link",
@@ -399,11 +399,11 @@ def test_an_id_that_only_begins_like_another_hides_nothing(
     ).result(10)
     fold(store)
     views, key = store.views, ada.messages[1].key
-    assert [each.key for each in views.by_link(root, Page(limit=1))] == [key]
-    assert [(link.source.key, link.rel) for link in views.links_to(root, Page(limit=1))] == [
+    assert [each.key for each in views.by_link(root, LogPage(limit=1))] == [key]
+    assert [(link.source.key, link.rel) for link in views.links_to(root, LogPage(limit=1))] == [
         (key, "a")
     ]
-    assert [link.rel for link in views.links_to(blob, Page())] == ["b"]
+    assert [link.rel for link in views.links_to(blob, LogPage())] == ["b"]
 
 
 intervals_added = st.lists(

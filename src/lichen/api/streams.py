@@ -1,11 +1,9 @@
-"""Lichen's own streams of messages, under ``lichen.``: every item is a message or a link.
+"""Lichen's variants of the message streams, under ``lichen.``. They send no sync marker.
 
-Options are named as in ``ssb-db`` (createLogStream, createUserStream, createHistoryStream,
-messagesByType, links): ``limit``, ``reverse``, ``live``, ``old``, ``keys``, ``values``, ``gt``,
-``gte``, ``lt``, ``lte``. Bounds of the log are receive times (ms), those of a feed are sequences.
-``createLogStream`` also takes ``type`` and ``author``. With ``private`` the messages that the owner
-can read are opened, in a thread. A message whose signature is not checked yet
-says ``audited: false`` beside its key.
+Options are named as in ssb-db: ``limit``, ``reverse``, ``live``, ``old``, ``keys``, ``values``,
+``gt``, ``gte``, ``lt``, ``lte``. Bounds are times of receipt in ms for the log, and sequences for a
+feed. With ``private``, messages that the owner can read are decrypted, in a thread. A message whose
+signature is not checked yet has ``audited: false``.
 """
 
 import asyncio
@@ -14,6 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from functools import partial
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
@@ -26,14 +25,14 @@ from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored
 from lichen.store.log import Log, Stored
 from lichen.store.views.base import IndexView
-from lichen.store.views.queries import EVERYTHING, Found, Page
+from lichen.store.views.queries import EVERYTHING, Found, LogPage
 from lichen.words import N_
 
-Fetch = Callable[[Page], list[Stored]]
+Fetch = Callable[[LogPage], list[Stored]]
 
 
-class _Wish(msgspec.Struct, frozen=True):
-    """The options that all streams share, checked."""
+class _Flags(msgspec.Struct, frozen=True):
+    """The parsed options that all streams share."""
 
     limit: int
     reverse: bool
@@ -44,20 +43,20 @@ class _Wish(msgspec.Struct, frozen=True):
     is_private: bool
 
     def encode(self, messages: Log, stored: Stored) -> JsonValue | Encoded:
-        """Return a message in the form asked for."""
+        """Return a message in the requested form."""
         if not self.values:
             return stored.key
         return Encoded(encode_for_program(messages, stored) if self.keys else stored.data)
 
 
-def _wish(options: dict[str, JsonValue]) -> _Wish:
+def _parse_flags(options: dict[str, JsonValue]) -> _Flags:
     limit = options.get("limit")
-    if limit is not None and (not isinstance(limit, int) or isinstance(limit, bool)):
+    if limit is not None and type(limit) is not int:
         raise ApiError("usage", N_("{name} must be a whole number.", name="limit"))
-    return _Wish(
+    return _Flags(
         limit=limit if isinstance(limit, int) and limit >= 0 else EVERYTHING,
-        reverse=bool(options.get("reverse", False)),
-        live=bool(options.get("live", False)),
+        reverse=bool(options.get("reverse")),
+        live=bool(options.get("live")),
         old=bool(options.get("old", True)),
         keys=bool(options.get("keys", True)),
         values=bool(options.get("values", True)),
@@ -70,75 +69,71 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
     options = call.options()
     kind, author = _text(options, "type"), _text(options, "author")
     views, log = call.service.store.views, call.service.store.log
-    is_folded = True
     if author is not None:
-        fetch: Fetch = lambda page: views.by_author(_feed(author), page, kind=kind)  # noqa: E731
-        _feed(author)
-        is_folded = kind is not None
-    elif kind is not None:
-        fetch = lambda page: views.by_type(kind, page)  # noqa: E731
-    else:
-        is_folded = False
+        of_author = partial(views.by_author, parse_feed_id(author), kind=kind)
+        return _stream(call, of_author, is_folded=kind is not None)
+    if kind is not None:
+        return messages_by_type(call)
 
-        def fetch(page: Page) -> list[Stored]:
-            if page.newest_first:
-                found = log.before(page.before, page.limit)
-                return [stored for stored in found if stored.received_no > page.after]
-            found = log.since(page.after, page.limit)
-            return [stored for stored in found if stored.received_no < page.before]
+    def fetch(page: LogPage) -> list[Stored]:
+        if page.newest_first:
+            found = log.before(page.before, page.limit)
+            return [stored for stored in found if stored.received_no > page.after]
+        found = log.since(page.after, page.limit)
+        return [stored for stored in found if stored.received_no < page.before]
 
-    return _stream(call, fetch, is_folded=is_folded)
+    return _stream(call, fetch, is_folded=False)
 
 
 def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the messages of one content type: ``{type, ...}`` or the type alone."""
-    first = call.args[0] if call.args else None
+    first = call.arg()
     kind = first if isinstance(first, str) else _text(call.options(), "type")
     if kind is None:
         raise ApiError("usage", N_("{method} takes a type.", method="messagesByType"))
-    views = call.service.store.views
-    return _stream(call, lambda page: views.by_type(kind, page), is_folded=True)
+    return _stream(call, partial(call.service.store.views.by_type, kind), is_folded=True)
 
 
 async def _stream(call: OwnCall, fetch: Fetch, *, is_folded: bool) -> AsyncIterator[Item]:
-    """Send the old part in pages, then what is new as it comes."""
-    wish = _wish(call.options())
+    """Yield the stored messages in pages, then new ones as they arrive."""
+    flags = _parse_flags(call.options())
     call.service.store.follow_clock()
     page = _bounds(call)
-    if not wish.old:
-        page = Page(after=call.service.store.log.last_no)
-    page = msgspec.structs.replace(page, newest_first=wish.reverse and not wish.live)
-    left = wish.limit
+    if not flags.old:
+        page = LogPage(after=call.service.store.log.last_no)
+    page = replace(page, newest_first=flags.reverse and not flags.live)
+    left = flags.limit
     is_caught_up = False
     while left:
         growth = call.service.hub.growth()
-        page = msgspec.structs.replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
-        read = partial(_read, call, wish, partial(fetch, page))
+        page = replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
+        read = partial(_read, call, flags, partial(fetch, page))
         if is_folded:
-            found = await _from_index(call, wish, page, read)
+            found = await _from_index(call, flags, page, read)
         else:
-            found = await _run(read, is_quick=is_caught_up and not wish.is_private)
+            found = await _run(read, is_quick=is_caught_up and not flags.is_private)
         for stored in found:
-            yield wish.encode(call.service.store.log, stored)
+            yield flags.encode(call.service.store.log, stored)
         left -= len(found)
         is_caught_up = not found
         if found:
-            last = found[-1].received_no
-            name = "before" if page.newest_first else "after"
-            page = msgspec.structs.replace(page, **{name: last})
-        elif wish.live:
+            page = _next_page(page, found[-1])
+        elif flags.live:
             await growth.wait()
         else:
             return
 
 
-async def _from_index(call: OwnCall, wish: _Wish, page: Page, read: Callable[[], Found]) -> Found:
-    """Wait for the views, and read: some of the newest are shown as soon as these are in.
+async def _from_index(
+    call: OwnCall, flags: _Flags, page: LogPage, read: Callable[[], Found]
+) -> Found:
+    """Wait for the views, and read. A request for the newest few waits only for those.
 
-    Else all has to be in, for whoever goes on after the last number misses what comes before it.
+    Any other waits for the whole index: a reader that continues after its last number would miss
+    earlier messages that are indexed later.
     """
     store = call.service.store
-    if page.newest_first and wish.limit != EVERYTHING:
+    if page.newest_first and flags.limit != EVERYTHING:
         await call.peer.folded()
         return await asyncio.to_thread(read)
     while True:
@@ -149,17 +144,17 @@ async def _from_index(call: OwnCall, wish: _Wish, page: Page, read: Callable[[],
             return found
 
 
-def _read(call: OwnCall, wish: _Wish, fetch: Callable[[], list[Stored]]) -> list[Stored]:
+def _read(call: OwnCall, flags: _Flags, fetch: Callable[[], list[Stored]]) -> list[Stored]:
     keyring = call.service.keyring
-    return [open_stored(keyring, each) for each in fetch()] if wish.is_private else fetch()
+    return [open_stored(keyring, each) for each in fetch()] if flags.is_private else fetch()
 
 
 async def _run(read: Callable[[], Found], *, is_quick: bool) -> Found:
-    """Read in a thread; at once where only what was just written is asked for."""
+    """Read in a thread, or directly if only the messages that were just written are wanted."""
     return read() if is_quick else await asyncio.to_thread(read)
 
 
-def _bounds(call: OwnCall) -> Page:
+def _bounds(call: OwnCall) -> LogPage:
     log, options = call.service.store.log, call.options()
     after, before = 0, EVERYTHING
     for name, is_inclusive in (("gt", False), ("gte", True)):
@@ -169,7 +164,7 @@ def _bounds(call: OwnCall) -> Page:
         if (bound := _number(options, name)) is not None:
             last = log.last_no_at(bound if is_inclusive else math.nextafter(bound, -math.inf))
             before = last + 1
-    return Page(after=after, before=before)
+    return LogPage(after=after, before=before)
 
 
 def create_user_stream(call: OwnCall) -> AsyncIterator[Item]:
@@ -197,23 +192,27 @@ def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[Item]:
-    wish, feed, log = _wish(call.options()), _feed(call.options().get("id")), call.service.store.log
-    left = wish.limit
-    if not wish.old:
+    flags, feed, log = (
+        _parse_flags(call.options()),
+        parse_feed_id(call.options().get("id")),
+        call.service.store.log,
+    )
+    left = flags.limit
+    if not flags.old:
         first = max(first, log.received(feed) + 1)
-    is_reverse = wish.reverse and not wish.live
-    last = min(last, log.received(feed)) if not wish.live else last
+    is_reverse = flags.reverse and not flags.live
+    last = min(last, log.received(feed)) if not flags.live else last
     is_caught_up = False
     while left:
         growth = call.service.hub.growth()
         count = min(left, limits.LOCAL_STREAM_ITEMS)
         start = max(first, last - count + 1) if is_reverse else first
         end = min(last, start + count - 1)
-        read = partial(_read, call, wish, partial(log.run, feed, start, end, EVERYTHING))
-        found = await _run(read, is_quick=is_caught_up and not wish.is_private)
+        read = partial(_read, call, flags, partial(log.run, feed, start, end, EVERYTHING))
+        found = await _run(read, is_quick=is_caught_up and not flags.is_private)
         is_caught_up = not found
         for stored in reversed(found) if is_reverse else found:
-            yield wish.encode(log, stored)
+            yield flags.encode(log, stored)
         left -= len(found)
         if is_reverse:
             last = start - 1
@@ -222,7 +221,7 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
         if first > last:
             return
         if not found:
-            if not wish.live:
+            if not flags.live:
                 return
             await growth.wait()
 
@@ -230,16 +229,15 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
 async def links(call: OwnCall) -> AsyncIterator[Item]:
     """Stream links: ``{dest, source, rel, values, limit, reverse}``; ``dest`` is an id."""
     options = call.options()
-    wish = _wish(options)
+    flags = _parse_flags(options)
     target, source, rel = (_text(options, name) for name in ("dest", "source", "rel"))
     if target is None or len(target) == 1:
         raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
     store = call.service.store
-    page = Page(newest_first=wish.reverse)
-    left = wish.limit
-    with_value = bool(options.get("values", False))
+    page = LogPage(newest_first=flags.reverse)
+    left = flags.limit
     while left and (
-        found := await _from_index(call, wish, page, partial(store.views.links_to, target, page))
+        found := await _from_index(call, flags, page, partial(store.views.links_to, target, page))
     ):
         for link in found:
             stored = link.source
@@ -248,19 +246,18 @@ async def links(call: OwnCall) -> AsyncIterator[Item]:
             if left == 0:
                 return
             left -= 1
-            item: dict[str, JsonValue] = {
-                "source": stored.feed,
-                "rel": link.rel,
-                "dest": target,
-                "key": stored.key,
-            }
-            if with_value:
+            item: dict[str, JsonValue] = {"source": stored.feed, "rel": link.rel, "dest": target}
+            item["key"] = stored.key
+            if options.get("values"):
                 item["value"] = msgspec.json.decode(stored.data)
             if not store.log.is_checked(stored):
                 item["audited"] = False
             yield item
-        name = "before" if page.newest_first else "after"
-        page = msgspec.structs.replace(page, **{name: found[-1].source.received_no})
+        page = _next_page(page, found[-1].source)
+
+
+def _next_page(page: LogPage, last: Stored) -> LogPage:
+    return replace(page, **{"before" if page.newest_first else "after": last.received_no})
 
 
 def _text(options: dict[str, JsonValue], name: str) -> str | None:
@@ -279,11 +276,9 @@ def _number(options: dict[str, JsonValue], name: str) -> float | None:
     return max(-EVERYTHING, min(value, EVERYTHING))
 
 
-def _feed(value: JsonValue) -> FeedId:
-    if not isinstance(value, str) or not is_feed_id(value):
-        raise ApiError(
-            "usage",
-            N_("{id} is not a feed id.", id=repr(value)),
-            N_("Expected format: @…=.ed25519"),
-        )
-    return FeedId(value)
+def parse_feed_id(value: JsonValue) -> FeedId:
+    """Return a value as a feed id. Raises ApiError."""
+    if not is_feed_id(value):
+        words = N_("{id} is not a feed id.", id=repr(value))
+        raise ApiError("usage", words, N_("Expected format: @…=.ed25519"))
+    return value

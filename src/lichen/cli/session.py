@@ -10,6 +10,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from string import Formatter
 from typing import TYPE_CHECKING
 
+from lichen.api.maintenance_client import open_maintenance
 from lichen.cli.output import Output
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, START, Plain, plain
 from lichen.cli.words import WORDS, _
@@ -19,7 +20,7 @@ from lichen.node.logs import log
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.api.maintenance_client import Keeper
+    from lichen.api.maintenance_client import MaintenanceClient
     from lichen.node.home import Home, Settings
 
 
@@ -101,7 +102,7 @@ class Session:
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
         """Yield a client of the running peer, or else of the opened data directory."""
-        from lichen.api.readonly_client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
 
         async with connect(self.home, self.settings) as client:
             if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
@@ -113,12 +114,12 @@ class Session:
         async with self.client() as client:
             return await client.call(method, *args)
 
-    def maintenance_client(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
+    def maintenance_client(
+        self, *, heals: bool = False
+    ) -> AbstractAsyncContextManager["MaintenanceClient"]:
         """Return a client for maintenance methods, which work without opening the stores."""
-        from lichen.api.maintenance_client import open_keeper  # noqa: PLC0415 (slow, and not for --help)
-
         log_to_stderr("warning")
-        return open_keeper(self.home, self.settings, heals=heals)
+        return open_maintenance(self.home, self.settings, heals=heals)
 
 
 @asynccontextmanager

@@ -14,7 +14,7 @@ from math import inf
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.gossip.events import FeedsSought as FeedsKept
+from lichen.gossip.events import FeedsSought
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
@@ -172,7 +172,7 @@ class FeedLimit:
         context, before = self._context, self._stopped
         self._stopped = feeds
         if feeds or before:  # even if unchanged: a failed audit resumes a feed
-            context.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
+            context.shell.deliver(FeedsSought(SETTING, {}, 0, stopped=tuple(feeds)))
         if feeds != before:
             with track_writes():  # a full disk must not prevent listing and removing feeds
                 context.store.local.set_setting(STOPPED, to_json(feeds) or None)

@@ -17,7 +17,7 @@ from lichen.node.service import LocalApi, Service
 from lichen.store.binding import Binding, read_binding, refuse_other
 from lichen.store.errors import WrongIdentity
 from lichen.store.maintenance.files import refuse_unfinished_restore
-from lichen.store.readonly import ReadOnlyStore as StoreBeside
+from lichen.store.readonly import ReadOnlyStore
 from lichen.store.store import Store
 from lichen.words import N_
 
@@ -62,7 +62,7 @@ class ReadOnlyService(Service):
         network_key = wanted.network_key or bound.network_key
         refuse_other(directory, bound, Binding(network_key, wanted.hmac_key or bound.hmac_key))
         self.format = self.context.format = ClassicFormat(bound.hmac_key)
-        store = StoreBeside.look(
+        store = ReadOnlyStore.look(
             directory,
             {"classic": self.format},
             views_of(self.apps),

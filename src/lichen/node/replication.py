@@ -4,8 +4,7 @@ from collections.abc import Mapping
 from math import inf
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.events import BlobsOffered, BlobsSought
-from lichen.gossip.events import FeedsSought as FeedsKept
+from lichen.gossip.events import BlobsOffered, BlobsSought, FeedsSought
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.context import Context
 
@@ -31,7 +30,7 @@ class Replication:
         grow. They do not limit a feed that is replicated anyway. With ``is_private``, strangers do
         not learn of these feeds.
         """
-        self._context.shell.deliver(FeedsKept(self._holder, quotas, total_bytes, (), is_private))
+        self._context.shell.deliver(FeedsSought(self._holder, quotas, total_bytes, (), is_private))
 
     def fetch_blobs(
         self,

@@ -22,7 +22,7 @@ from lichen.people.network import SocialNetwork
 from lichen.store.schema import Readers
 from lichen.store.store import Binding, Store
 from lichen.store.views import queries as views_of_all
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 
 AUTHORS = 60
 SMALL, LARGE = 3_000, 15_000
@@ -110,7 +110,7 @@ def questions(store: Store, own: FeedId, network: SocialNetwork) -> dict[str, Ca
     root = next(root.key for root in threads.newest_roots(store) if replies(store, root.key) == 3)
     author = max((last, feed) for feed, last in store.log.clock().items() if feed != own)[1]
     told: dict[str, Any] = {"circle": network, "limit": LIMIT}
-    few = Page(limit=LIMIT)
+    few = LogPage(limit=LIMIT)
     return {
         "home": lambda: timeline.home_page(store, own, **told),
         "home, long ago": lambda: timeline.home_page(store, own, before=last // 2, **told),
@@ -132,7 +132,7 @@ def questions(store: Store, own: FeedId, network: SocialNetwork) -> dict[str, Ca
 
 
 def replies(store: Store, root: MsgId) -> int:
-    return len(store.views.by_link(root, Page(), rel="root"))
+    return len(store.views.by_link(root, LogPage(), rel="root"))
 
 
 def test_no_query_costs_more_in_a_larger_log(steps: tuple[Steps, Steps]) -> None:

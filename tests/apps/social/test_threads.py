@@ -10,7 +10,7 @@ from lichen.apps.social.queries import threads
 from lichen.apps.social.queries.entries import Gap, Hidden
 from lichen.apps.social.queries.threads import Participant, count_replies_after, open_thread
 from lichen.feed.refs import msg_id_from_bytes
-from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.entries import Entry, read_entry
 from lichen.store.log import Stored
 
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)

@@ -11,7 +11,7 @@ from lichen.apps.social.queries.entries import Gap
 from lichen.apps.social.queries.timeline import channel_page, count_fresh, home_page, profile_page
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.people.network import SocialNetwork
-from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.entries import Entry, read_entry
 
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
 

@@ -11,7 +11,6 @@ from typing import Any
 
 import apsw
 import pytest
-from lichen.people.circle import circle_of
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
@@ -28,7 +27,7 @@ from lichen.node.app import App
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings, set_identity_aside, write_secret
 from lichen.node.service import Service
-from lichen.people.network import SocialNetwork
+from lichen.people.network import SocialNetwork, network_of
 from lichen.store.errors import ForeignTable
 from lichen.store.schema import delete_database
 from lichen.store.views import FoldRow
@@ -362,7 +361,7 @@ async def test_a_secret_block_counts_here_and_is_sent_to_nobody(
         await service.publish([{**block, "recps": [own]}, {**follow, "recps": [own]}])
         assert peer.relation(blocked) == -1
         assert peer.relation(followed) == 1
-        assert circle_of(peer, own) == SocialNetwork(
+        assert network_of(peer, own) == SocialNetwork(
             own, frozenset({followed}), frozenset({blocked})
         )
         # A contact that others can also read is not a private contact.

@@ -14,7 +14,7 @@ from lichen.people.names import names_of
 from lichen.people.network import network_of
 from lichen.store.views.intervals import first_gap
 from lichen.store.views.private import PrivateView
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
 from lichen.words import Words
 
@@ -64,7 +64,7 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
     }
     events = queries.newest(fresh, KINDS, ITEMS_MAX)
     items = tuple(await asyncio.to_thread(queries.items_of, peer, events, fresh))
-    part = Page(PRIVATE_MAX, after, inbox.newest_no + 1)
+    part = LogPage(PRIVATE_MAX, after, inbox.newest_no + 1)
     private = await asyncio.to_thread(_private_posts, peer, part, oldest_ms)
     if not items and not private:
         return None, max(after, inbox.newest_no)
@@ -85,7 +85,7 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
     return News(count, summary, summary, line, items=items), inbox.newest_no
 
 
-def _private_posts(peer: Peer, part: Page, oldest_ms: float) -> list[Opened]:
+def _private_posts(peer: Peer, part: LogPage, oldest_ms: float) -> list[Opened]:
     """Return others' recent private posts in a part of the log, except hidden people's."""
     left_out = network_of(peer, peer.id).hidden | {peer.id}
     opened = (

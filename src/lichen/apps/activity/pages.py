@@ -18,8 +18,8 @@ from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch
 from lichen.node.paths import segment_of
 from lichen.node.private.facts import FactsView
 from lichen.people.network import network_of
-from lichen.sdk.moderation.mutes import terms_of
-from lichen.sdk.posts.asking import message_at, number_in
+from lichen.sdk.forms import message_at, query_number
+from lichen.sdk.mutes import terms_of
 
 PAGE_ITEMS = 30
 COUNTED_MAX = 100
@@ -29,7 +29,7 @@ COUNTED_MAX = 100
 async def show_activity(visit: Visit) -> Answer:
     """Show a page of events. If it includes all unread ones, mark them as read."""
     peer, kind = visit.peer, visit.query.get("kind", "")
-    kinds, before = queries.parse_kinds(kind), number_in(visit, "before")
+    kinds, before = queries.parse_kinds(kind), query_number(visit, "before")
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
     fresh = queries.unread_by_kind(peer, inbox)
@@ -71,14 +71,14 @@ async def show_activity(visit: Visit) -> Answer:
 async def mark_read(visit: Visit) -> Answer:
     """Mark events as read up to the newest one that the page showed."""
     kind = visit.form.get("kind", "")
-    newest = number_in(replace(visit, query=visit.form), "newest") or 0
+    newest = query_number(replace(visit, query=visit.form), "newest") or 0
     queries.mark_read(visit.peer, queries.parse_kinds(kind), newest)
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
 
 async def show_settings(visit: Visit) -> Answer:
     """Show the notification settings, and the followed and muted threads."""
-    peer, first = visit.peer, number_in(visit, "after") or 0
+    peer, first = visit.peer, query_number(visit, "after") or 0
     await peer.private.folded(FactsView.name)
     choices = await asyncio.to_thread(threads.choices_of, peer)
     end = first + PAGE_ITEMS
@@ -129,7 +129,7 @@ async def choose(visit: Visit) -> Answer:
 
 async def send_news(visit: Visit) -> Answer:
     """Send the browser its next notification; without ``after``, only the cursor."""
-    asked = number_in(visit, "after")
+    asked = query_number(visit, "after")
     after = visit.peer.log.last_no if asked is None else asked
     news, after = await news_after(visit.peer, visit.words, after, visit.now)
     body = {"news": news, "after": after, "pauseMs": PAUSE_S_MIN * 1000 if news else 0}
@@ -144,7 +144,7 @@ async def watch_unread(visit: Visit) -> JsonValue:
 async def watch_fresh(visit: Visit) -> JsonValue:
     """Return a label for the events since the page was rendered; null if there are none."""
     kind = visit.query.get("kind", "")
-    after = number_in(visit, "after") or 0
+    after = query_number(visit, "after") or 0
     count = await _count(visit, (kind,) if kind in KINDS else KINDS, after)
     if count == 0:
         return None

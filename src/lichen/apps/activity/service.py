@@ -23,8 +23,8 @@ from lichen.node.errors import ApiError
 from lichen.node.hub import content_of
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
+from lichen.sdk.entries import message_id
 from lichen.sdk.methods import method_table
-from lichen.sdk.posts.asking import message_id
 from lichen.words import N_
 
 LIMIT_MAX = 200

@@ -26,12 +26,10 @@ from lichen.node.net.blobs import ADDED, SENT
 from lichen.node.peer import Peer
 from lichen.people.mutes import Cause
 from lichen.people.network import SocialNetwork, network_of
+from lichen.sdk.entries import Entry, find_entry, published, read_entry
+from lichen.sdk.mentions import LinkedText, Options, link_text
 from lichen.sdk.methods import method_table
-from lichen.sdk.posts.answers import published
-from lichen.sdk.posts.asking import Options, find_entry
-from lichen.sdk.posts.entries import Entry, read_entry
-from lichen.sdk.posts.linking import Linked, link_text
-from lichen.store.views.queries import EVERYTHING, Page
+from lichen.store.views.queries import EVERYTHING, LogPage
 from lichen.text.excerpts import first_words
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -56,7 +54,7 @@ def list_articles(
 ) -> tuple[list[Article], int | None]:
     """Return a page of articles, last received first, and the cursor of the next page."""
     network = network_of(peer, peer.id)
-    messages = peer.views.by_type(TYPE, Page(LOOKED_AT_MAX, before=before or EVERYTHING))
+    messages = peer.views.by_type(TYPE, LogPage(LOOKED_AT_MAX, before=before or EVERYTHING))
     found: list[Article] = []
     for entry in map(read_entry, messages):
         is_shown = shows_hidden or not network.cause_of(entry.feed, entry.content)
@@ -128,7 +126,7 @@ async def publish_article(peer: Peer, request: PublishArticle) -> Published:
     async with peer.lock("articles"):
         await peer.blobs.add(data, is_shared=False)
         await peer.folded("index")
-        last = peer.views.by_author(peer.id, Page(1), kind=TYPE)
+        last = peer.views.by_author(peer.id, LogPage(1), kind=TYPE)
         is_new = not last or read_entry(last[0]).content != content
         (stored,) = await peer.publish([content]) if is_new else last
     peer.blobs.share(blob)
@@ -139,7 +137,7 @@ async def publish_article(peer: Peer, request: PublishArticle) -> Published:
     return msgspec.convert({"id": stored.key, **published(stored if is_new else None)}, Published)
 
 
-def _offer_files(peer: Peer, linked: Linked) -> None:
+def _offer_files(peer: Peer, linked: LinkedText) -> None:
     """Offer the owner's files in the text to any peer: the message may not list them all."""
     for mention in linked.mentions:
         blob = mention.get("link") if isinstance(mention, dict) else None

@@ -6,7 +6,7 @@ from lichen.apps.bookmarks.api import Line
 from lichen.feed.message import MsgId
 from lichen.node.peer import Peer
 from lichen.people.network import network_of
-from lichen.sdk.posts.entries import read_entry, title_of
+from lichen.sdk.entries import read_entry, title_of
 
 PAGE_LINES = 50
 

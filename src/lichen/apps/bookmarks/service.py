@@ -26,9 +26,8 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
+from lichen.sdk.entries import message_id, published
 from lichen.sdk.methods import method_table
-from lichen.sdk.posts.answers import published
-from lichen.sdk.posts.asking import message_id
 from lichen.words import N_
 
 KIND = "bookmark"

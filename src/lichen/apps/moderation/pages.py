@@ -10,8 +10,8 @@ from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.peer import Peer
 from lichen.node.values import finish
 from lichen.people.mutes import threshold
-from lichen.sdk.moderation.mutes import terms_of
-from lichen.sdk.posts.asking import feed_at
+from lichen.sdk.forms import feed_at
+from lichen.sdk.mutes import terms_of
 from lichen.words import N_
 
 PAGE_PEOPLE = 40

@@ -11,7 +11,7 @@ from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
 from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Cause, Mute, hidden_people
 from lichen.people.network import BLOCKS, SocialNetwork, network_of, public_blockers
-from lichen.sdk.moderation.blocks import said_by_owner, said_publicly
+from lichen.sdk.blocks import own_contacts, public_contacts
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
@@ -40,7 +40,7 @@ def causes_in(network: SocialNetwork) -> list[Cause]:
 def explain(peer: Peer, network: SocialNetwork, causes: Sequence[Cause]) -> list[Person]:
     """Read the reasons for which people are hidden."""
     blocked = {each.feed for each in causes if each.feed and each.kind == BLOCK}
-    own = {each.target: each for each in said_by_owner(peer, blocked)} if blocked else {}
+    own = {each.target: each for each in own_contacts(peer, blocked)} if blocked else {}
     people = []
     for cause in causes:
         feed = cause.feed
@@ -51,7 +51,7 @@ def explain(peer: Peer, network: SocialNetwork, causes: Sequence[Cause]) -> list
         elif feed in own:
             people.append(Person(feed, cause, {peer.id: own[feed].reason}, own[feed].is_private))
         else:
-            contacts = said_publicly(peer, cause.by, [feed])
+            contacts = public_contacts(peer, cause.by, [feed])
             people.append(Person(feed, cause, {each.source: each.reason for each in contacts}))
     return people
 
@@ -73,7 +73,7 @@ def effects_of(peer: Peer, network: SocialNetwork, owner: FeedId) -> dict[FeedId
 
 def with_reasons(peer: Peer, owner: FeedId, effects: Sequence[tuple[FeedId, str]]) -> list[Listed]:
     """Add the list owner's reason to each effect."""
-    contacts = said_publicly(peer, [owner], [feed for feed, _ in effects])
+    contacts = public_contacts(peer, [owner], [feed for feed, _ in effects])
     reasons = {each.target: each.reason for each in contacts if each.value == BLOCKS}
     return [Listed(feed, effect, reasons.get(feed, "")) for feed, effect in effects]
 

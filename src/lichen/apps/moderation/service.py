@@ -16,9 +16,9 @@ from lichen.node.values import finish
 from lichen.people import mutes
 from lichen.people.mutes import plain_words, threshold
 from lichen.people.network import BLOCKS
+from lichen.sdk import blocks
 from lichen.sdk.methods import method_table
-from lichen.sdk.moderation import blocks
-from lichen.sdk.moderation.mutes import parse_reason, parse_terms, set_mute
+from lichen.sdk.mutes import parse_reason, parse_terms, set_mute
 from lichen.sdk.requests import Request
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -93,7 +93,7 @@ async def block(peer: Peer, request: api.Block) -> api.Published:
     """Block somebody."""
     feed, reason = _other_feed(peer, request.id), parse_reason({"reason": request.reason})
     async with peer.lock(blocks.LOCK):
-        contents = await blocks.to_block(peer, feed, reason, is_private=request.private)
+        contents = await blocks.block_contents(peer, feed, reason, is_private=request.private)
         if not contents:
             return api.Published(already=True)
         if request.dry_run:
@@ -105,7 +105,7 @@ async def block(peer: Peer, request: api.Block) -> api.Published:
 async def unblock(peer: Peer, request: api.Unblock) -> api.Changed:
     """End a block."""
     async with peer.lock(blocks.LOCK):
-        contents = await blocks.to_unblock(peer, _other_feed(peer, request.id))
+        contents = await blocks.unblock_contents(peer, _other_feed(peer, request.id))
         return api.Changed(bool(contents and await peer.publish(contents)))
 
 

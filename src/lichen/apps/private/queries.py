@@ -25,7 +25,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
 from lichen.node.peer import Peer
 from lichen.people.network import SocialNetwork, as_marks, network_of
-from lichen.sdk.posts.private import PrivatePost
+from lichen.sdk.entries import PrivatePost
 
 CONVERSATIONS_MAX = 2_000
 """How many of the newest conversations are searched for unread ones."""

@@ -23,8 +23,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.network import network_of
+from lichen.sdk.entries import Entry
 from lichen.sdk.methods import method_table
-from lichen.sdk.posts.entries import Entry
 from lichen.text.references import channel_meant
 from lichen.words import N_
 

@@ -18,7 +18,7 @@ from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.mentions import Choices, Resolved, resolve
 from lichen.people.network import as_hex, feeds_marked
-from lichen.sdk.mentions import SeveralFit, check_choices, parse_choices
+from lichen.sdk.mentions import AmbiguousNamesError, check_choices, parse_choices
 from lichen.sdk.size_limits import parse_warning
 from lichen.store.log import message_mark
 from lichen.store.records import Records
@@ -46,7 +46,7 @@ async def post(peer: Peer, request: Post) -> Published:
         warning=parse_warning(request.content_warning),
     )
     if resolved.open_names and not request.dry_run:
-        raise SeveralFit(resolved.open_names)
+        raise AmbiguousNamesError(resolved.open_names)
     result = await publish(peer, content, request)
     if not request.dry_run:
         share_files(peer.blobs, resolved.text)

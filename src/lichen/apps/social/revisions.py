@@ -9,9 +9,8 @@ from lichen.apps.social.publish import publish
 from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.sdk.posts.asking import Options, find_entry
-from lichen.sdk.posts.entries import Entry, read_entry
-from lichen.sdk.posts.linking import link_text
+from lichen.sdk.entries import Entry, find_entry, read_entry
+from lichen.sdk.mentions import Options, link_text
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
 

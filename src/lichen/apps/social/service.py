@@ -35,8 +35,8 @@ from lichen.node.values import to_json
 from lichen.people import abouts
 from lichen.people.faces import faces
 from lichen.people.network import BLOCKS, FOLLOWS, network_of
+from lichen.sdk.blocks import unblock_contents
 from lichen.sdk.methods import method_table
-from lichen.sdk.moderation.blocks import to_unblock
 from lichen.words import N_, Phrase
 
 TIMELINE_MAX = 1000
@@ -120,7 +120,7 @@ async def follow(peer: Peer, request: Follow) -> Published:
 async def unfollow(peer: Peer, request: Unfollow) -> Published:
     """Stop following or blocking a feed."""
     feed = _other_feed(peer, request, N_("You cannot unfollow yourself."))
-    if (end := await to_unblock(peer, feed)) and "recps" in end[0]:  # it was a private block
+    if (end := await unblock_contents(peer, feed)) and "recps" in end[0]:  # it was a private block
         if request.dry_run:
             return Published(content=end[0])
         return Published(message_json(peer, (await peer.publish(end))[0]))

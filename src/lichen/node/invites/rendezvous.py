@@ -19,7 +19,7 @@ from lichen.node.invites.websites import link_in
 from lichen.node.net.connect import require_running
 from lichen.node.peer import Peer
 from lichen.people.network import FOLLOWS
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -170,7 +170,7 @@ class _AliasMessage(msgspec.Struct, frozen=True):
 async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
     """Return the links of aliases that were published and not revoked, by owner, room and name."""
     await peer.folded()
-    page = Page(limit=ALIAS_MESSAGES_MAX)
+    page = LogPage(limit=ALIAS_MESSAGES_MAX)
     found = await asyncio.to_thread(peer.views.by_type, "room/alias", page)
     links = {}
     for stored in sorted(found, key=lambda stored: stored.sequence):

@@ -19,7 +19,7 @@ from lichen.node.net.endpoints import transports_over
 from lichen.node.net.transports.transport import Transport
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
-from lichen.store.views.queries import EVERYTHING, Page
+from lichen.store.views.queries import EVERYTHING, LogPage
 
 METERED, PUBS, FORGOTTEN, STRANGERS = "metered", "pubs", "pubs-forgotten", "tell_strangers"
 """Names of settings."""
@@ -169,7 +169,7 @@ class Candidates:
         end = next((last for first, last in store.views.folded("index") if first <= 1), 0)
         try:
             while self._read_to < end and not store.log.unaudited_count():
-                page = Page(READ_MESSAGES, self._read_to, end + 1, newest_first=False)
+                page = LogPage(READ_MESSAGES, self._read_to, end + 1, newest_first=False)
                 found = store.views.by_type("pub", page)
                 self._pubs.add(found)
                 self._read_to = found[-1].received_no if found else end

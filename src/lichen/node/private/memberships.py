@@ -34,7 +34,7 @@ from lichen.store.log import Stored
 from lichen.store.views import groups as tables
 from lichen.store.views.base import PRIVATE
 from lichen.store.views.private import PRIVATE_FILE
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
 
 MEMBERS_MAX: Final = 1_000
@@ -286,7 +286,7 @@ class Memberships:
         """Yield the ``received_no`` of every message that may be for a group."""
         views, after = self._context.store.views, 0
         while page := views.by_type(
-            PRIVATE, Page(SCANNED_AT_ONCE, after=after, newest_first=False)
+            PRIVATE, LogPage(SCANNED_AT_ONCE, after=after, newest_first=False)
         ):
             yield from (each.received_no for each in page if _ENVELOPE in each.data)
             after = page[-1].received_no

@@ -23,7 +23,7 @@ from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored, feed_mark
 from lichen.store.views.private import PRIVATE_FILE, private_base_views
-from lichen.store.views.queries import LimitedViews, Page, Views
+from lichen.store.views.queries import LimitedViews, LogPage, Views
 from lichen.store.views.rows import decode_value
 from lichen.words import N_
 
@@ -81,7 +81,7 @@ class PrivateMessages:
         names = views or [each.name for each in tables.progress()]
         await self._context.folded(*names)
 
-    def numbers(self, page: Page) -> list[int]:
+    def numbers(self, page: LogPage) -> list[int]:
         """Return the ``received_no`` of private messages on a page of the log."""
         order = "DESC" if page.newest_first else "ASC"
         place = "received_no > ? AND received_no < ?"

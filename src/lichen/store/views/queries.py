@@ -32,7 +32,7 @@ AUTHOR_NUMBERS_MAX = 3_200
 """Messages of an author read at once when filtering by type; the batch doubles up to this."""
 
 
-class Page(msgspec.Struct, frozen=True):
+class LogPage(msgspec.Struct, frozen=True):
     """A page of up to ``limit`` messages with ``after < received_no < before``."""
 
     limit: int = 100
@@ -159,7 +159,7 @@ class Views:
         )
         return [FeedId(str(target)) for (target,) in rows]
 
-    def by_type(self, kind: str, page: Page) -> list[Stored]:
+    def by_type(self, kind: str, page: LogPage) -> list[Stored]:
         """Return a page of the public messages with the content type ``kind``."""
         return self._stored(
             self.read(
@@ -170,7 +170,7 @@ class Views:
             )
         )
 
-    def by_author(self, feed: FeedId, page: Page, *, kind: str | None = None) -> list[Stored]:
+    def by_author(self, feed: FeedId, page: LogPage, *, kind: str | None = None) -> list[Stored]:
         """Return a page of one author's messages, only of the type ``kind`` if given."""
         if kind is None:
             return self._log.at_numbers(self._numbers_of(feed, page, page.limit))
@@ -189,7 +189,7 @@ class Views:
             count = min(2 * count, AUTHOR_NUMBERS_MAX)
         return self._log.at_numbers(found[: page.limit])
 
-    def by_link(self, target: str, page: Page, *, rel: str | None = None) -> list[Stored]:
+    def by_link(self, target: str, page: LogPage, *, rel: str | None = None) -> list[Stored]:
         """Return a page of the messages that link to an id, each once.
 
         ``rel`` restricts the link to one key path in the content, such as ``root`` or
@@ -206,7 +206,7 @@ class Views:
         )
         return [each for each in found if _names(each, target)]
 
-    def links_to(self, target: str, page: Page) -> list[Link]:
+    def links_to(self, target: str, page: LogPage) -> list[Link]:
         """Return a page of the links to an id, one for each message and key path.
 
         All links of one message are on the same page, which may therefore exceed its limit.
@@ -238,7 +238,7 @@ class Views:
             if (source := sources.get(number)) is not None and _names(source, target)
         ]
 
-    def _numbers_of(self, feed: FeedId, page: Page, limit: int) -> list[int]:
+    def _numbers_of(self, feed: FeedId, page: LogPage, limit: int) -> list[int]:
         return self._log.numbers_of(
             feed,
             after=page.after,
@@ -261,7 +261,7 @@ class Views:
         return self._log.at_numbers([_int(row[0]) for row in rows])
 
 
-def _direction(page: Page) -> str:
+def _direction(page: LogPage) -> str:
     return "DESC" if page.newest_first else "ASC"
 
 

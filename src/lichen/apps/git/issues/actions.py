@@ -25,7 +25,7 @@ from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
-from lichen.sdk.posts.linking import Linked, link_text
+from lichen.sdk.mentions import LinkedText, link_text
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -33,12 +33,12 @@ _VERDICTS = {"approve": "Approved.", "changes": "Changes requested."}
 """The default text of a review, since other apps show only the text."""
 
 
-async def _link(peer: Peer, request: api.TextRequest) -> Linked:
+async def _link(peer: Peer, request: api.TextRequest) -> LinkedText:
     text = (request.text or "").replace("\r\n", "\n").strip("\n").rstrip()
     return await link_text(peer, text, {"people": {**request.people}})
 
 
-async def _publish(peer: Peer, repo: Repo, members: Content, linked: Linked) -> MsgId:
+async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText) -> MsgId:
     if linked.mentions:
         members["mentions"] = linked.mentions
     stored = await publish_to(peer, repo, members)

@@ -27,8 +27,9 @@ from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
-from lichen.sdk.posts.asking import Options, message_at, number_in
-from lichen.sdk.posts.forms import TextForm, Typed
+from lichen.sdk.forms import message_at, query_number
+from lichen.sdk.mentions import Options
+from lichen.sdk.text_form import FormState, TextForm
 from lichen.store.views.queries import EVERYTHING
 from lichen.text.lines import split_commas
 
@@ -61,7 +62,7 @@ async def show_list(kind: str, visit: Visit) -> Shown:
     await queries.folded(peer)
     filters = {name: visit.query.get(name, "") for name in ("label", "assignee", "search")}
     filters["state"] = visit.query.get("state", "open")
-    every = queries.issues_of(peer, mirror.repo, kind, number_in(visit, "before") or EVERYTHING)
+    every = queries.issues_of(peer, mirror.repo, kind, query_number(visit, "before") or EVERYTHING)
     found = await asyncio.to_thread(
         queries.filter_issues, peer, every, ISSUES_SHOWN_MAX + 1, **filters
     )
@@ -96,7 +97,7 @@ async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
 
 def events_shown(visit: Visit, issue: Issue) -> tuple[int, int]:
     """Return the range of events to show; by default the last page."""
-    end = min(number_in(visit, "before") or EVERYTHING, len(issue.events))
+    end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
     return max(0, end - EVENTS_SHOWN_MAX), end
 
 
@@ -167,7 +168,7 @@ class FormPage(msgspec.Struct, frozen=True):
         return TextForm(visit, f"git-{digest_of(self.path)}", self.blank, self.repo.is_private)
 
     async def show(
-        self, visit: Visit, typed: Typed | None = None, error: ApiError | None = None
+        self, visit: Visit, typed: FormState | None = None, error: ApiError | None = None
     ) -> Shown:
         """Return the page. ``error`` comes from a button outside the text form."""
         form = self.form(visit)

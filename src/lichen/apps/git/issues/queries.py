@@ -19,7 +19,7 @@ from lichen.feed.uris import from_uri
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.network import network_of
-from lichen.store.views.queries import EVERYTHING, Page
+from lichen.store.views.queries import EVERYTHING, LogPage
 from lichen.store.views.revisions import RevisionsView
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -89,7 +89,7 @@ def _answers(peer: Peer, repo: Repo, target: MsgId) -> Iterator[Message]:
         )
         return
     after = 0
-    while found := peer.views.by_link(target, Page(ROWS_AT_ONCE, after, newest_first=False)):
+    while found := peer.views.by_link(target, LogPage(ROWS_AT_ONCE, after, newest_first=False)):
         yield from repos.messages_in(peer, repo, [each.key for each in found])
         after = found[-1].received_no
 

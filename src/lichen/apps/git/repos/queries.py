@@ -31,7 +31,7 @@ from lichen.people.abouts import parse_about
 from lichen.people.names import names_of
 from lichen.people.network import network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, believable_ms, rank_names
-from lichen.store.views.queries import EVERYTHING, Page
+from lichen.store.views.queries import EVERYTHING, LogPage
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -240,7 +240,9 @@ def stars_of(peer: Peer, repo: Repo) -> list[FeedId]:
     if repo.is_private:
         keys = keys_of(peer, repo, "vote", VOTES_MAX)
     else:
-        keys = [each.key for each in peer.views.by_link(repo.id, Page(VOTES_MAX), rel="vote.link")]
+        keys = [
+            each.key for each in peer.views.by_link(repo.id, LogPage(VOTES_MAX), rel="vote.link")
+        ]
     votes = (each for each in messages_in(peer, repo, keys[::-1]) if each.content["type"] == "vote")
     latest = {each.author: is_star(each.content) for each in votes}
     return [author for author, is_given in latest.items() if is_given]
@@ -308,7 +310,7 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
     words = N_("The repository {id} is not here: the feed of its owner is missing.", id=key)
     linking = [
         message
-        for each in peer.views.by_link(key, Page(20))
+        for each in peer.views.by_link(key, LogPage(20))
         if (message := get_message(peer, each.key))
     ]
     for message in linking:

@@ -26,7 +26,7 @@ from lichen.node.logs import log
 from lichen.node.net.blobs import PINNED
 from lichen.node.peer import Peer
 from lichen.people.abouts import link_of
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
 from lichen.words import N_
 
@@ -152,7 +152,7 @@ class Updater:
         """Return the kept repositories, last received first. Blocking."""
         peer = self._peer
         while votes := peer.views.by_author(
-            peer.id, Page(500, self._liked_to, newest_first=False), kind="vote"
+            peer.id, LogPage(500, self._liked_to, newest_first=False), kind="vote"
         ):
             for content in (decode_row(each).content for each in votes):
                 if isinstance(content, dict) and is_star(content):

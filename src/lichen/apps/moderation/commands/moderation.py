@@ -10,7 +10,6 @@ from lichen.apps.moderation import api
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import ANY, FEED, Names, resolve_id
-from lichen.cli.ids import resolve_id as resolve
 from lichen.cli.rendering import indented, local_time
 from lichen.cli.session import Session
 from lichen.cli.terminal import clean_line, short_id
@@ -59,7 +58,7 @@ async def unmute_command(session: Session, what: str | None, word: str | None) -
 async def unblock_command(session: Session, who: str) -> None:
     """End a block. A private one ends privately, and an earlier follow returns."""
     async with session.client() as client:
-        answer = await api.Unblock(await resolve(client, who, FEED)).call(client)
+        answer = await api.Unblock(await resolve_id(client, who, FEED)).call(client)
     _report_choice(session, answer)
 
 
@@ -73,7 +72,7 @@ async def _mute(session: Session, what: str | None, request: api.MuteRequest) ->
     if (what is None) == (request.word is None):
         raise usage_error(_("Give either an id or --word."))
     async with session.client() as client:
-        request.id = None if what is None else await resolve(client, what, ANY)
+        request.id = None if what is None else await resolve_id(client, what, ANY)
         answer = await request.call(client)
     _report_choice(session, answer)
 
@@ -109,7 +108,7 @@ async def hidden_command(
     if (always_show if who is None else threshold) is not None:
         raise usage_error(_("Give an id with --always-show, and none with --threshold."))
     async with session.client() as client:
-        feed = None if who is None else await resolve(client, who, FEED)
+        feed = None if who is None else await resolve_id(client, who, FEED)
         if feed and always_show is not None:
             _report_choice(session, await api.SetShown(feed, always_show).call(client))
         elif threshold is not None:

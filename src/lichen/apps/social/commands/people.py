@@ -15,11 +15,10 @@ from lichen.apps.social.commands.names import name_command  # noqa: F401 (releas
 from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.ids import resolve_id as resolve
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import dry_run_option, report_published
 from lichen.cli.removal import block_and_remove
-from lichen.cli.retry import offer_retry as giving_back
+from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -83,9 +82,9 @@ async def block_command(
 async def _relate(
     session: Session, request: type[ContactRequest], who: str, is_dry_run: bool, next_step: str
 ) -> None:
-    with giving_back(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
+    with offer_retry(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
         async with session.client() as client:
-            feed = await resolve(client, who, FEED)
+            feed = await resolve_id(client, who, FEED)
             answer = await request(feed, dry_run=is_dry_run).call(client)
     report_published(session.out, answer, next_step)
 
@@ -126,7 +125,7 @@ async def people_command(
     With --json, the output is one object, as returned by social.people. Exit code 4: nobody found.
     """
     async with session.client() as client:
-        feed = None if of is None else await resolve(client, of, FEED)
+        feed = None if of is None else await resolve_id(client, of, FEED)
         page = await ListPeople(kind, feed, name or "", limit, before).call(client)
         if session.out.is_json:
             session.out.line_of_json(page)

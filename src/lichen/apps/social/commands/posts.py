@@ -9,7 +9,6 @@ import msgspec
 from lichen.apps.social.api import Delete, Edit, History, Post
 from lichen.cli.attachments import attach_files
 from lichen.cli.command import DATA_EXITS, command, usage_error
-from lichen.cli.command import DATA_EXITS as OPENS_DATA
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
 from lichen.cli.mentions import (
@@ -40,7 +39,7 @@ from lichen.feed.canonical import JsonValue, encode_compact
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-REVISES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
+REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 
 
 @command(
@@ -273,7 +272,7 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     report_published(session.out, answer, _("Other apps may still show it."))
 
 
-@command("history", examples=("lichen history %Kwa6Ey",), exits=(*OPENS_DATA, Exit.NOT_FOUND))
+@command("history", examples=("lichen history %Kwa6Ey",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("message", metavar="ID")
 @since_option
 async def history_command(session: Session, since: Since, message: str) -> None:

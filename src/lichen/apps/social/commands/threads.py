@@ -14,7 +14,6 @@ from lichen.apps.social.api import (
     lossless_json,
 )
 from lichen.cli.command import DATA_EXITS, command, limit_option, usage_error
-from lichen.cli.command import DATA_EXITS as OPENS_DATA
 from lichen.cli.exits import Exit
 from lichen.cli.ids import MESSAGE, Names, resolve_id
 from lichen.cli.notices import warn_if_incomplete
@@ -35,7 +34,7 @@ before_option = click.option(
 @command(
     "home",
     examples=("lichen home", "lichen home --show nearby", "lichen home --json | jq -r .thread"),
-    exits=OPENS_DATA,
+    exits=DATA_EXITS,
 )
 @click.option(
     "--show",
@@ -65,7 +64,7 @@ async def home_command(
 @command(
     "channels",
     examples=("lichen channels", "lichen channels --subscribe bread"),
-    exits=(*OPENS_DATA, Exit.UNREACHABLE),
+    exits=(*DATA_EXITS, Exit.UNREACHABLE),
 )
 @click.option("--subscribe", metavar="NAME", help=_("Show this channel on Home."))
 @click.option("--unsubscribe", metavar="NAME", help=_("End the subscription."))

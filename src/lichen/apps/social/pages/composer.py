@@ -26,8 +26,8 @@ from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.people.mentions import Choices, Resolved
+from lichen.sdk.entries import Entry, read_entry
 from lichen.sdk.mentions import choices_in
-from lichen.sdk.posts.entries import Entry, read_entry
 from lichen.store.errors import StoreError
 from lichen.store.records import Records
 

@@ -10,9 +10,9 @@ from lichen.apps.social.posts import resolve_post
 from lichen.feed.message import MsgId
 from lichen.feed.refs import normalize_channel
 from lichen.node.page import Visit, digest_of
+from lichen.sdk.entries import read_entry
+from lichen.sdk.forms import query_number
 from lichen.sdk.mentions import choices_in
-from lichen.sdk.posts.asking import number_in
-from lichen.sdk.posts.entries import read_entry
 from lichen.text.names import unlink_names
 
 OWN_POSTS_SEARCHED_MAX = 100
@@ -66,7 +66,7 @@ def fingerprint_of(form: Mapping[str, str], root: MsgId | None) -> str:
 
 def number_of(visit: Visit, name: str) -> int | None:
     """Return the whole number in a field of the form; None for anything else."""
-    return number_in(replace(visit, query=visit.form), name)
+    return query_number(replace(visit, query=visit.form), name)
 
 
 def _typed(form: Mapping[str, str], root: MsgId | None) -> tuple[str | None, ...]:

@@ -33,7 +33,7 @@ from lichen.node.peer import Peer
 from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.network import SocialNetwork, network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk.posts.asking import feed_at, number_in
+from lichen.sdk.forms import feed_at, query_number
 from lichen.store.errors import StoreError
 
 RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {
@@ -54,7 +54,7 @@ async def show_people(visit: Visit) -> Answer:
     await visit.peer.folded()
     kind = PEOPLE_KINDS.get(visit.query.get("kind") or visit.query.get("show", ""), "follows")
     of = feed_at(visit) if "feed" in visit.path else own
-    before = number_in(visit, "before")
+    before = query_number(visit, "before")
     name = visit.query.get("name", "").strip()[:NAME_CHARACTERS_MAX]
     page = await asyncio.to_thread(people.people, store, own, kind, of=of, name=name, before=before)
     feeds = {of, *(person.feed for person in page.people)}
@@ -79,7 +79,7 @@ async def show_profile(visit: Visit) -> Answer:
     store, feed = visit.peer, feed_at(visit)
     await visit.peer.folded()
     network, profile, twins = await asyncio.to_thread(_person, visit, feed)
-    before = number_in(visit, "before")
+    before = query_number(visit, "before")
     is_replies = visit.query.get("show") == "replies"
     written, named = await (_replies if is_replies else _threads)(visit, network, feed, before)
     named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)

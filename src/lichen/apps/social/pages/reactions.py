@@ -11,7 +11,7 @@ from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
-from lichen.sdk.posts.asking import message_at
+from lichen.sdk.forms import message_at
 
 OFFERED = ("❤️", "😂", "😊", "😮", "😢", "🤔", "🙏", "👏", "🎉", "🔥", "🌱", "👀")
 """The emoji offered as buttons; any other can be typed."""

@@ -20,8 +20,8 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
 from lichen.people.network import SocialNetwork, network_of
-from lichen.sdk.posts.asking import message_at, number_in
-from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.entries import Entry, read_entry
+from lichen.sdk.forms import message_at, query_number
 from lichen.text.references import channel_meant
 
 WELCOMED = "welcomed"
@@ -62,7 +62,7 @@ async def _cards(
     visit: Visit, network: SocialNetwork, read: Callable[..., cards.Timeline], named: set[FeedId]
 ) -> dict[str, object]:
     """Return the template data for a page of cards; ``?hidden`` adds hidden ones with causes."""
-    before, shows_hidden = number_in(visit, "before"), "hidden" in visit.query
+    before, shows_hidden = query_number(visit, "before"), "hidden" in visit.query
     seen = network.showing_all() if shows_hidden else network
     page = cards.fitted(await asyncio.to_thread(read, before=before, network=seen))
     causes = cards.causes_on(network, page) if shows_hidden else {}
@@ -80,7 +80,7 @@ async def _cards(
 
 async def watch_fresh(visit: Visit) -> JsonValue:
     """Return a label for the number of updated threads on Home; null if there are none."""
-    after = number_in(visit, "after") or 0
+    after = query_number(visit, "after") or 0
     store, show = visit.peer, _filter_in(visit)
     count = await asyncio.to_thread(timeline.count_fresh, store, visit.peer.id, after, show=show)
     return _new_words(visit, count, timeline.FRESH_MAX)
@@ -93,7 +93,7 @@ async def watch_near(visit: Visit) -> JsonValue:
 
 async def watch_replies(visit: Visit) -> JsonValue:
     """Return a label for the number of new replies in a thread; null if there are none."""
-    after, thread = number_in(visit, "after") or 0, visit.query.get("thread", "")
+    after, thread = query_number(visit, "after") or 0, visit.query.get("thread", "")
     if not is_msg_id(thread):
         return None
     store, own = visit.peer, visit.peer.id
@@ -151,8 +151,8 @@ async def show_thread(visit: Visit) -> Answer:
         peer,
         own,
         key,
-        after=number_in(visit, "after"),
-        since_no=number_in(visit, "since") or 0,
+        after=query_number(visit, "after"),
+        since_no=query_number(visit, "since") or 0,
         shows_hidden="hidden" in visit.query,
         is_side="side" in visit.query,
     )
@@ -210,7 +210,7 @@ async def show_channel(visit: Visit) -> Answer:
 async def show_channels(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the subscribed channels, and the others."""
     await visit.peer.folded()
-    before = number_in(visit, "before")
+    before = query_number(visit, "before")
     network = await asyncio.to_thread(network_of, visit.peer, visit.peer.id)
     page = await asyncio.to_thread(channels.list_channels, visit.peer, network, before)
     typed = visit.form.get("channel", "")

@@ -17,9 +17,9 @@ from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.people.faces import Face, faces
 from lichen.people.network import network_of
 from lichen.store.errors import StoreError
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 
-ONE = Page(limit=1)
+ONE = LogPage(limit=1)
 FACES_MAX = 8
 """The number of followed people shown: one row on a phone."""
 

@@ -4,7 +4,7 @@ from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.peer import Peer
 from lichen.people.network import network_of
 from lichen.store.log import Stored, message_mark
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 
 
 def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:
@@ -14,7 +14,7 @@ def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:
     """
     network = network_of(peer, peer.id)
     if is_feed_id(subject):
-        page = Page(limit=limit, newest_first=True)
+        page = LogPage(limit=limit, newest_first=True)
         return [] if subject in network.blocks else peer.views.by_author(subject, page, kind="post")
     if is_msg_id(subject):
         rows = peer.views.read(

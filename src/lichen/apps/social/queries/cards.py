@@ -16,7 +16,7 @@ from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.mutes import NAMED_MAX, Cause
 from lichen.people.network import SocialNetwork, as_hex
-from lichen.sdk.posts.entries import Entry, order_of, read_entry
+from lichen.sdk.entries import Entry, order_of, read_entry
 from lichen.store.log import Stored, message_mark
 from lichen.store.records import Records
 

@@ -10,11 +10,11 @@ from lichen.feed.refs import is_feed_id
 from lichen.people.abouts import link_of
 from lichen.people.mutes import Cause
 from lichen.people.network import SocialNetwork
-from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.entries import Entry, read_entry
 from lichen.store.records import Records
-from lichen.store.views.queries import Page
+from lichen.store.views.queries import LogPage
 
-ABOUT_PAGES = (Page(limit=100), Page(limit=10, newest_first=False))
+ABOUT_PAGES = (LogPage(limit=100), LogPage(limit=10, newest_first=False))
 """Where to look for a title: the newest ``about`` messages, then the oldest.
 
 Each guest of a gathering adds one, so the newest alone may not include it.

@@ -25,7 +25,7 @@ from lichen.people.network import (
     relation_word,
 )
 from lichen.people.rules import choose_value
-from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.entries import Entry, read_entry
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue

@@ -12,8 +12,8 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.threads import ThreadPosition
 from lichen.people.mutes import Cause
 from lichen.people.network import SocialNetwork, as_hex, as_marks, network_of
-from lichen.sdk.posts.entries import Entry, read_entry
-from lichen.sdk.posts.entries import title_of as title_of  # noqa: PLC0414 (released here)
+from lichen.sdk.entries import Entry, read_entry
+from lichen.sdk.entries import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.store.log import Stored, feed_mark, message_mark
 from lichen.store.records import Records
 

@@ -8,7 +8,7 @@ from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
 from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
 from lichen.people.network import SocialNetwork, network_of
-from lichen.sdk.posts.entries import read_entry
+from lichen.sdk.entries import read_entry
 from lichen.store.records import Records
 
 PEOPLE_MAX = 50

@@ -31,7 +31,7 @@ from lichen.feed.message import FeedId
 from lichen.node.private.messages import PrivateMessages
 from lichen.people.abouts import parse_about
 from lichen.people.network import SocialNetwork, as_list, network_of
-from lichen.sdk.posts.entries import Entry, read_entry, title_of
+from lichen.sdk.entries import Entry, read_entry, title_of
 from lichen.store.log import Stored
 from lichen.store.records import Records
 from lichen.store.views.queries import Views
