@@ -1,4 +1,4 @@
-"""A bicycle is bought from a neighbour, in the lab; see docs/market-bicycle.md.
+"""A bicycle is bought from a neighbour, in the lab; see docs/reference/figures.md.
 
 The peers run the real core in virtual time. They publish the messages of the market, encrypted, and
 each decides from its own log with the market's rules. People answer at once.

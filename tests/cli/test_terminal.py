@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.cli.terminal import clean_block, clean_line, cut, short_id, short_name, text_width
+from lichen.cli.terminal import cut, safe_block, safe_line, short_id, short_name, text_width
 
 HARMFUL = re.compile(
     "[\x00-\x09\x0b-\x1f\x7f-\x9f\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\u061c\ufeff"
@@ -37,13 +37,13 @@ pieces = st.sampled_from(
     ],
 )
 def test_blocks_keep_text_and_lose_harm(text: str, clean: str) -> None:
-    assert clean_block(text) == clean
+    assert safe_block(text) == clean
 
 
 @given(st.lists(pieces, max_size=20).map("".join))
 def test_nothing_harmful_is_left(text: str) -> None:
-    assert not HARMFUL.search(clean_block(text))
-    line = clean_line(text, 10)
+    assert not HARMFUL.search(safe_block(text))
+    line = safe_line(text, 10)
     assert not HARMFUL.search(line)
     assert "\n" not in line
     assert text_width(line) <= 10

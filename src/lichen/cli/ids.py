@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from lichen.cli.exits import Exit
 from lichen.cli.output import AmbiguousId
 from lichen.cli.session import list_member, text_member
-from lichen.cli.terminal import clean_line, short_id, short_name
+from lichen.cli.terminal import safe_line, short_id, short_name
 from lichen.cli.words import WORDS, _
 from lichen.feed.pasted import ELLIPSIS, clean_pasted, feed_in
 from lichen.feed.refs import RefError, is_feed_id, is_msg_id
@@ -57,19 +57,17 @@ async def resolve_id(client: "Client", text: str, kind: str) -> str:
         raise ApiError(
             Exit.NOT_FOUND.slug,
             _("No {kind} found for {text}.").format(
-                kind=_KIND_WORDS[kind], text=clean_line(typed, 60)
+                kind=_KIND_WORDS[kind], text=safe_line(typed, 60)
             ),
             _("Use the full id, its beginning or a name; lichen log shows which there are."),
         )
     shown = found[:CANDIDATES_SHOWN_MAX]
-    descriptions = [
-        f"{ref}  {clean_line(named[ref], 40)}" if ref in named else ref for ref in shown
-    ]
+    descriptions = [f"{ref}  {safe_line(named[ref], 40)}" if ref in named else ref for ref in shown]
     if len(found) > len(shown):
         descriptions.append(
             _("and {count} more").format(count=WORDS.number(len(found) - len(shown)))
         )
-    raise AmbiguousId(clean_line(typed, 60), shown, descriptions)
+    raise AmbiguousId(safe_line(typed, 60), shown, descriptions)
 
 
 resolve = resolve_id  # the released name, which installed apps may import

@@ -15,7 +15,7 @@ from lichen.cli.command import usage_error
 from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.output import AmbiguousId, Output
 from lichen.cli.session import Session, list_member, member, text_member
-from lichen.cli.terminal import clean_line
+from lichen.cli.terminal import safe_line
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
@@ -87,7 +87,7 @@ async def publish_with_mentions(
         choices = {**(given if isinstance(given, dict) else {}), **chosen}
         request = {**request, way.choices: choices}
     answer = await client.call(way.method, request)
-    unknown = [f"@{clean_line(str(name), 40)}" for name in list_member(look, "unknown")]
+    unknown = [f"@{safe_line(str(name), 40)}" for name in list_member(look, "unknown")]
     if unknown:
         words = _("You know nobody called {names}: this stays plain text.")
         session.out.info(words.format(names=", ".join(unknown)))
@@ -101,7 +101,7 @@ async def parse_mentions(client: "Client", given: Sequence[str]) -> dict[str, Js
         name, sign, ref = each.partition("=")
         if not name or not sign:
             raise usage_error(
-                _("--mention takes NAME=ID, not {text}.").format(text=clean_line(each, 60)),
+                _("--mention takes NAME=ID, not {text}.").format(text=safe_line(each, 60)),
                 _("NAME= without an id means nobody."),
             )
         people[name] = await resolve_id(client, ref, FEED) if ref else None
@@ -112,12 +112,12 @@ def _ambiguous_mentions(asked: Sequence[JsonValue], names: Names) -> AmbiguousId
     """Return an error that lists each candidate with the option that selects them."""
     lines, refs = [], []
     for each in asked:
-        name = clean_line(text_member(each, "name"))
+        name = safe_line(text_member(each, "name"))
         for one in list_member(each, "candidates"):
             refs.append(text_member(one, "id"))
             lines.append(f"--mention {shlex.quote(f'{name}={refs[-1]}')}  {_known(one, names)}")
         lines.append(f"--mention {shlex.quote(f'{name}=')}  {_('nobody')}")
-    called = ", ".join(f"@{clean_line(text_member(each, 'name'))}" for each in asked)
+    called = ", ".join(f"@{safe_line(text_member(each, 'name'))}" for each in asked)
     error = AmbiguousId(called, refs, lines)
     error.hint = _("Nothing was published. Add the --mention option for the person you mean.")
     return error
@@ -126,7 +126,7 @@ def _ambiguous_mentions(asked: Sequence[JsonValue], names: Names) -> AmbiguousId
 def _ask(asked: JsonValue, names: Names) -> JsonValue:
     """Ask on the terminal who is meant by a name; None for nobody."""
     fitting = list_member(asked, "candidates")
-    click.echo(_("Who is @{name}?").format(name=clean_line(text_member(asked, "name"))), err=True)
+    click.echo(_("Who is @{name}?").format(name=safe_line(text_member(asked, "name"))), err=True)
     for number, one in enumerate(fitting, start=1):
         line = f"{names.name(text_member(one, 'id'))}  {_known(one, names)}"
         click.echo(f"  {number}  {line}", err=True)

@@ -21,7 +21,7 @@ import click
 from msgspec import Struct, json
 
 from lichen.cli.exits import Exit
-from lichen.cli.terminal import clean_block, clean_line, escape_controls, text_width
+from lichen.cli.terminal import escape_controls, safe_block, safe_line, text_width
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import ApiError
@@ -136,7 +136,7 @@ class Output:
         if not self.is_error_tty:
             _print_message(text)
             return
-        line = clean_line(text)
+        line = safe_line(text)
         padding = max(0, self._progress_width - text_width(line))
         sys.stderr.write("\r" + line + " " * padding)
         sys.stderr.flush()
@@ -150,7 +150,7 @@ class Output:
 
     def table(self, header: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
         """Write rows in aligned columns below a header."""
-        cells = [[clean_line(cell) for cell in row] for row in rows]
+        cells = [[safe_line(cell) for cell in row] for row in rows]
         widths = [
             max(text_width(row[column]) for row in [list(header), *cells])
             for column in range(len(header))
@@ -302,7 +302,7 @@ def _columns(cells: Sequence[str], widths: Sequence[int]) -> str:
 
 
 def _print_message(text: str) -> None:
-    _write_error(clean_block(text))
+    _write_error(safe_block(text))
 
 
 def _write_error(text: str) -> None:

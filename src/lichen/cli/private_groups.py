@@ -11,7 +11,7 @@ from lichen.cli.ids import MESSAGE, Names, resolve_id
 from lichen.cli.mentions import GROUP_POST, parse_mentions, publish_with_mentions
 from lichen.cli.output import AmbiguousId
 from lichen.cli.session import Session, list_member, member, text_member
-from lichen.cli.terminal import clean_line, short_id, short_name
+from lichen.cli.terminal import safe_line, short_id, short_name
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import ApiError
@@ -40,21 +40,21 @@ async def find_invitation(client: "Client", text: str) -> JsonValue:
 
 
 def _find(named: Iterable[tuple[JsonValue, str]], text: str, hint: str) -> JsonValue:
-    typed = clean_line(text).removesuffix("…")
+    typed = safe_line(text).removesuffix("…")
     found = {
         text_member(each, "id"): (each, name)
         for each, name in named
-        if clean_line(name).casefold() == typed.casefold()
+        if safe_line(name).casefold() == typed.casefold()
         or (len(typed) > 1 and typed.startswith("%") and _has_id(each, typed))
     }
     if len(found) == 1:
         ((group, _name),) = found.values()
         return group
     if not found:
-        words = _("No group found for {text}.").format(text=clean_line(text, NAME_CELLS))
+        words = _("No group found for {text}.").format(text=safe_line(text, NAME_CELLS))
         raise ApiError(Exit.NOT_FOUND.slug, words, hint)
-    lines = [f"{ref}  {clean_line(name, NAME_CELLS)}" for ref, (_group, name) in found.items()]
-    raise AmbiguousId(clean_line(text, NAME_CELLS), list(found), lines)
+    lines = [f"{ref}  {safe_line(name, NAME_CELLS)}" for ref, (_group, name) in found.items()]
+    raise AmbiguousId(safe_line(text, NAME_CELLS), list(found), lines)
 
 
 def _has_id(group: JsonValue, beginning: str) -> bool:

@@ -10,7 +10,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.rendering import indented
 from lichen.cli.session import Session, count_member, list_member, member, text_member
-from lichen.cli.terminal import clean_line
+from lichen.cli.terminal import safe_line
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -67,7 +67,7 @@ def _lines(preview: JsonValue, names: Names, *, is_private: bool) -> Iterator[st
         yield _("No account, deal, group, conversation or repository is affected.")
     for tie in ties:
         name = text_member(tie, "name") or ", ".join(map(names.name, _people(tie)))
-        yield indented(clean_line(f"{_(text_member(tie, 'label'))}: {name}"))
+        yield indented(safe_line(f"{_(text_member(tie, 'label'))}: {name}"))
     if not member(preview, "isComplete"):
         yield _("Messages are still being indexed, so more may be affected.")
     if not (is_private or member(preview, "feed", "isBlocked")):

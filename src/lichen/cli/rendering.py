@@ -9,7 +9,7 @@ from lichen.cli.app import LineRenderer, NameLookup
 from lichen.cli.ids import Names
 from lichen.cli.output import Output
 from lichen.cli.session import member, number_member, text_member
-from lichen.cli.terminal import clean_block, clean_line, short_id
+from lichen.cli.terminal import safe_block, safe_line, short_id
 from lichen.cli.tree import find_line
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -81,7 +81,7 @@ def _render_message(item: JsonValue, names: Names, out: Output) -> str:
     head = _render_header(item, words, names, out)
     if not line_break:
         return head
-    return head + "\n" + indented(clean_block(text).strip("\n")) + "\n"
+    return head + "\n" + indented(safe_block(text).strip("\n")) + "\n"
 
 
 def render_header(item: JsonValue, names: Names, out: Output) -> str:
@@ -108,7 +108,7 @@ def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> st
             out.style(local_time(written_ms(item)), "dim"),
             *(out.style(note, "dim") for note, is_so in notes.items() if is_so),
             out.style(names.name(text_member(item, "value", "author")), "bold"),
-            clean_line(words),
+            safe_line(words),
             out.style(short_id(text_member(item, "key")), "dim"),
         ]
     )
@@ -121,12 +121,12 @@ def indented(text: str) -> str:
 
 def first_words(text: str) -> str:
     """Return the start of a Markdown text on one line, without markup."""
-    return clean_line(" ".join(blocks_of(text)), FIRST_WORDS_CELLS)
+    return safe_line(" ".join(blocks_of(text)), FIRST_WORDS_CELLS)
 
 
 def summarize_message(item: JsonValue, names: NameLookup) -> str:
     """Return a short summary of what a message does."""
-    return clean_line(_render_content(item, names).partition("\n")[0])
+    return safe_line(_render_content(item, names).partition("\n")[0])
 
 
 def _render_content(item: JsonValue, names: NameLookup) -> str:
@@ -143,7 +143,7 @@ def _render_content(item: JsonValue, names: NameLookup) -> str:
             text = render(content, text_member(item, "value", "author"), names)
         except Exception as error:  # noqa: BLE001 (one bad message must not hide the others)
             _log_failure(place.app, type(error).__name__)
-    return text or clean_line(type_name, 40) or _("message")
+    return text or safe_line(type_name, 40) or _("message")
 
 
 @cache

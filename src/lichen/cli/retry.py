@@ -15,7 +15,7 @@ import click
 from lichen.cli.exits import Exit
 from lichen.cli.output import Unpublished
 from lichen.cli.session import Session
-from lichen.cli.terminal import clean_block
+from lichen.cli.terminal import safe_block
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
 
@@ -120,4 +120,4 @@ def _is_printable(text: str) -> bool:
     encoding = sys.stderr.encoding or "utf-8"
     is_encodable = text.encode(encoding, "replace").decode(encoding) == text
     plain = text.replace("\t", " ")
-    return is_encodable and clean_block(plain) == plain
+    return is_encodable and safe_block(plain) == plain

@@ -30,16 +30,16 @@ _SURROGATE = re.compile("[\ud800-\udfff]")
 _SPACES = re.compile(r"\s+")
 
 
-def clean_block(text: str) -> str:
+def safe_block(text: str) -> str:
     """Make untrusted text safe to print, preserving its line breaks."""
     text = _ESCAPE_SEQUENCE.sub("", text)
     text = _LINE_BREAK.sub("\n", text).replace("\t", "    ")
     return _SURROGATE.sub("\ufffd", _INVISIBLE.sub("", text))
 
 
-def clean_line(text: str, cells_max: int = 0) -> str:
+def safe_line(text: str, cells_max: int = 0) -> str:
     """Make untrusted text safe to print on one line, of at most ``cells_max`` columns if set."""
-    line = _SPACES.sub(" ", clean_block(text)).strip()
+    line = _SPACES.sub(" ", safe_block(text)).strip()
     return cut(line, cells_max) if cells_max else line
 
 
@@ -75,7 +75,7 @@ def text_width(text: str) -> int:
 
 def short_id(ref: str) -> str:
     """Abbreviate an id to its sigil and the start of its key."""
-    clean = clean_line(ref)
+    clean = safe_line(ref)
     if len(clean) <= KEY_FRAGMENT_CHARS + 2:
         return clean
     return clean[: KEY_FRAGMENT_CHARS + 1] + ELLIPSIS
@@ -83,5 +83,5 @@ def short_id(ref: str) -> str:
 
 def short_name(ref: str, name: str | None) -> str:
     """Return a name followed by the short id, since names are not unique."""
-    clean = clean_line(name, 40) if name else ""
+    clean = safe_line(name, 40) if name else ""
     return f"{clean} ({short_id(ref)})" if clean else short_id(ref)

@@ -1,6 +1,6 @@
 """Lichen for other Python programs: a client for any SSB server, and a peer to embed.
 
-The names below and ``blocking`` are the public interface; docs/library.md describes them.
+The names below and ``blocking`` are the public interface; docs/reference/library.md describes them.
 """
 
 from lichen.feed.canonical import JsonValue

@@ -1,1 +1,99 @@
+# The names of this module. Each comment is a heading of the reference.
+# isort: skip_file
 
+# Declaring an app
+from lichen.node.app import App as App
+from lichen.node.app import Kind as Kind
+from lichen.node.app import NavItem as NavItem
+from lichen.node.later import later as later
+from lichen.node.logs import log as log
+from lichen.node.ties import Tie as Tie
+
+# The peer
+from lichen.node.peer import Peer as Peer
+from lichen.node.peer import Status as Status
+from lichen.node.net.blobs import PeerBlobs as PeerBlobs
+from lichen.node.replication import Replication as Replication
+from lichen.store.drafts import Drafts as Drafts
+
+# Messages and ids
+from lichen.feed.canonical import JsonValue as JsonValue
+from lichen.feed.message import BlobId as BlobId
+from lichen.feed.message import FeedId as FeedId
+from lichen.feed.message import MsgId as MsgId
+from lichen.feed.refs import is_blob_id as is_blob_id
+from lichen.feed.refs import is_feed_id as is_feed_id
+from lichen.feed.refs import is_msg_id as is_msg_id
+from lichen.node.hub import content_of as content_of
+from lichen.store.log import Log as Log
+from lichen.store.log import Stored as Stored
+
+# Views
+from lichen.people.network import as_list as as_list
+from lichen.people.network import as_marks as as_marks
+from lichen.people.rules import believable_ms as believable_ms
+from lichen.store.log import feed_mark as feed_mark
+from lichen.store.views import FoldRow as FoldRow
+from lichen.store.views import View as View
+from lichen.store.views.queries import EVERYTHING as EVERYTHING
+from lichen.store.views.queries import LogPage as LogPage
+from lichen.store.views.queries import SqlValue as SqlValue
+from lichen.store.views.queries import Views as Views
+from lichen.store.views.rows import decode_row as decode_row
+
+# Methods
+from lichen.node.app import Call as Call
+from lichen.node.app import answer as answer
+from lichen.node.app import duplex as duplex
+from lichen.node.app import sink as sink
+from lichen.node.app import source as source
+from lichen.node.errors import ApiError as ApiError
+from lichen.node.values import finish as finish
+from lichen.node.values import to_json as to_json
+from lichen.sdk.methods import method_table as method_table
+from lichen.sdk.requests import Json as Json
+from lichen.sdk.requests import Request as Request
+from lichen.sdk.requests import StreamRequest as StreamRequest
+
+# People
+from lichen.people.faces import Face as Face
+from lichen.people.mutes import Cause as Cause
+from lichen.people.names import feeds_named as feeds_named
+from lichen.people.names import names_of as names_of
+from lichen.people.names import things_named as things_named
+from lichen.people.network import BLOCKS as BLOCKS
+from lichen.people.network import FOLLOWS as FOLLOWS
+from lichen.people.network import SocialNetwork as SocialNetwork
+from lichen.people.network import network_of as network_of
+
+# Private messages
+from lichen.node.private.facts import Facts as Facts
+from lichen.node.private.facts import FactsView as FactsView
+from lichen.node.private.groups import GroupInfo as GroupInfo
+from lichen.node.private.groups import Groups as Groups
+from lichen.node.private.groups import Invitation as Invitation
+from lichen.node.private.messages import Opened as Opened
+from lichen.node.private.messages import PrivateMessages as PrivateMessages
+
+# Texts with names and files
+from lichen.node.attachments.files import file_mentions as file_mentions
+from lichen.node.attachments.files import share_files as share_files
+from lichen.sdk.mentions import AmbiguousNamesError as AmbiguousNamesError
+from lichen.sdk.mentions import LinkedText as LinkedText
+from lichen.sdk.mentions import link_text as link_text
+from lichen.text.lines import clean_line as clean_line
+
+# Dates and times
+from lichen.node.times import local_zone as local_zone
+from lichen.node.times import parse_day as parse_day
+from lichen.node.times import parse_past as parse_past
+from lichen.node.times import parse_time as parse_time
+from lichen.node.times import parse_zone as parse_zone
+from lichen.node.times import span_s as span_s
+
+# Languages
+from lichen.words import N_ as N_
+from lichen.words import N_many as N_many
+from lichen.words import Phrase as Phrase
+from lichen.words import Words as Words
+from lichen.words import words_for as words_for

@@ -1,1 +1,35 @@
+# The names of this module. Each comment is a heading of the reference.
+# isort: skip_file
 
+# Pages
+from lichen.node.page import Page as Page
+from lichen.node.page import Visit as Visit
+from lichen.node.page import Upload as Upload
+from lichen.node.page import Watch as Watch
+from lichen.node.page import digest_of as digest_of
+
+# Answers
+from lichen.node.page import Answer as Answer
+from lichen.node.page import Download as Download
+from lichen.node.page import Moved as Moved
+from lichen.node.page import Sent as Sent
+from lichen.node.page import Shown as Shown
+
+# Paths
+from lichen.node.paths import feed_of as feed_of
+from lichen.node.paths import message_of as message_of
+from lichen.node.paths import segment_of as segment_of
+from lichen.sdk.forms import feed_at as feed_at
+from lichen.sdk.forms import message_at as message_at
+from lichen.sdk.forms import query_number as query_number
+
+# Messages on pages
+from lichen.sdk.entries import Entry as Entry
+from lichen.sdk.entries import find_entry as find_entry
+from lichen.sdk.entries import read_entry as read_entry
+
+# Forms
+from lichen.node.attachments.files import attach_files as attach_files
+from lichen.sdk.mentions import choices_in as choices_in
+from lichen.sdk.text_form import FormState as FormState
+from lichen.sdk.text_form import TextForm as TextForm

@@ -1,4 +1,4 @@
-"""What docs/compatibility.md says. Run this file to renew its table of compared differences."""
+"""What docs/reference/compatibility.md says. Run this file to renew its table of compared differences."""
 
 import re
 from pathlib import Path

@@ -4,8 +4,8 @@ import msgspec
 
 from lichen.apps.activity.rules import GATHERING
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.paths import segment_of
-from lichen.sdk.requests import Request
+from lichen.sdk import Request
+from lichen.sdk.web import segment_of
 
 
 class Item(msgspec.Struct, frozen=True, rename="camel"):

@@ -1,8 +1,7 @@
 """The definition of the activity app."""
 
 from lichen.apps.activity.hook import running_hook
-from lichen.node.app import App, NavItem
-from lichen.node.later import later
+from lichen.sdk import App, NavItem, later
 from lichen.words import N_
 
 APP = App(

@@ -17,15 +17,21 @@ from lichen.apps.activity import rules
 from lichen.apps.activity.rules import FOLLOWED, GATHERING, KINDS, Concern, Interests
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.peer import Peer
-from lichen.node.private.facts import FactsView
-from lichen.node.values import finish
-from lichen.people.network import SocialNetwork, as_numbers, network_of
-from lichen.people.rules import believable_ms
-from lichen.store.log import Stored, link_mark
+from lichen.people.network import as_numbers
+from lichen.sdk import (
+    FactsView,
+    FoldRow,
+    Peer,
+    SocialNetwork,
+    Stored,
+    believable_ms,
+    decode_row,
+    finish,
+    network_of,
+)
+from lichen.store.log import link_mark
 from lichen.store.views.base import IndexView
 from lichen.store.views.intervals import Interval, count, without_interval
-from lichen.store.views.rows import FoldRow, decode_row
 
 EVENTS_MAX = 5_000
 """The most events retained of each kind, the last received: about 3 MB."""

@@ -8,14 +8,9 @@ from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.api import Item
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS
-from lichen.node.peer import Peer
-from lichen.node.private.messages import Opened
-from lichen.people.names import names_of
-from lichen.people.network import network_of
+from lichen.sdk import LogPage, Opened, Peer, decode_row, names_of, network_of
 from lichen.store.views.intervals import first_gap
 from lichen.store.views.private import PrivateView
-from lichen.store.views.queries import LogPage
-from lichen.store.views.rows import decode_row
 from lichen.words import Words
 
 AGE_S_MAX = 3 * 86_400

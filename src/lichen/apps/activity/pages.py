@@ -13,13 +13,20 @@ from lichen.apps.activity.news import PAUSE_S_MIN, news_after
 from lichen.apps.activity.rules import DEFAULT, KINDS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch
-from lichen.node.paths import segment_of
-from lichen.node.private.facts import FactsView
-from lichen.people.network import network_of
-from lichen.sdk.forms import message_at, query_number
+from lichen.sdk import ApiError, FactsView, network_of
 from lichen.sdk.mutes import terms_of
+from lichen.sdk.web import (
+    Answer,
+    Moved,
+    Page,
+    Sent,
+    Shown,
+    Visit,
+    Watch,
+    message_at,
+    query_number,
+    segment_of,
+)
 
 PAGE_ITEMS = 30
 COUNTED_MAX = 100

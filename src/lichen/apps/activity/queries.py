@@ -13,11 +13,7 @@ from lichen.apps.activity.api import Item
 from lichen.apps.activity.inbox import NUMBER, Event, Inbox, announcement_of
 from lichen.apps.activity.rules import GATHERING, KINDS, MENTION, REPLY, excerpt_of
 from lichen.feed.message import MsgId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.mutes import Cause
-from lichen.people.network import SocialNetwork, network_of
-from lichen.store.views.rows import decode_row
+from lichen.sdk import ApiError, Cause, Peer, SocialNetwork, decode_row, network_of
 from lichen.words import N_
 
 

@@ -19,12 +19,8 @@ from lichen.apps.activity.api import (
 )
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import DEFAULT, thread_of
-from lichen.node.errors import ApiError
-from lichen.node.hub import content_of
-from lichen.node.peer import Peer
-from lichen.node.private.facts import FactsView
+from lichen.sdk import ApiError, FactsView, Peer, content_of, method_table
 from lichen.sdk.entries import message_id
-from lichen.sdk.methods import method_table
 from lichen.words import N_
 
 LIMIT_MAX = 200

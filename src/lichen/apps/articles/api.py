@@ -5,7 +5,7 @@ from typing import Literal
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 State = Literal["here", "asked", "unasked", "large", "unreadable", "deleted"]
 """Whether the text can be shown, or why not."""

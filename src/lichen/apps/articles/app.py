@@ -1,8 +1,7 @@
 """The definition of the articles app."""
 
 from lichen.apps.articles.content import TYPE, title_of
-from lichen.node.app import App, Kind
-from lichen.node.later import later
+from lichen.sdk import App, Kind, later
 from lichen.words import N_
 
 APP = App(

@@ -11,13 +11,21 @@ from lichen.apps.articles.service import (
     read_text,
 )
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
-from lichen.node.paths import segment_of
-from lichen.people.network import network_of
-from lichen.sdk.forms import message_at, query_number
+from lichen.sdk import ApiError, network_of
 from lichen.sdk.mentions import Options
-from lichen.sdk.text_form import FormState, TextForm
+from lichen.sdk.web import (
+    Answer,
+    FormState,
+    Moved,
+    Page,
+    Shown,
+    TextForm,
+    Visit,
+    Watch,
+    message_at,
+    query_number,
+    segment_of,
+)
 
 WRITE = "/articles/write"
 

@@ -21,15 +21,22 @@ from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.refs import blob_id_from_bytes, is_blob_id
 from lichen.feed.texts import TextError, decode_text
-from lichen.node.errors import ApiError
 from lichen.node.net.blobs import ADDED, SENT
-from lichen.node.peer import Peer
-from lichen.people.mutes import Cause
-from lichen.people.network import SocialNetwork, network_of
-from lichen.sdk.entries import Entry, find_entry, published, read_entry
-from lichen.sdk.mentions import LinkedText, Options, link_text
-from lichen.sdk.methods import method_table
-from lichen.store.views.queries import EVERYTHING, LogPage
+from lichen.sdk import (
+    EVERYTHING,
+    ApiError,
+    Cause,
+    LinkedText,
+    LogPage,
+    Peer,
+    SocialNetwork,
+    link_text,
+    method_table,
+    network_of,
+)
+from lichen.sdk.entries import published
+from lichen.sdk.mentions import Options
+from lichen.sdk.web import Entry, find_entry, read_entry
 from lichen.text.excerpts import first_words
 from lichen.text.lines import clean_line
 from lichen.words import N_

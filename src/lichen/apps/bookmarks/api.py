@@ -5,7 +5,7 @@ from typing import Literal
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 from lichen.words import N_
 
 REASONS = {

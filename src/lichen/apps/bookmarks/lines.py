@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 from lichen.apps.bookmarks.api import Line
 from lichen.feed.message import MsgId
-from lichen.node.peer import Peer
-from lichen.people.network import network_of
-from lichen.sdk.entries import read_entry, title_of
+from lichen.sdk import Peer, network_of
+from lichen.sdk.entries import title_of
+from lichen.sdk.web import read_entry
 
 PAGE_LINES = 50
 

@@ -6,11 +6,8 @@ from lichen.apps.bookmarks import tags
 from lichen.apps.bookmarks.api import REASONS, Line
 from lichen.apps.bookmarks.lines import PAGE_LINES, lines_of
 from lichen.apps.bookmarks.service import bookmarks_of, is_bookmarked, set_bookmark
-from lichen.node.page import Answer, Moved, Page, Shown, Visit
-from lichen.node.paths import segment_of
-from lichen.node.peer import Peer
-from lichen.sdk.forms import message_at, query_number
-from lichen.store.log import Stored
+from lichen.sdk import Peer, Stored
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, message_at, query_number, segment_of
 
 
 def message_part(peer: Peer, stored: Stored) -> Shown:

@@ -23,11 +23,8 @@ from lichen.apps.bookmarks.api import (
 from lichen.apps.bookmarks.lines import lines_of
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.private.facts import FactsView
+from lichen.sdk import ApiError, FactsView, Peer, method_table
 from lichen.sdk.entries import message_id, published
-from lichen.sdk.methods import method_table
 from lichen.words import N_
 
 KIND = "bookmark"

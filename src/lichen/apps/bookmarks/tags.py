@@ -10,14 +10,9 @@ from lichen.apps.bookmarks.view import TYPE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.abouts import encode_name
-from lichen.people.names import names_of
-from lichen.people.network import network_of
-from lichen.sdk.entries import find_entry
-from lichen.store.log import Stored, feed_mark
-from lichen.store.views.queries import EVERYTHING, SqlValue
+from lichen.sdk import EVERYTHING, ApiError, Peer, SqlValue, Stored, feed_mark, names_of, network_of
+from lichen.sdk.web import find_entry
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

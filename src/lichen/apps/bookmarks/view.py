@@ -9,8 +9,7 @@ from collections.abc import Sequence
 import apsw
 
 from lichen.feed.refs import is_msg_id
-from lichen.store.log import feed_mark
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow, feed_mark
 from lichen.words import N_
 
 TYPE = "tag"

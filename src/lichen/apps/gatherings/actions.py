@@ -24,10 +24,8 @@ from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.refs import is_blob_id, msg_id_from_bytes
-from lichen.node.attachments.files import file_info, share_files
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.times import local_zone
+from lichen.node.attachments.files import file_info
+from lichen.sdk import ApiError, Peer, local_zone, share_files
 from lichen.text.lines import clean_line
 from lichen.words import N_, N_many, Phrase
 

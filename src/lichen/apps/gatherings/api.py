@@ -3,7 +3,7 @@
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 PAGE_MAX = 200
 """The number of gatherings that one call lists."""

@@ -3,9 +3,8 @@
 from lichen.apps.gatherings.content import title_of
 from lichen.apps.gatherings.view import GatheringsView
 from lichen.feed.message import MsgId
-from lichen.node.app import App, Kind, NavItem
-from lichen.node.later import later
-from lichen.node.paths import segment_of
+from lichen.sdk import App, Kind, NavItem, later
+from lichen.sdk.web import segment_of
 from lichen.words import N_
 
 

@@ -9,9 +9,8 @@ from collections.abc import Iterable, Iterator
 from lichen.apps.gatherings.api import Gathering
 from lichen.apps.gatherings.queries import list_gatherings
 from lichen.apps.gatherings.reminders import LEAD_MINUTES, lead_of
-from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
+from lichen.sdk.web import segment_of
 from lichen.text.calendars import encode_line, encode_text, encode_time
 from lichen.words import N_, SSB_BEGAN_S, Words
 

@@ -28,11 +28,20 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.attachments.files import label_of
 from lichen.node.attachments.pictures import prepare_picture
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch, digest_of
-from lichen.node.paths import message_of, segment_of
 from lichen.node.times.zones import zone_names
-from lichen.people.network import BLOCKS, network_of
+from lichen.sdk import BLOCKS, ApiError, network_of
+from lichen.sdk.web import (
+    Answer,
+    Moved,
+    Page,
+    Sent,
+    Shown,
+    Visit,
+    Watch,
+    digest_of,
+    message_of,
+    segment_of,
+)
 from lichen.words import Words
 
 PAGE_ROWS = 30

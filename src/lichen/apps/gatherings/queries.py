@@ -17,10 +17,7 @@ from lichen.apps.gatherings.content import END, START
 from lichen.apps.gatherings.view import GatheringsView
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.mutes import Cause
-from lichen.people.network import SocialNetwork, as_list, network_of
+from lichen.sdk import ApiError, Cause, Peer, SocialNetwork, as_list, network_of
 from lichen.words import N_
 
 LISTS = ("upcoming", "attending", "past", "newest")

@@ -9,8 +9,7 @@ from collections.abc import Iterable
 from lichen.apps.gatherings.api import Gathering
 from lichen.apps.gatherings.queries import list_gatherings
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
 from lichen.words import N_
 
 LEAD_MINUTES = {"never": 0, "hour": 60, "day": 24 * 60, "week": 7 * 24 * 60}

@@ -7,10 +7,7 @@ from collections.abc import AsyncIterator
 import msgspec
 
 from lichen.apps.gatherings import actions, api, icalendar, queries, reminders
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.values import finish
-from lichen.sdk.methods import method_table
+from lichen.sdk import ApiError, Peer, finish, method_table
 from lichen.words import LANGUAGES, N_, words_for
 
 PIECE_CHARACTERS = 50_000

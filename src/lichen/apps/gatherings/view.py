@@ -11,8 +11,7 @@ import apsw
 from lichen.apps.gatherings.content import Content, parse_answer, parse_fields
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.people.rules import believable_ms
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
 
 _ADD = "INSERT OR IGNORE INTO gatherings VALUES (?, ?, ?)"

@@ -12,7 +12,7 @@ from msgspec import field
 from lichen.apps.git.content import Refs, Repo
 from lichen.apps.git.rules import Claim, Conflict, Trust
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 Count = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 

@@ -14,12 +14,8 @@ from lichen.apps.git.repos.view import (
 )
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.app import App, Kind, NavItem
-from lichen.node.later import later
-from lichen.node.logs import log
-from lichen.node.paths import segment_of
-from lichen.node.peer import Peer
-from lichen.node.private.messages import Opened
+from lichen.sdk import App, Kind, NavItem, Opened, Peer, later, log
+from lichen.sdk.web import segment_of
 from lichen.words import N_
 
 LOOK_S = 1.0

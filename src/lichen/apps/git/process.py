@@ -5,8 +5,8 @@ import shutil
 from collections.abc import Mapping
 from pathlib import Path
 
-from lichen.node.errors import ApiError
 from lichen.node.processes import CPU_S_MAX, OUTPUT_BYTES_MAX, ProcessResult, run_limited
+from lichen.sdk import ApiError
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

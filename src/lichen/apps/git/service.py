@@ -18,11 +18,8 @@ from lichen.apps.git.repos.status import encode_phrases, progress_of, warnings_o
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.abouts import link_of
-from lichen.sdk.methods import method_table
-from lichen.store.views.queries import EVERYTHING
+from lichen.sdk import EVERYTHING, ApiError, Peer, method_table
 from lichen.words import N_
 
 PROGRESS_S = 1.0

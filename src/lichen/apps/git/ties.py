@@ -4,8 +4,7 @@ from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos.queries import get_repo
 from lichen.apps.git.repos.view import read_both
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
-from lichen.node.ties import Tie
+from lichen.sdk import Peer, Tie
 from lichen.words import N_
 
 REPOS_MAX = 1_000

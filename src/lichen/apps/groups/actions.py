@@ -19,15 +19,11 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats.publishable import check_publishable, group_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
-from lichen.node.attachments.files import file_mentions, share_files
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.node.private.groups import INVITED_MAX
 from lichen.people.mentions import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk.mentions import AmbiguousNamesError
+from lichen.sdk import AmbiguousNamesError, ApiError, Peer, Stored, file_mentions, share_files
 from lichen.sdk.size_limits import check_encrypted_size
-from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -6,7 +6,7 @@ from msgspec import Struct
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 LIMIT_DEFAULT = 30
 LIMIT_MAX = 200

@@ -1,8 +1,7 @@
 """The groups app: its view, methods and pages."""
 
 from lichen.apps.groups.view import GroupsView
-from lichen.node.app import App, NavItem
-from lichen.node.later import later
+from lichen.sdk import App, NavItem, later
 from lichen.words import N_
 
 APP = App(

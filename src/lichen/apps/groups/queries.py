@@ -15,11 +15,8 @@ from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.node.peer import Peer
-from lichen.node.private.groups import GroupInfo
-from lichen.people.network import as_marks, network_of
+from lichen.sdk import GroupInfo, Peer, Stored, as_marks, feed_mark, network_of
 from lichen.sdk.entries import PrivatePost
-from lichen.store.log import Stored, feed_mark
 
 UNREAD_SEARCH_MAX = 1_000
 """How many of the most recently active threads are searched for unread messages."""

@@ -10,13 +10,10 @@ from lichen.apps.groups.queries import Group, Message, Summary
 from lichen.feed.canonical import parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
-from lichen.node.peer import Peer
-from lichen.node.private.groups import Invitation
 from lichen.node.values import phrase_json
+from lichen.sdk import ApiError, Invitation, Peer, method_table
 from lichen.sdk.mentions import check_choices, describe_names, parse_choices
-from lichen.sdk.methods import method_table
 from lichen.sdk.size_limits import parse_warning
 from lichen.words import N_
 

@@ -3,8 +3,7 @@
 from lichen.apps.groups.pages.paths import path_of
 from lichen.apps.groups.queries import groups_of
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
-from lichen.node.ties import Tie
+from lichen.sdk import Peer, Tie
 from lichen.words import N_
 
 

@@ -14,9 +14,7 @@ from lichen.feed.message import MsgId
 from lichen.feed.posts import TYPE as POST
 from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_key_bytes
-from lichen.people.rules import believable_ms
-from lichen.store.log import feed_mark
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow, believable_ms, feed_mark
 from lichen.words import N_
 
 _ADD_MESSAGE = """

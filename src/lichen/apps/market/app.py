@@ -9,11 +9,8 @@ from lichen.apps.market.deals.view import DealsView
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import OffersView
 from lichen.apps.market.paths import deal_path, offer_path
-from lichen.node.app import App, Kind, NavItem
-from lichen.node.later import later
-from lichen.node.page import Visit, Watch
-from lichen.node.peer import Peer
-from lichen.node.private.messages import Opened
+from lichen.sdk import App, Kind, NavItem, Opened, Peer, later
+from lichen.sdk.web import Visit, Watch
 from lichen.words import N_
 
 PARTS = ("offers", "deals", "accounts", "export")

@@ -5,8 +5,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 
 from lichen.apps.market.amounts import Ambiguous, Amount, Reading, Unreadable, question_of
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
 from lichen.text.lines import clean_line
 from lichen.words import LANGUAGES, N_, Phrase
 

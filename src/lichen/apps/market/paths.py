@@ -1,7 +1,7 @@
 """The paths of the market's pages."""
 
 from lichen.feed.message import MsgId
-from lichen.node.paths import message_of, segment_of
+from lichen.sdk.web import message_of, segment_of
 
 
 def offer_path(key: str) -> str:

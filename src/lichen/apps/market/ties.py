@@ -4,8 +4,7 @@ from lichen.apps.market.accounts.queries import accounts_of
 from lichen.apps.market.deals.queries import my_deals
 from lichen.apps.market.paths import account_path, deal_path
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
-from lichen.node.ties import Tie
+from lichen.sdk import Peer, Tie
 from lichen.words import N_
 
 

@@ -4,7 +4,7 @@ import msgspec
 
 from lichen.apps.mirror.rules import Quota
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 
 class Holder(msgspec.Struct, frozen=True):

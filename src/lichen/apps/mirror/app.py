@@ -7,10 +7,7 @@ from typing import TYPE_CHECKING
 
 from lichen.apps.mirror.view import TYPE, ListsView
 from lichen.feed.message import FeedId
-from lichen.node.app import App, Kind
-from lichen.node.later import later
-from lichen.node.peer import Peer
-from lichen.node.ties import Tie
+from lichen.sdk import App, Kind, Peer, Tie, later
 from lichen.words import N_
 
 if TYPE_CHECKING:

@@ -11,9 +11,7 @@ from lichen.apps.mirror.rules import FEEDS_MAX, Choices
 from lichen.apps.mirror.view import TYPE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
-from lichen.node.values import to_json
-from lichen.people.network import BLOCKS
+from lichen.sdk import BLOCKS, Peer, to_json
 
 DAY_MS = 86_400_000
 CLAIM_MS_MAX = 90 * DAY_MS

@@ -8,12 +8,10 @@ from lichen.apps.mirror.replicator import Replicator
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit
-from lichen.node.values import to_json
-from lichen.people.names import feeds_named
 from lichen.people.view import NamesView, PrivateNamesView
-from lichen.sdk.forms import NAME_TYPED_MAX, feed_at, number_in
+from lichen.sdk import ApiError, feeds_named, to_json
+from lichen.sdk.forms import NAME_TYPED_MAX, number_in
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at
 from lichen.words import N_
 
 PAGE_FEEDS = 40

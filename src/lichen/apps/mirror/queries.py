@@ -9,7 +9,7 @@ from lichen.apps.mirror.api import Copies, Entry, Holder, Status
 from lichen.apps.mirror.replicator import Replicator
 from lichen.apps.mirror.view import ListsView
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
+from lichen.sdk import Peer
 
 
 async def status(peer: Peer) -> Status:

@@ -19,11 +19,7 @@ from lichen.apps.mirror.tallies import Tallies
 from lichen.apps.mirror.view import ListsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId
-from lichen.node.errors import ApiError
-from lichen.node.logs import log
-from lichen.node.peer import Peer
-from lichen.node.values import finish, to_json
-from lichen.store.log import Stored
+from lichen.sdk import ApiError, Peer, Stored, finish, log, to_json
 from lichen.words import N_
 
 TURN_S = 30.0

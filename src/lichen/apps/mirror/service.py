@@ -10,9 +10,7 @@ from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX, LISTS_MAX
 from lichen.apps.mirror.texts import STATES
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.sdk.methods import method_table
+from lichen.sdk import ApiError, Peer, method_table
 from lichen.words import N_
 
 

@@ -12,7 +12,7 @@ import msgspec
 from lichen.apps.mirror.rules import Tally
 from lichen.feed.message import FeedId
 from lichen.node.net.blob_sharing import blobs_in
-from lichen.node.peer import Peer
+from lichen.sdk import Peer
 
 FILE = "tallies.json"
 RUN_BYTES = 128 * 1024

@@ -13,8 +13,7 @@ import apsw
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.people.rules import believable_ms
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
 
 TYPE = "mirror"

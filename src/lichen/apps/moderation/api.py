@@ -6,8 +6,7 @@ The two that remove a feed are in ``service.py``, because their results are type
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.mutes import Cause
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Cause, Json, Request, StreamRequest
 
 
 class Person(msgspec.Struct, frozen=True, rename="camel"):

@@ -1,7 +1,6 @@
 """The definition of the moderation app."""
 
-from lichen.node.app import App
-from lichen.node.later import later
+from lichen.sdk import App, later
 
 APP = App(
     name="moderation",

@@ -5,13 +5,10 @@ from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
 from lichen.apps.moderation import api, queries, service
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit
-from lichen.node.peer import Peer
-from lichen.node.values import finish
 from lichen.people.mutes import threshold
-from lichen.sdk.forms import feed_at
+from lichen.sdk import ApiError, Peer, finish
 from lichen.sdk.mutes import terms_of
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at
 from lichen.words import N_
 
 PAGE_PEOPLE = 40

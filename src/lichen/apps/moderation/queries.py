@@ -7,13 +7,11 @@ import msgspec
 
 from lichen.apps.moderation.api import Listed, Person
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.peer import Peer
-from lichen.node.private.facts import FactsView
-from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Cause, Mute, hidden_people
-from lichen.people.network import BLOCKS, SocialNetwork, network_of, public_blockers
+from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Mute, hidden_people
+from lichen.people.network import public_blockers
+from lichen.sdk import BLOCKS, Cause, FactsView, Peer, SocialNetwork, decode_row, network_of
 from lichen.sdk.blocks import own_contacts, public_contacts
 from lichen.store.views.private import PrivateView
-from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 100

@@ -7,19 +7,12 @@ from lichen.apps.moderation import api, queries
 from lichen.feed.canonical import parse_json
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.hub import content_of
 from lichen.node.net.runs import encode_for_program
-from lichen.node.peer import Peer
 from lichen.node.storage import Removal, Space
-from lichen.node.values import finish
 from lichen.people import mutes
 from lichen.people.mutes import plain_words, threshold
-from lichen.people.network import BLOCKS
-from lichen.sdk import blocks
-from lichen.sdk.methods import method_table
+from lichen.sdk import BLOCKS, ApiError, Peer, Request, blocks, content_of, finish, method_table
 from lichen.sdk.mutes import parse_reason, parse_terms, set_mute
-from lichen.sdk.requests import Request
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

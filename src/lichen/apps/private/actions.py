@@ -11,13 +11,9 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import PostContent, encode_post_content
-from lichen.node.attachments.files import file_mentions, share_files
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.mentions import Choices, Resolved, linked_in, resolve, was_typed_as
-from lichen.sdk.mentions import AmbiguousNamesError
+from lichen.sdk import AmbiguousNamesError, ApiError, Peer, Stored, file_mentions, share_files
 from lichen.sdk.size_limits import check_encrypted_size
-from lichen.store.log import Stored
 from lichen.words import N_
 
 DUPLICATE_SEARCH_MAX = 100

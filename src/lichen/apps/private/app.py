@@ -2,9 +2,7 @@
 
 from lichen.apps.private.cutoff import record_first_use
 from lichen.apps.private.view import ConversationsView
-from lichen.node.app import App, NavItem
-from lichen.node.later import later
-from lichen.node.private.facts import FactsView
+from lichen.sdk import App, FactsView, NavItem, later
 from lichen.words import N_
 
 APP = App(

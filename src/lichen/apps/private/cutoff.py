@@ -8,7 +8,7 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from lichen.node.peer import Peer
+from lichen.sdk import Peer
 from lichen.store.views.rows import decode_value
 
 NOTE = "begun"

@@ -7,9 +7,9 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.page import digest_of
-from lichen.node.peer import Peer
+from lichen.sdk import Peer
 from lichen.sdk.forms import FormDraft, FormDrafts
+from lichen.sdk.web import digest_of
 from lichen.text.excerpts import first_words
 
 

@@ -23,8 +23,7 @@ from lichen.apps.private.rules import (
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
-from lichen.node.peer import Peer
-from lichen.people.network import SocialNetwork, as_marks, network_of
+from lichen.sdk import Peer, SocialNetwork, as_marks, network_of
 from lichen.sdk.entries import PrivatePost
 
 CONVERSATIONS_MAX = 2_000

@@ -7,11 +7,9 @@ from lichen.apps.private import actions, api, queries
 from lichen.feed.canonical import parse_json
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer, method_table
 from lichen.sdk.mentions import check_choices, describe_names, parse_choices
-from lichen.sdk.methods import method_table
 from lichen.sdk.size_limits import parse_warning
 from lichen.words import N_
 

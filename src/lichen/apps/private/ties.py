@@ -5,8 +5,7 @@ import orjson
 from lichen.apps.private.pages.paths import path_of
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
-from lichen.node.ties import Tie
+from lichen.sdk import Peer, Tie
 from lichen.words import N_
 
 _WITH = """

@@ -13,8 +13,7 @@ import orjson
 from lichen.apps.private.content import parse_people
 from lichen.apps.private.rules import conversation_id
 from lichen.feed.posts import TYPE
-from lichen.store.log import feed_mark
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow, feed_mark
 from lichen.words import N_
 
 _ADD_CONVERSATION = """

@@ -11,8 +11,7 @@ from msgspec import UNSET, UnsetType
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.mutes import Cause
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Cause, Json, Request, StreamRequest
 from lichen.words import Words
 
 ALL, FOLLOWING, NEARBY, CHANNELS = "all", "following", "nearby", "channels"

@@ -7,8 +7,7 @@ from lichen.apps.social.holds import hold_posts
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import App, Kind, NavItem
-from lichen.node.later import later
+from lichen.sdk import App, Kind, NavItem, later
 from lichen.text.excerpts import first_line
 from lichen.words import N_
 

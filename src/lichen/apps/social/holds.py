@@ -10,11 +10,9 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from weakref import WeakKeyDictionary
 
-from lichen.node.errors import ApiError, from_store_error
-from lichen.node.logs import log
-from lichen.node.peer import Peer
+from lichen.node.errors import from_store_error
+from lichen.sdk import ApiError, Peer, Stored, log
 from lichen.store.errors import StoreError
-from lichen.store.log import Stored
 from lichen.words import N_
 
 WAIT_NOTE = "undo_s"

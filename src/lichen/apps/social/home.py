@@ -20,11 +20,8 @@ from lichen.apps.social.api import (
 from lichen.apps.social.publish import folded, lossless_method, message_json, publish
 from lichen.apps.social.queries import cards, channels, timeline
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.network import network_of
-from lichen.sdk.entries import Entry
-from lichen.sdk.methods import method_table
+from lichen.sdk import ApiError, Peer, method_table, network_of
+from lichen.sdk.web import Entry
 from lichen.text.references import channel_meant
 from lichen.words import N_
 

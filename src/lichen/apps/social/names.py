@@ -21,15 +21,13 @@ from lichen.apps.social.api import (
 from lichen.apps.social.publish import check_id, folded, message_json, publish
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_blob_id, is_feed_id, is_link
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people import names as known_names
 from lichen.people.abouts import encode_name, encode_profile, link_of
 from lichen.people.faces import lookalikes
 from lichen.people.names import ranked_names
-from lichen.people.network import network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX, Name
 from lichen.people.view import NamesView, PrivateNamesView
+from lichen.sdk import ApiError, Peer, network_of
 from lichen.words import N_
 
 NAMES_ASKED_MAX = 1000

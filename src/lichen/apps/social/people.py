@@ -11,11 +11,8 @@ from lichen.apps.social.queries.people import (
 )
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.view import NamesView
-from lichen.sdk.methods import method_table
-from lichen.store.views.queries import EVERYTHING
+from lichen.sdk import EVERYTHING, ApiError, Peer, method_table
 from lichen.words import N_
 
 

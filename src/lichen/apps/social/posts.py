@@ -13,12 +13,10 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
-from lichen.node.attachments.files import file_mentions, share_files
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.mentions import Choices, Resolved, resolve
 from lichen.people.network import as_hex, feeds_marked
-from lichen.sdk.mentions import AmbiguousNamesError, check_choices, parse_choices
+from lichen.sdk import AmbiguousNamesError, ApiError, Peer, file_mentions, share_files
+from lichen.sdk.mentions import check_choices, parse_choices
 from lichen.sdk.size_limits import parse_warning
 from lichen.store.log import message_mark
 from lichen.store.records import Records

@@ -14,13 +14,11 @@ from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
-from lichen.node.app import Call, Method, answer, source
-from lichen.node.errors import ApiError
+from lichen.node.app import Method
 from lichen.node.net.runs import encode_for_program
-from lichen.node.peer import Peer
 from lichen.people.view import NamesView
-from lichen.sdk.requests import BaseRequest, StreamRequest
-from lichen.store.log import Stored
+from lichen.sdk import ApiError, Call, Peer, Stored, StreamRequest, answer, source
+from lichen.sdk.requests import BaseRequest
 from lichen.words import N_, N_many, Phrase
 
 VIEWS = (ThreadsView.name, ChannelsView.name, NamesView.name, VotesView.name)

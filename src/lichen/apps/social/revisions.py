@@ -7,11 +7,9 @@ from lichen.apps.social.api import Delete, Edit, History, Published, Version
 from lichen.apps.social.posts import with_names
 from lichen.apps.social.publish import publish
 from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.sdk.entries import Entry, find_entry, read_entry
-from lichen.sdk.mentions import Options, link_text
-from lichen.store.views.queries import EVERYTHING
+from lichen.sdk import EVERYTHING, ApiError, Peer, link_text
+from lichen.sdk.mentions import Options
+from lichen.sdk.web import Entry, find_entry, read_entry
 from lichen.words import N_
 
 PAGE_VERSIONS = 10

@@ -28,15 +28,11 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.app import Encoded
-from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
-from lichen.node.peer import Peer
-from lichen.node.values import to_json
 from lichen.people import abouts
 from lichen.people.faces import faces
-from lichen.people.network import BLOCKS, FOLLOWS, network_of
+from lichen.sdk import BLOCKS, FOLLOWS, ApiError, Peer, method_table, network_of, to_json
 from lichen.sdk.blocks import unblock_contents
-from lichen.sdk.methods import method_table
 from lichen.words import N_, Phrase
 
 TIMELINE_MAX = 1000

@@ -23,8 +23,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.revisions import DELETION
 from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
-from lichen.store.log import feed_mark, message_mark
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow, feed_mark
+from lichen.store.log import message_mark
 from lichen.text.references import channel_meant
 from lichen.words import N_
 

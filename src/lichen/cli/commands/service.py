@@ -15,7 +15,7 @@ from lichen.cli.commands.health import is_peer_reachable
 from lichen.cli.commands.service_managers import Program, Unit, unit_for
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
-from lichen.cli.terminal import clean_block
+from lichen.cli.terminal import safe_block
 from lichen.cli.words import _
 from lichen.node.errors import ApiError, cannot_write
 
@@ -166,7 +166,7 @@ def _lines(program: Program, remedy: str = "") -> Generator[str, None, None]:
     with process:
         try:
             for data in process.stdout or ():
-                line = clean_block(data.decode("utf-8", "replace").rstrip())
+                line = safe_block(data.decode("utf-8", "replace").rstrip())
                 first = first or line
                 yield line
             code = process.wait()

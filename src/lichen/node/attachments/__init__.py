@@ -1,4 +1,4 @@
 """Attachments: files that are prepared, stored as blobs and linked from a message.
 
-Apps use ``files``; ``docs/apps.md`` shows how.
+Apps use ``files``; ``docs/reference/sdk.md`` shows how.
 """

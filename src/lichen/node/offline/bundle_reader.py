@@ -40,7 +40,7 @@ class Rejection(msgspec.Struct, frozen=True):
 
 
 class ReadReport(msgspec.Struct, rename="camel"):
-    """The progress of reading a bundle; docs/offline.md explains the members."""
+    """The progress of reading a bundle; docs/guides/scripting.md explains the members."""
 
     file: str
     maker: FeedId

@@ -1,4 +1,4 @@
-"""The file formats of clocks and bundles, as described in docs/offline.md.
+"""The file formats of clocks and bundles, as described in docs/reference/messages.md.
 
 A bundle is streamed, and the sizes that it claims are checked against limits. Every function here
 blocks on the disk, so call it in a thread.

@@ -59,7 +59,7 @@ class PeerReport(msgspec.Struct, frozen=True):
 
 
 class Report(msgspec.Struct, frozen=True, rename="camel"):
-    """The progress of a sync; docs/offline.md explains the members."""
+    """The progress of a sync; docs/guides/scripting.md explains the members."""
 
     outcome: Literal["done", "partly-done", "unreachable"]
     sequence: int

@@ -1,4 +1,4 @@
-"""Parses dates, times and time zones as users type them (docs/times.md).
+"""Parses dates, times and time zones as users type them (docs/reference/input.md).
 
 An invalid or ambiguous text raises an ApiError that names the cause.
 """

@@ -17,19 +17,31 @@ from lichen.apps.activity.api import (
     ThreadState,
 )
 from lichen.apps.activity.rules import DEFAULT, FOLLOWED, KINDS, MUTED
-from lichen.cli.command import DATA_EXITS, PAGE_MAX, command, limit_option, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.output import Output
-from lichen.cli.rendering import indented, local_time
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_line, short_id
-from lichen.cli.words import WORDS, _
+from lichen.cli.command import PAGE_MAX
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Names,
+    Output,
+    Session,
+    Since,
+    _,
+    command,
+    indented,
+    limit_option,
+    local_time,
+    resolve_id,
+    safe_line,
+    short_id,
+    since_option,
+    usage_error,
+    warn_if_incomplete,
+)
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 
 LIMIT_DEFAULT = 30
 
@@ -140,7 +152,7 @@ async def _show_threads(out: Output, client: "Client") -> None:
 
 
 def _item_lines(item: Item, names: Names, out: Output) -> str:
-    detail = clean_line(item.detail)
+    detail = safe_line(item.detail)
     name = out.style(names.name(item.author), "bold")
     head = [
         out.style(local_time(item.shown_ms), "dim"),
@@ -159,5 +171,5 @@ def _thread_line(thread: ChosenThread | ThreadState) -> str:
 
 
 def _with_text(head: str, text: str) -> str:
-    text = clean_line(text)
+    text = safe_line(text)
     return f"{head}\n{indented(text)}" if text else head

@@ -7,12 +7,8 @@ from pathlib import Path
 import click
 
 from lichen.apps.activity.api import Hook, HookFailure
-from lichen.cli.command import DATA_EXITS, command, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.session import Session
-from lichen.cli.terminal import clean_block
-from lichen.cli.words import _
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
+from lichen.sdk.cli import DATA_EXITS, Exit, Session, _, command, safe_block, usage_error
 
 
 @command(
@@ -42,7 +38,7 @@ async def notify_command(
     if arguments or is_off:
         request.command = [_program(arguments[0]), *arguments[1:]] if arguments else []
     answer = await request.call(session)
-    line, failure = clean_block(shlex.join(answer.command)), answer.failure
+    line, failure = safe_block(shlex.join(answer.command)), answer.failure
     session.out.value(answer, line or _("No notification command is set."))
     session.out.flush()
     if failure is not None:

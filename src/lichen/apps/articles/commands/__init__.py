@@ -1,7 +1,6 @@
 """The commands of the articles app."""
 
-from lichen.cli.app import Commands
-from lichen.cli.words import _
+from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
     {_("Write"): {"article": ("article", _("Articles: list, read and publish long texts."))}},

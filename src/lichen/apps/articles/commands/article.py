@@ -6,27 +6,36 @@ import click
 import msgspec
 
 from lichen.apps.articles.api import Article, GetArticle, ListArticles, PublishArticle
-from lichen.cli.attachments import attach_files
-from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve_id
-from lichen.cli.mentions import PostMethod, mention_option, parse_mentions, publish_with_mentions
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.publishing import (
+from lichen.cli.mentions import PostMethod, publish_with_mentions
+from lichen.sdk import ApiError
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
+    attach_files,
     attach_option,
     check_files,
+    command,
+    command_group,
     describe_option,
     dry_run_option,
     encoding_option,
+    local_time,
+    mention_option,
+    parse_mentions,
     read_stdin,
     report_published,
+    resolve_id,
+    safe_block,
+    safe_line,
+    short_id,
+    since_option,
+    warn_if_incomplete,
 )
-from lichen.cli.rendering import local_time
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, clean_line, short_id
-from lichen.cli.words import _
-from lichen.node.errors import ApiError
 
 _ERRORS = {
     "asked": (Exit.UNREACHABLE, _("The text of this article is not here yet.")),
@@ -70,7 +79,7 @@ async def show_command(session: Session, message: str) -> None:
         hint = _("To get its file: lichen blob get '{id}'").format(id=blob) if blob else ""
         raise ApiError(error[0].slug, error[1], hint)
     session.out.info(_head(article, names))
-    session.out.value(found, clean_block(found.text).rstrip("\n"))
+    session.out.value(found, safe_block(found.text).rstrip("\n"))
 
 
 @command(
@@ -112,7 +121,7 @@ async def publish_command(
 
 def _head(article: Article, names: Names) -> str:
     time, title = local_time(article.timestamp), article.content_warning or article.title
-    return f"{time}  {names.name(article.author)}  {clean_line(title)}  {short_id(article.id)}"
+    return f"{time}  {names.name(article.author)}  {safe_line(title)}  {short_id(article.id)}"
 
 
 article_command = command_group(

@@ -1,8 +1,7 @@
 """The one-line form of an article in the terminal."""
 
 from lichen.apps.articles.content import title_of
-from lichen.cli.app import Content, NameLookup
-from lichen.cli.words import _
+from lichen.sdk.cli import Content, NameLookup, _
 
 
 def blog_line(content: Content, _author: str, _names: NameLookup) -> str:

@@ -4,12 +4,18 @@ import click
 
 from lichen.apps.bookmarks.api import ListBookmarks, SetBookmark
 from lichen.apps.bookmarks.commands.lines import show_lines
-from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, resolve_id
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.words import _
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    Exit,
+    Session,
+    Since,
+    _,
+    command,
+    command_group,
+    resolve_id,
+    since_option,
+)
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 

@@ -1,15 +1,20 @@
 """Terminal output for lists of messages and for ``tag`` messages."""
 
 from lichen.apps.bookmarks.api import REASONS, Line
-from lichen.cli.app import Content, NameLookup
-from lichen.cli.ids import Names
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.session import Session
-from lichen.cli.since import Since
-from lichen.cli.terminal import clean_line, short_id
-from lichen.cli.words import WORDS, _
 from lichen.feed.refs import is_msg_id
-from lichen.sdk.requests import StreamRequest
+from lichen.sdk import StreamRequest
+from lichen.sdk.cli import (
+    WORDS,
+    Content,
+    NameLookup,
+    Names,
+    Session,
+    Since,
+    _,
+    safe_line,
+    short_id,
+    warn_if_incomplete,
+)
 
 
 def tag_line(content: Content, _author: str, _names: NameLookup) -> str:
@@ -31,7 +36,7 @@ async def show_lines(session: Session, request: StreamRequest[Line], since: Sinc
         await names.learn(line.author for line in lines if line.author)
         await warn_if_incomplete(session.out, client)
     for line in lines:
-        title = clean_line(line.title) or WORDS.translate(REASONS[line.state])
+        title = safe_line(line.title) or WORDS.translate(REASONS[line.state])
         parts = (short_id(line.id), line.author and names.name(line.author), title)
         session.out.value(line, "  ".join(filter(None, parts)))
     if not lines:

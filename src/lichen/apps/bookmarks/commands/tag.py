@@ -4,15 +4,21 @@ import click
 
 from lichen.apps.bookmarks.api import ListTagged, ListTags, SetTag
 from lichen.apps.bookmarks.commands.lines import show_lines
-from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.publishing import report_published
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_line
-from lichen.cli.words import _
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    Exit,
+    Session,
+    Since,
+    _,
+    command,
+    command_group,
+    report_published,
+    resolve_id,
+    safe_line,
+    since_option,
+    warn_if_incomplete,
+)
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 
@@ -26,7 +32,7 @@ async def list_command(session: Session, message: str | None) -> None:
         found = [each async for each in ListTags(key).stream(client)]
         await warn_if_incomplete(session.out, client)
     for tag in found:
-        session.out.value(tag, f"{tag.id}  {clean_line(tag.name)} ({tag.count})")
+        session.out.value(tag, f"{tag.id}  {safe_line(tag.name)} ({tag.count})")
     if not found:
         session.out.info(_("This list is empty"))
 

@@ -1,7 +1,6 @@
 """The commands of the gatherings app."""
 
-from lichen.cli.app import Commands
-from lichen.cli.words import _
+from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
     {_("Write"): {"gathering": ("gathering", _("Gatherings: list, announce and attend them."))}},

@@ -8,18 +8,34 @@ import msgspec
 
 from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
-from lichen.cli.command import DATA_EXITS, command, command_group, limit_option, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.output import Output
-from lichen.cli.publishing import check_files, dry_run_option, encoding_option, read_stdin
-from lichen.cli.session import Session, text_member
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, clean_line, short_id
-from lichen.cli.words import WORDS, _
+from lichen.cli.session import text_member
 from lichen.feed.canonical import encode_compact
-from lichen.node.times import local_zone
+from lichen.sdk import local_zone
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Names,
+    Output,
+    Session,
+    Since,
+    _,
+    check_files,
+    command,
+    command_group,
+    dry_run_option,
+    encoding_option,
+    limit_option,
+    read_stdin,
+    resolve_id,
+    safe_block,
+    safe_line,
+    short_id,
+    since_option,
+    usage_error,
+    warn_if_incomplete,
+)
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
@@ -103,8 +119,8 @@ async def show_command(session: Session, gathering: str) -> None:
         _("Picture"): one.image,
     }
     lines = [session.out.style(_title(one), "bold"), one.id]
-    lines += [f"{label}: {clean_line(fact)}" for label, fact in facts.items() if fact]
-    lines += ["", clean_block(one.description)]
+    lines += [f"{label}: {safe_line(fact)}" for label, fact in facts.items() if fact]
+    lines += ["", safe_block(one.description)]
     session.out.value(one, "\n".join(lines).rstrip())
 
 
@@ -186,7 +202,7 @@ def _table(out: Output, gatherings: list[api.Gathering]) -> None:
 
 
 def _title(gathering: api.Gathering) -> str:
-    return clean_line(gathering.title) or _("Untitled gathering")
+    return safe_line(gathering.title) or _("Untitled gathering")
 
 
 """``gathering new``, ``edit``, ``attend`` and ``decline``."""

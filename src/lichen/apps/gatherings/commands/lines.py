@@ -1,8 +1,7 @@
 """The one-line summary of a ``gathering`` message."""
 
 from lichen.apps.gatherings.content import title_of
-from lichen.cli.app import Content, NameLookup
-from lichen.cli.words import _
+from lichen.sdk.cli import Content, NameLookup, _
 
 
 def gathering_line(content: Content, _author: str, _names: NameLookup) -> str:

@@ -1,7 +1,6 @@
 """The commands of the git app."""
 
-from lichen.cli.app import Commands
-from lichen.cli.words import _
+from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
     {_("Write"): {"git": ("git", _("Git repositories, issues and pull requests."))}},

@@ -24,16 +24,24 @@ from lichen.apps.git.commands.working_copy import (
 from lichen.apps.git.content import Repo
 from lichen.apps.git.process import find_git
 from lichen.apps.git.remote.checks import check_version
-from lichen.cli.command import command, command_group, limit_option, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import Names
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_line, short_id
-from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
+from lichen.sdk.cli import (
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
+    command,
+    command_group,
+    limit_option,
+    safe_line,
+    short_id,
+    since_option,
+    usage_error,
+)
 
 Item = TypeVar("Item")
 _REMOTE_HELP = _("Name of the remote that is added to the current folder.")
@@ -156,10 +164,10 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
     )
     _output, errors = await git.communicate()
     if git.returncode:
-        words = clean_line((errors or b"").decode("utf-8", "replace"))
+        words = safe_line((errors or b"").decode("utf-8", "replace"))
         raise ApiError("failed", _("Git could not clone the repository."), words)
     session.out.value(
-        {"url": url, "folder": folder, "hasWarnings": bool(warnings)}, clean_line(folder)
+        {"url": url, "folder": folder, "hasWarnings": bool(warnings)}, safe_line(folder)
     )
     _check_path(session)
 
@@ -172,7 +180,7 @@ async def name_command(session: Session, words: tuple[str, ...]) -> None:
     if len(repo) > 1:
         raise usage_error(_("Put a name with spaces in quotes."))
     named = await api.Name(resolve_repo("".join(repo)), name).call(session)
-    session.out.value(named, clean_line(named.name))
+    session.out.value(named, safe_line(named.name))
 
 
 @command(
@@ -187,7 +195,7 @@ async def default_branch_command(session: Session, words: tuple[str, ...]) -> No
     if len(repo) > 1:
         raise usage_error(_("Put a name with spaces in quotes."))
     done = await api.DefaultBranch(resolve_repo("".join(repo)), branch).call(session)
-    name = clean_line(done.branch or "")
+    name = safe_line(done.branch or "")
     session.out.value(done, name or _("This repository has no branch yet"))
 
 
@@ -235,7 +243,7 @@ async def list_command(
     repos, names = await _read_list(session, request, api.ListedRepo, since)
     rows = [
         (
-            clean_line(repo.name, 40),
+            safe_line(repo.name, 40),
             names.name(repo.owner),
             ", ".join([_("private")] * bool(repo.recps) + [_("kept")] * repo.is_kept),
             repo.url,
@@ -255,7 +263,7 @@ async def forks_command(session: Session, repo: str | None) -> None:
     """Show a repository and the tree of its forks."""
     forks, names = await _read_list(session, api.Forks(resolve_repo(repo)), api.ForkedRepo, Since())
     for fork in forks:
-        cells = (fork.url, clean_line(fork.name, 40), names.name(fork.owner))
+        cells = (fork.url, safe_line(fork.name, 40), names.name(fork.owner))
         session.out.text("  " * fork.depth + "  ".join(cells))
 
 
@@ -273,11 +281,11 @@ async def log_command(
     pushes, names = await _read_list(session, request, api.LoggedPush, since)
     for push in pushes:
         cells = [short_id(push.id), names.name(push.author), WORDS.moment(push.pushed_ms / 1000)]
-        out.text(out.style("  ".join(cells + [clean_line(f"ssb://{push.repo}")] * is_all), "bold"))
+        out.text(out.style("  ".join(cells + [safe_line(f"ssb://{push.repo}")] * is_all), "bold"))
         for name, sha in push.refs.items():
-            out.text(f"  {clean_line(name)}: {sha[:8] if sha else _('deleted')}")
+            out.text(f"  {safe_line(name)}: {sha[:8] if sha else _('deleted')}")
         for commit in push.commits:
-            out.text(f"    {commit.sha1[:8]} {clean_line(commit.title, 100)}")
+            out.text(f"    {commit.sha1[:8]} {safe_line(commit.title, 100)}")
         if push.commits_more:
             out.text("    " + _("and {count} more").format(count=WORDS.number(push.commits_more)))
     _end_page(session, pushes, limit, since.if_empty(_("Nothing was pushed yet.")))
@@ -326,7 +334,7 @@ async def who_command(
     if who.proposals:
         lines += ["", _("Proposals; get one with git fetch REMOTE REF:")]
     lines += [
-        f"  {str(each.sha)[:8]}  {names.name(each.author)}  {clean_line(each.ref)}"
+        f"  {str(each.sha)[:8]}  {names.name(each.author)}  {safe_line(each.ref)}"
         for each in who.proposals
     ]
     session.out.value(who, "\n".join(lines))

@@ -19,15 +19,26 @@ from lichen.apps.git.issues import api
 from lichen.apps.git.issues.api import IssueWithRevisions
 from lichen.apps.git.issues.content import LIKE, Change
 from lichen.apps.git.issues.rules import Event, Issue, Revision
-from lichen.cli.command import LichenCommand, command, command_group, limit_option, usage_error
-from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.publishing import read_stdin
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, clean_line
-from lichen.cli.words import WORDS, _
+from lichen.cli.command import LichenCommand
 from lichen.feed.texts import TextError, decode_text
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
+from lichen.sdk.cli import (
+    FEED,
+    WORDS,
+    Names,
+    Session,
+    Since,
+    _,
+    command,
+    command_group,
+    limit_option,
+    read_stdin,
+    resolve_id,
+    safe_block,
+    safe_line,
+    since_option,
+    usage_error,
+)
 from lichen.text.lines import split_commas
 
 Function = Callable[..., object]
@@ -133,29 +144,29 @@ def _state_of(issue: Issue) -> str:
 
 def _issue_lines(issue: IssueWithRevisions, names: Names) -> Iterator[str]:
     """Yield the lines of an issue and its events."""
-    yield f"{clean_line(issue.title)}  [{_state_of(issue)}]"
+    yield f"{safe_line(issue.title)}  [{_state_of(issue)}]"
     yield _byline(issue.id, issue, names)
     if pull := issue.pull:
-        yield clean_line(f"{pull.head_repo[:9]}:{pull.head} → {pull.base}")
+        yield safe_line(f"{pull.head_repo[:9]}:{pull.head} → {pull.base}")
     for each in issue.revisions:
         label = _("Revision {number}").format(number=each.number)
         yield _byline(f"{label}  {each.commit[:8]}", each, names)
     if issue.labels:
-        yield clean_line(f"{_('Labels')}: {', '.join(issue.labels)}")
+        yield safe_line(f"{_('Labels')}: {', '.join(issue.labels)}")
     if issue.assignees:
         yield f"{_('Assignees')}: {', '.join(map(names.name, issue.assignees))}"
     yield from _body(issue)
     for event in issue.events:
         yield "\n" + _byline(event.id[:9], event, names)
-        yield from (clean_line(each) for each in _changes(event.change, names))
+        yield from (safe_line(each) for each in _changes(event.change, names))
         for change in _changes(event.ignored, names):
-            yield clean_line(f"{change} ({_('does not count')})")
+            yield safe_line(f"{change} ({_('does not count')})")
         if review := event.review:
             verdict = _("Approved") if review.verdict == "approve" else _("Changes requested")
             yield f"{verdict}: {review.commit[:8]}"
         if line := event.line:
             side = "-" * (line.side == "old")
-            yield clean_line(f"{line.commit[:8]} {line.path}:{side}{line.number}")
+            yield safe_line(f"{line.commit[:8]} {line.path}:{side}{line.number}")
         yield from _body(event)
 
 
@@ -165,9 +176,9 @@ def _byline(label: str, item: Issue | Revision | Event, names: Names) -> str:
 
 def _body(item: Issue | Event) -> Iterator[str]:
     if item.text:
-        yield indent(clean_block(item.text), "    ")
+        yield indent(safe_block(item.text), "    ")
     if item.reactions:
-        yield clean_line(", ".join(f"{emoji} {len(who)}" for emoji, who in item.reactions.items()))
+        yield safe_line(", ".join(f"{emoji} {len(who)}" for emoji, who in item.reactions.items()))
 
 
 def _changes(change: Change, names: Names) -> Iterator[str]:

@@ -2,10 +2,8 @@
 
 from lichen.apps.git.content import HEADS, listed
 from lichen.apps.git.issues.content import title_of
-from lichen.cli.app import Content, NameLookup
 from lichen.cli.session import text_member
-from lichen.cli.terminal import clean_line
-from lichen.cli.words import _
+from lichen.sdk.cli import Content, NameLookup, _, safe_line
 
 
 def git_repo_line(content: Content, _author: str, _names: NameLookup) -> str:
@@ -17,12 +15,12 @@ def git_repo_line(content: Content, _author: str, _names: NameLookup) -> str:
 def git_update_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a push: its refs, then the titles of its commits."""
     refs = content.get("refs")
-    if not refs and (head := clean_line(text_member(content, "head").removeprefix(HEADS), 60)):
+    if not refs and (head := safe_line(text_member(content, "head").removeprefix(HEADS), 60)):
         return _("makes {name} the default branch").format(name=head)
     if not refs or not isinstance(refs, dict):
         return _("publishes a part of a push")
-    names = clean_line(", ".join(name.removeprefix(HEADS) for name in refs), 60)
-    titles = (clean_line(text_member(each, "title")) for each in listed(content.get("commits")))
+    names = safe_line(", ".join(name.removeprefix(HEADS) for name in refs), 60)
+    titles = (safe_line(text_member(each, "title")) for each in listed(content.get("commits")))
     return "\n".join([_("pushes to {names}").format(names=names), *titles])
 
 

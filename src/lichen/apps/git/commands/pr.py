@@ -12,12 +12,9 @@ from lichen.apps.git.commands.issue import id_argument, text_options
 from lichen.apps.git.commands.working_copy import EXITS, local_git, print_phrases, resolve_repo
 from lichen.apps.git.issues import api
 from lichen.apps.git.process import find_git
-from lichen.cli.command import command, command_group, usage_error
-from lichen.cli.session import Session
-from lichen.cli.terminal import clean_block, clean_line
-from lichen.cli.words import _
-from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.sdk import ApiError
+from lichen.sdk.cli import Session, _, command, command_group, safe_block, safe_line, usage_error
+from lichen.sdk.web import segment_of
 
 _revision = click.option(
     "--revision",
@@ -139,7 +136,7 @@ def escape_patch(patch: str) -> str:
 
     def spell(found: re.Match[str]) -> str:
         sign = found[0]
-        return sign if clean_block(sign) == sign else f"<U+{ord(sign):04X}>"
+        return sign if safe_block(sign) == sign else f"<U+{ord(sign):04X}>"
 
     return re.sub(r"[^\t\r\n -~]|\r(?!\n)", spell, patch)
 
@@ -160,7 +157,7 @@ async def checkout_command(session: Session, key: str, revision: str) -> None:
 def _git(*arguments: str) -> None:
     done = subprocess.run([find_git(), *arguments], capture_output=True, check=False)  # noqa: S603 (the user's git)
     if done.returncode:
-        words = clean_line(done.stderr.decode("utf-8", "replace"), 300)
+        words = safe_line(done.stderr.decode("utf-8", "replace"), 300)
         raise ApiError("failed", _("Git failed: {words}").format(words=words))
 
 
@@ -173,7 +170,7 @@ async def merge_command(session: Session, key: str, revision: str) -> None:
     """Merge a pull request and push the result, as a maintainer. Get it with git pull."""
     done = await api.Merge(key, revision).call(session)
     print_phrases(session, done.notes)
-    lines = (clean_line(f"{name} {commit}") for name, commit in done.refs.items())
+    lines = (safe_line(f"{name} {commit}") for name, commit in done.refs.items())
     session.out.value(done, "\n".join(lines))
 
 

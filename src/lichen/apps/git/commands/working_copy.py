@@ -7,17 +7,13 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from lichen.apps.git.process import find_git
-from lichen.cli.command import DATA_EXITS, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, resolve_id
-from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
+from lichen.sdk.cli import DATA_EXITS, FEED, WORDS, Exit, Session, _, resolve_id, usage_error
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
 

@@ -21,11 +21,8 @@ from lichen.apps.git.repos.replication import wait_until_indexed
 from lichen.apps.git.viewer.objects import checked_path, path_bytes
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
-from lichen.node.peer import Peer
-from lichen.node.values import to_json
-from lichen.sdk.mentions import LinkedText, link_text
+from lichen.sdk import ApiError, LinkedText, Peer, link_text, to_json
+from lichen.sdk.web import segment_of
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -16,7 +16,8 @@ from lichen.apps.git.content import Refs
 from lichen.apps.git.issues.content import LIKE
 from lichen.apps.git.issues.rules import Event, Issue, Revision
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.requests import BaseRequest, Json, Request, Result, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
+from lichen.sdk.requests import BaseRequest, Result
 
 
 class Published(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -14,7 +14,7 @@ from lichen.apps.git.content import Content, listed, text_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

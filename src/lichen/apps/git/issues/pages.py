@@ -22,15 +22,22 @@ from lichen.apps.git.viewer.diffs import read_diff
 from lichen.apps.git.viewer.objects import text_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
-from lichen.node.paths import segment_of
-from lichen.node.peer import Peer
-from lichen.node.private.messages import Opened
-from lichen.sdk.forms import message_at, query_number
+from lichen.sdk import EVERYTHING, ApiError, Opened, Peer
 from lichen.sdk.mentions import Options
-from lichen.sdk.text_form import FormState, TextForm
-from lichen.store.views.queries import EVERYTHING
+from lichen.sdk.web import (
+    Answer,
+    FormState,
+    Moved,
+    Page,
+    Shown,
+    TextForm,
+    Visit,
+    Watch,
+    digest_of,
+    message_at,
+    query_number,
+    segment_of,
+)
 from lichen.text.lines import split_commas
 
 ISSUES_SHOWN_MAX = 50

@@ -16,8 +16,7 @@ from lichen.apps.git.repos.mirror import Mirror, builder_of, open_mirror
 from lichen.apps.git.repos.replication import POLL_S
 from lichen.apps.git.rules import in_order
 from lichen.feed.message import MsgId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -14,8 +14,7 @@ from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.feed.canonical import encode_compact
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -16,10 +16,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref
 from lichen.feed.uris import from_uri
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.network import network_of
-from lichen.store.views.queries import EVERYTHING, LogPage
+from lichen.sdk import EVERYTHING, ApiError, LogPage, Peer, network_of
 from lichen.store.views.revisions import RevisionsView
 from lichen.text.lines import clean_line
 from lichen.words import N_

@@ -11,9 +11,7 @@ from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import encode_phrases
-from lichen.node.peer import Peer
-from lichen.sdk.methods import method_table
-from lichen.store.views.queries import EVERYTHING
+from lichen.sdk import EVERYTHING, Peer, method_table
 
 PIECE_CHARACTERS = 8_000
 """A diff is sent in pieces, each of which fits into a packet of the local socket."""

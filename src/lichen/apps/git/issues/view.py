@@ -7,7 +7,7 @@ import apsw
 from lichen.apps.git.repos.view import private_sql
 from lichen.feed.refs import is_msg_id
 from lichen.people.abouts import link_of
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow
 from lichen.words import N_
 
 

@@ -15,8 +15,8 @@ from lichen.apps.git.viewer import objects
 from lichen.apps.git.viewer.markup import highlight, render_markdown
 from lichen.apps.git.viewer.objects import Item, file_text
 from lichen.node.attachments.kinds import OTHER, media_type
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Download, Sent, Visit
+from lichen.sdk import ApiError
+from lichen.sdk.web import Answer, Download, Sent, Visit
 
 ITEMS_MAX = 2_000
 """The number of a folder's entries on one page."""

@@ -12,10 +12,8 @@ from lichen.apps.git.repos.queries import get_repo, keys_of, open_repo, stars_of
 from lichen.apps.git.repos.status import warnings_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Shown, Visit, digest_of
-from lichen.node.paths import message_of, segment_of
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
+from lichen.sdk.web import Answer, Shown, Visit, digest_of, message_of, segment_of
 from lichen.words import N_
 
 NO_PAGE = N_("This page does not exist.")

@@ -16,8 +16,8 @@ from lichen.apps.git.viewer.objects import (
     newest_first,
     read_commits,
 )
-from lichen.node.page import Answer, Moved, Visit
-from lichen.store.views.queries import EVERYTHING
+from lichen.sdk import EVERYTHING
+from lichen.sdk.web import Answer, Moved, Visit
 
 PAGE_ITEMS = 50
 """The number of commits or pushes on one page."""

@@ -24,13 +24,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import RefError, extract_ref, is_feed_id, is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.paths import message_of, segment_of
-from lichen.node.peer import Peer
-from lichen.people.names import feeds_named
-from lichen.people.network import network_of
-from lichen.store.views.queries import EVERYTHING
+from lichen.sdk import EVERYTHING, ApiError, Peer, feeds_named, network_of
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_of, segment_of
 from lichen.text.lines import clean_line, split_commas
 from lichen.words import N_
 

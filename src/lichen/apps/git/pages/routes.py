@@ -3,7 +3,7 @@
 from lichen.apps.git.issues import pages as issues
 from lichen.apps.git.pages import code, history, repos, smart_http
 from lichen.apps.git.pages.frame import in_repo
-from lichen.node.page import Page, Watch
+from lichen.sdk.web import Page, Watch
 
 PAGES = (
     *issues.PAGES,

@@ -10,8 +10,8 @@ from lichen.apps.git.content import Repo
 from lichen.apps.git.pages.frame import mirror_of, repo_path
 from lichen.apps.git.process import find_git, read_git
 from lichen.apps.git.repos.status import warnings_of
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Download, Sent, Visit
+from lichen.sdk import ApiError
+from lichen.sdk.web import Answer, Download, Sent, Visit
 from lichen.words import N_
 
 IDLE_S_MAX = 120

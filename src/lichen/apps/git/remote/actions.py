@@ -13,9 +13,7 @@ from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.replication import keep
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.values import finish
+from lichen.sdk import ApiError, Peer, finish
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
 from lichen.words import N_
 
 PUSHING_VERSION_MIN = (2, 29)

@@ -22,13 +22,12 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 
 from lichen.api.socket_client import running_peer
 from lichen.apps.git.remote import checks
-from lichen.node.errors import ApiError
 from lichen.node.home import Settings, find_home
-from lichen.node.logs import log
+from lichen.sdk import ApiError, log
 from lichen.words import N_, language_of_environment, parse_phrase, words_for
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 
 
 _SETTINGS = (

@@ -14,7 +14,7 @@ from pathlib import Path
 from lichen.apps.git import limits
 from lichen.apps.git.process import read_git
 from lichen.apps.git.repos.checks import PACK_MARK, TOO_LARGE
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
 from lichen.words import N_
 
 _BLOB, _REF_DELTA = 3, 7

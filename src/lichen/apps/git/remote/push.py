@@ -18,7 +18,7 @@ from lichen.apps.git.repos.actions import addressed
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.feed.canonical import JsonValue, encode_compact, encode_indented
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
 from lichen.words import N_
 
 PUBLIC_BYTES_MAX = 7_600

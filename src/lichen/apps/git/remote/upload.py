@@ -18,9 +18,8 @@ from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import builder_of, lock_of
 from lichen.apps.git.repos.status import QUOTA_HINT
 from lichen.feed.boxes.blobs import box_blob
-from lichen.node.errors import ApiError
 from lichen.node.net.blobs import UNSENT
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
 from lichen.words import N_
 
 COMMITS_MAX = 20

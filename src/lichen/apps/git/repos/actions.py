@@ -7,11 +7,9 @@ from lichen.apps.git.content import Content, MaintainerList, Repo
 from lichen.apps.git.limits import MAINTAINERS_MAX
 from lichen.apps.git.repos.queries import folded, get_message, get_repo, maintainer_list, stars_of
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.abouts import encode_name
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.store.log import Stored
+from lichen.sdk import ApiError, Peer, Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -16,8 +16,7 @@ import msgspec
 from lichen.apps.git.limits import QUOTA_BYTES
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import N_, phrase_of
 

@@ -17,9 +17,8 @@ from lichen.apps.git.content import EMPTY_TREE, File, is_sha
 from lichen.apps.git.process import error_line, lines_of, read_git, run_git
 from lichen.apps.git.repos.bare import scratch
 from lichen.feed.boxes.blobs import unbox_blob
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.node.processes import ProcessResult
+from lichen.sdk import ApiError, Peer
 from lichen.store.disk import flush_folder
 from lichen.words import N_
 

@@ -19,8 +19,8 @@ from lichen.apps.git.repos.refs import History, RefResolver, ResolvedRefs
 from lichen.apps.git.repos.wants import PackSet
 from lichen.feed.boxes.blobs import BLOB_BYTES_MAX
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.node.net.blobs import PINNED, UNSENT, PeerBlobs
-from lichen.node.peer import Peer
+from lichen.node.net.blobs import PINNED, UNSENT
+from lichen.sdk import Peer, PeerBlobs
 
 MIRRORS_MAX = 64
 """The number of repositories whose updates stay in memory, in addition to the kept ones."""

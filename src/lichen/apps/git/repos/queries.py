@@ -25,14 +25,18 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref, is_feed_id, is_msg_id
 from lichen.feed.uris import from_uri
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.abouts import parse_about
-from lichen.people.names import names_of
-from lichen.people.network import network_of
-from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, believable_ms, rank_names
-from lichen.store.views.queries import EVERYTHING, LogPage
-from lichen.store.views.rows import decode_row
+from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, rank_names
+from lichen.sdk import (
+    EVERYTHING,
+    ApiError,
+    LogPage,
+    Peer,
+    believable_ms,
+    decode_row,
+    names_of,
+    network_of,
+)
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

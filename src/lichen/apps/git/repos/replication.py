@@ -21,13 +21,9 @@ from lichen.apps.git.repos.mirror import (
 )
 from lichen.apps.git.repos.view import PrivateReposView, ReposView, read_both
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.errors import ApiError
-from lichen.node.logs import log
 from lichen.node.net.blobs import PINNED
-from lichen.node.peer import Peer
 from lichen.people.abouts import link_of
-from lichen.store.views.queries import LogPage
-from lichen.store.views.rows import decode_row
+from lichen.sdk import ApiError, LogPage, Peer, decode_row, log
 from lichen.words import N_
 
 POLL_S = 0.05

@@ -7,8 +7,8 @@ from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import SHOWN_MAX, name_people
 from lichen.feed.canonical import JsonValue
-from lichen.node.peer import Peer
 from lichen.node.values import phrase_json
+from lichen.sdk import Peer
 from lichen.words import N_, N_many, Phrase
 
 QUOTA_HINT = N_("Raise the quota with lichen git quota, or make room with lichen git forget.")

@@ -10,11 +10,8 @@ from contextlib import suppress
 import apsw
 
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
 from lichen.people.abouts import link_of
-from lichen.store.views import FoldRow
-from lichen.store.views.queries import SqlValue
+from lichen.sdk import ApiError, FoldRow, Peer, SqlValue
 from lichen.words import N_
 
 Rows = list[tuple[SqlValue, ...]]

@@ -10,8 +10,8 @@ from collections.abc import Sequence
 
 from markupsafe import Markup
 
-from lichen.node.page import digest_of
 from lichen.node.processes import run_limited
+from lichen.sdk.web import digest_of
 
 FORMAT_S_MAX = 2
 """The CPU time for one file."""

@@ -16,7 +16,7 @@ from lichen.apps.git.content import HEADS, is_sha
 from lichen.apps.git.limits import OBJECT_BYTES_MAX
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.node.errors import ApiError
+from lichen.sdk import ApiError
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -16,10 +16,9 @@ from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.files import file_info, shown_name
-from lichen.node.errors import ApiError
 from lichen.node.net.blobs import RAISE_LIMIT
-from lichen.node.page import Upload
-from lichen.node.peer import Peer
+from lichen.sdk import ApiError, Peer
+from lichen.sdk.web import Upload
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

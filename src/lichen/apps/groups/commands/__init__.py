@@ -1,7 +1,6 @@
 """The command table of private groups."""
 
-from lichen.cli.app import Commands
-from lichen.cli.words import _
+from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
     {

@@ -8,31 +8,44 @@ import click
 import msgspec
 
 from lichen.apps.groups import api
-from lichen.cli.command import DATA_EXITS, command, command_group, limit_option, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
-from lichen.cli.mentions import mention_option
-from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.private_groups import find_group, find_invitation, group_label, write_to_group
-from lichen.cli.publishing import (
+from lichen.cli.rendering import first_words
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
     attach_option,
     check_files,
+    command,
+    command_group,
     describe_option,
     dry_run_option,
     encoding_option,
+    indented,
+    limit_option,
+    local_time,
+    mention_option,
+    offer_retry,
     read_stdin,
+    resolve_id,
+    safe_block,
+    safe_line,
+    short_id,
+    since_option,
+    usage_error,
+    warn_if_incomplete,
 )
-from lichen.cli.rendering import first_words, indented, local_time
-from lichen.cli.retry import offer_retry
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, clean_line, short_id
-from lichen.cli.words import WORDS, _
-from lichen.feed.message import FeedId, MsgId
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 
 LIMIT_DEFAULT = 10
 CHANGES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
@@ -141,7 +154,7 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
         unsettled = await api.ListUnsettled(ref).call(client)
         # The peer's refusal names the first one.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
-            session.out.info(clean_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
+            session.out.info(safe_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
         if not is_sure:
             raise usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),
@@ -308,7 +321,7 @@ def _message(message: api.GroupMessage, names: Names, session: Session) -> str:
         session.out.style(names.name(message.author), "bold"),
         session.out.style(short_id(message.key), "dim"),
     )
-    text = indented(clean_block(message.text).strip("\n"))
+    text = indented(safe_block(message.text).strip("\n"))
     return f"{'  '.join(head)}\n{text}\n"
 
 

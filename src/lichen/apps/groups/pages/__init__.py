@@ -1,7 +1,7 @@
 """The routes and watches of private groups."""
 
 from lichen.apps.groups.pages import members, threads
-from lichen.node.page import Page, Watch
+from lichen.sdk.web import Page, Watch
 
 PAGES = (
     Page("/groups", threads.show_all),

@@ -10,12 +10,8 @@ from lichen.apps.groups.actions import folded
 from lichen.apps.groups.queries import Group, find_group, read_thread
 from lichen.feed.message import MsgId
 from lichen.feed.posts import parse_post_content
-from lichen.node.errors import ApiError
-from lichen.node.page import Visit
-from lichen.node.paths import message_of, segment_of
-from lichen.node.peer import Peer
-from lichen.node.private.groups import Invitation
-from lichen.node.private.messages import Opened
+from lichen.sdk import ApiError, Invitation, Opened, Peer
+from lichen.sdk.web import Visit, message_of, segment_of
 
 
 def path_of(root: MsgId, thread: MsgId | None = None) -> str:

@@ -15,14 +15,20 @@ from lichen.apps.groups.queries import Cursor, Group, Thread
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.attachments.files import attach_files
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Sent, Shown, Visit
-from lichen.node.paths import message_of, segment_of
-from lichen.node.peer import Peer
 from lichen.people.mentions import Resolved
+from lichen.sdk import ApiError, Peer
 from lichen.sdk.forms import FORM_ID_CHARACTERS_MAX, FormDraft, FormDrafts, new_form_id, number_in
-from lichen.sdk.mentions import choices_in
+from lichen.sdk.web import (
+    Answer,
+    Moved,
+    Sent,
+    Shown,
+    Visit,
+    attach_files,
+    choices_in,
+    message_of,
+    segment_of,
+)
 from lichen.store.errors import StoreError
 from lichen.text.excerpts import first_words
 

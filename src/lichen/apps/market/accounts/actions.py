@@ -15,9 +15,7 @@ from lichen.apps.market.accounts.wording import ADVICE, PAID
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.network import BLOCKS
+from lichen.sdk import BLOCKS, ApiError, Peer
 from lichen.words import N_
 
 

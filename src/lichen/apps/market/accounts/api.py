@@ -6,7 +6,7 @@ from msgspec import Struct
 
 from lichen.apps.market.accounts.rules import Account, Gap, Statement
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.requests import Request
+from lichen.sdk import Request
 
 PAGE_MAX = 200
 """The most entries that one call returns, so that they fit into a packet of the local socket."""

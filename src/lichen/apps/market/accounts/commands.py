@@ -10,16 +10,27 @@ from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
-from lichen.cli.command import DATA_EXITS, command, command_group, limit_option
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
-from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.private_groups import find_group
-from lichen.cli.session import Session, text_member
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import short_id
-from lichen.cli.words import WORDS, _
+from lichen.cli.session import text_member
 from lichen.feed.message import FeedId, MsgId
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
+    command,
+    command_group,
+    limit_option,
+    resolve_id,
+    short_id,
+    since_option,
+    warn_if_incomplete,
+)
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)

@@ -1,4 +1,4 @@
-"""The messages of accounts; docs/market-accounts.md describes them.
+"""The messages of accounts; docs/reference/messages.md describes them.
 
 A message with an invalid number, unit or id is ignored entirely, so that all peers agree.
 """

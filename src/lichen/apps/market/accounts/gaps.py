@@ -13,8 +13,8 @@ from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
-from lichen.people.network import BLOCKS, as_list, public_blockers
+from lichen.people.network import public_blockers
+from lichen.sdk import BLOCKS, Peer, as_list
 from lichen.words import N_, Phrase
 
 GAPS_MAX = 5

@@ -12,12 +12,10 @@ from lichen.apps.market.units import is_unit
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
-from lichen.node.peer import Peer
-from lichen.node.private.messages import Opened
 from lichen.people.suggestions import people_called
+from lichen.sdk import ApiError, Opened, Peer
 from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.words import N_
 
 NAMED_MAX = 3

@@ -21,9 +21,7 @@ from lichen.apps.market.accounts.rules import (
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.network import as_list, network_of
+from lichen.sdk import ApiError, Peer, as_list, network_of
 from lichen.words import N_
 
 PAGE_ENTRIES = 30

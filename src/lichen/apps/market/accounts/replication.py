@@ -8,8 +8,8 @@ from math import inf
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError, store_errors
-from lichen.node.peer import Peer
+from lichen.node.errors import store_errors
+from lichen.sdk import ApiError, Peer
 
 POLL_S = 5.0
 """How often a running peer checks whether accounts or groups have changed."""

@@ -11,9 +11,7 @@ from lichen.apps.market.accounts.rules import Statement
 from lichen.apps.market.checks import language_or_english
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.sdk.methods import method_table
+from lichen.sdk import ApiError, Peer, method_table
 from lichen.words import N_
 
 

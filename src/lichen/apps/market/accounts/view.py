@@ -29,7 +29,7 @@ from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.boxes.tangles import parse_tangle
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow
 from lichen.words import N_
 
 PERIOD_BITS = 30

@@ -1,7 +1,6 @@
 """The command table of the market."""
 
-from lichen.cli.app import Commands
-from lichen.cli.words import _
+from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
     {_("Write"): {"market": ("market", _("Market: offers, needs, deals and accounts."))}},

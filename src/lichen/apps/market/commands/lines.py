@@ -1,8 +1,7 @@
 """The one-line summary of an offer or need in message listings."""
 
 from lichen.apps.market.offers.content import parse_offer
-from lichen.cli.app import Content, NameLookup
-from lichen.cli.words import _
+from lichen.sdk.cli import Content, NameLookup, _
 
 
 def market_offer_line(content: Content, _author: str, _names: NameLookup) -> str:

@@ -4,8 +4,7 @@ from lichen.apps.market.accounts import commands as accounts
 from lichen.apps.market.deals import commands as deals
 from lichen.apps.market.export import commands as export
 from lichen.apps.market.offers import commands as offers
-from lichen.cli.command import command_group
-from lichen.cli.words import _
+from lichen.sdk.cli import _, command_group
 
 market_command = command_group(
     "market",

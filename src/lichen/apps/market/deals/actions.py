@@ -30,10 +30,7 @@ from lichen.apps.market.offers.content import Content, Offer, encode_promise, en
 from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.times import parse_day
-from lichen.people.network import BLOCKS
+from lichen.sdk import BLOCKS, ApiError, Peer, parse_day
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

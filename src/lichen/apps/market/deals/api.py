@@ -11,7 +11,7 @@ from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.deals.things import Thing
 from lichen.apps.market.offers.content import Offer
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk.requests import Request, StreamRequest
+from lichen.sdk import Request, StreamRequest
 
 
 class Case(Struct, frozen=True, rename="camel"):

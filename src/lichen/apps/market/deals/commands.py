@@ -9,14 +9,24 @@ from lichen.apps.market.amounts import Amount, format_amount
 from lichen.apps.market.deals import api, wording
 from lichen.apps.market.deals.content import Terms
 from lichen.apps.market.deals.things import Move
-from lichen.cli.command import DATA_EXITS, command, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_line, short_id
-from lichen.cli.words import WORDS, _
 from lichen.feed.message import FeedId
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
+    command,
+    resolve_id,
+    safe_line,
+    short_id,
+    since_option,
+    usage_error,
+)
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
@@ -147,7 +157,7 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
     for case in cases:
         deal, section = case.deal, WORDS.translate(wording.SECTIONS[case.section])
         facts = (section, _between(deal.terms, names), str(deal.due or ""), _status(case))
-        head = f"{short_id(deal.id)}  {clean_line(deal.terms.title)}"
+        head = f"{short_id(deal.id)}  {safe_line(deal.terms.title)}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
     if not cases:
         session.out.info(_("No deals here"))

@@ -1,4 +1,4 @@
-"""The messages of a deal; see docs/market-deals.md.
+"""The messages of a deal; see docs/reference/messages.md.
 
 The accept contains all terms, and its id is the id of the deal. Every other message is a step that
 refers to it. An accept with an invalid term is ignored, since nobody agrees to part of a deal.

@@ -17,12 +17,9 @@ from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.paths import deal_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
-from lichen.node.peer import Peer
-from lichen.node.private.messages import Opened
-from lichen.people.network import network_of
+from lichen.sdk import ApiError, Opened, Peer, network_of
 from lichen.sdk.forms import chosen_in, number_in
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 
 PAGE_DEALS = 30
 """Past deals per page of Mine; open ones are all shown."""

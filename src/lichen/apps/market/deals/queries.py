@@ -19,9 +19,7 @@ from lichen.apps.market.offers.view import OffersView
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.network import as_list, network_of
+from lichen.sdk import ApiError, Peer, as_list, network_of
 from lichen.words import N_
 
 PUBLIC, PRIVATE = "market_deals", "private_market_deals"

@@ -12,9 +12,7 @@ from lichen.apps.market.accounts.rules import Entry
 from lichen.apps.market.checks import language_or_english
 from lichen.apps.market.deals import actions, api, queries, things
 from lichen.apps.market.offers.queries import open_offer
-from lichen.node.peer import Peer
-from lichen.node.values import finish
-from lichen.sdk.methods import method_table
+from lichen.sdk import Peer, finish, method_table
 
 
 async def _accept(peer: Peer, request: api.AcceptOffer) -> Published:

@@ -7,7 +7,7 @@ import msgspec
 
 from lichen.apps.market.deals.content import TYPES, line_in, parse_due, parse_terms
 from lichen.feed.refs import is_msg_id
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow
 from lichen.words import N_
 
 _ADD_DEAL = "INSERT OR IGNORE INTO market_deals VALUES (?, ?, ?)"

@@ -1,6 +1,6 @@
 """The request of the method that exports the market."""
 
-from lichen.sdk.requests import StreamRequest
+from lichen.sdk import StreamRequest
 
 
 class ExportMarket(StreamRequest[str]):

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from lichen.apps.market.export.records import Records
-from lichen.node.paths import segment_of
+from lichen.sdk.web import segment_of
 from lichen.text.calendars import encode_line, encode_text, encode_time
 
 ALARM = "-PT15H"

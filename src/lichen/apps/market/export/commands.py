@@ -6,13 +6,18 @@ from pathlib import Path
 import click
 
 from lichen.apps.market.export.api import ExportMarket
-from lichen.cli.command import DATA_EXITS, command
-from lichen.cli.exits import Exit
 from lichen.cli.files import atomic_file, refuse_existing
-from lichen.cli.ids import MESSAGE, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Session,
+    _,
+    command,
+    resolve_id,
+    warn_if_incomplete,
+)
 
 
 @command(

@@ -7,8 +7,7 @@ from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.queries import PRIVATE, PUBLIC
 from lichen.apps.market.export.records import read_records
 from lichen.apps.market.export.service import FORMATS, Format
-from lichen.node.page import Answer, Download, Page, Shown, Visit
-from lichen.node.paths import message_of
+from lichen.sdk.web import Answer, Download, Page, Shown, Visit, message_of
 from lichen.words import words_for
 
 _VIEWS = (AccountsView.name, PRIVATE, PUBLIC)

@@ -12,7 +12,7 @@ from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import own_offers, read_offers
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.peer import Peer
+from lichen.sdk import Peer
 from lichen.words import Words
 
 

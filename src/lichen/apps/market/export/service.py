@@ -11,9 +11,7 @@ from lichen.apps.market.export.calendar import encode_due_dates
 from lichen.apps.market.export.jsonld import encode_graph
 from lichen.apps.market.export.records import Records, read_records
 from lichen.apps.market.export.spreadsheets import encode_deals, encode_entries
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.sdk.methods import method_table
+from lichen.sdk import ApiError, Peer, method_table
 from lichen.words import N_, choose_language, words_for
 
 PIECE_LINES = 50

@@ -25,9 +25,7 @@ from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.files import file_info
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.times import parse_day
+from lichen.sdk import ApiError, Peer, parse_day
 from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase
 

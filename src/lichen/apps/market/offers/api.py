@@ -4,7 +4,7 @@ from msgspec import Struct, field
 
 from lichen.apps.market.offers.content import Offer
 from lichen.feed.message import MsgId
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 PAGE_MAX = 200
 """The most offers that one call returns."""

@@ -12,16 +12,27 @@ from msgspec.structs import asdict, replace
 from lichen.apps.market.offers import api
 from lichen.apps.market.offers.content import KINDS, WAYS, Offer
 from lichen.apps.market.offers.wording import describe_offer
-from lichen.cli.command import DATA_EXITS, command, limit_option
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.publishing import check_files, dry_run_option
-from lichen.cli.session import Session, text_member
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, short_id
-from lichen.cli.words import WORDS, _
+from lichen.cli.session import text_member
 from lichen.feed.canonical import encode_compact
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
+    check_files,
+    command,
+    dry_run_option,
+    limit_option,
+    resolve_id,
+    safe_block,
+    short_id,
+    since_option,
+    warn_if_incomplete,
+)
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
@@ -127,7 +138,7 @@ async def offer_command(session: Session, key: str) -> None:
     if len(offer.promises) > 1:
         lines.append(_("This is promised more than once."))
     if offer.text:
-        lines += ["", clean_block(offer.text)]
+        lines += ["", safe_block(offer.text)]
     if matches:
         lines += ["", _("These may fit"), *(_summary(each, names) for each in matches)]
     session.out.value(offer, "\n".join(lines))

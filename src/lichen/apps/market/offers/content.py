@@ -1,4 +1,4 @@
-"""The messages of an offer or need; see docs/market.md.
+"""The messages of an offer or need; see docs/reference/messages.md.
 
 The terms never change, so a deal that names an offer means the same to everybody. Strangers write
 these messages, so an optional member of the wrong type counts as absent. An invalid price voids the

@@ -25,10 +25,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.pictures import prepare_picture
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
-from lichen.node.paths import segment_of
-from lichen.people.network import BLOCKS, network_of
+from lichen.sdk import BLOCKS, ApiError, network_of
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, segment_of
 
 PAGE_ROWS = 24
 """Offers per page: full rows of two or three."""

@@ -16,10 +16,7 @@ from lichen.apps.market.offers.content import DAY_MS, Offer
 from lichen.apps.market.offers.view import OffersView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.people.mutes import Cause
-from lichen.people.network import BLOCKS, SocialNetwork, as_list, network_of
+from lichen.sdk import BLOCKS, ApiError, Cause, Peer, SocialNetwork, as_list, network_of
 from lichen.words import N_
 
 REMINDER_MS = 3 * DAY_MS

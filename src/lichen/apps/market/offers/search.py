@@ -16,7 +16,7 @@ import msgspec
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import AUTHOR_OFFERS_MAX, current_offers, own_offers
 from lichen.feed.message import MsgId
-from lichen.node.peer import Peer
+from lichen.sdk import Peer
 
 LISTS = ("all", "have", "need", "own")
 COMPARED_MAX = 1_000

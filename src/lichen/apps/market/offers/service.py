@@ -11,10 +11,7 @@ from lichen.apps.market.offers import actions, api
 from lichen.apps.market.offers.content import KINDS, Offer
 from lichen.apps.market.offers.queries import due_offers, folded, open_offer
 from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.values import finish
-from lichen.sdk.methods import method_table
+from lichen.sdk import ApiError, Peer, finish, method_table
 from lichen.words import N_
 
 

@@ -22,7 +22,7 @@ from lichen.apps.market.offers.content import (
     parse_time,
 )
 from lichen.feed.refs import is_msg_id
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow
 from lichen.words import N_
 
 _SET_STATE = """

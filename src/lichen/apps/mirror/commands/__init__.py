@@ -1,7 +1,6 @@
 """The commands of the mirror app."""
 
-from lichen.cli.app import Commands
-from lichen.cli.words import _
+from lichen.sdk.cli import Commands, _
 
 SUMMARY = _("Keep feeds and their files available for others.")
 COMMANDS = Commands(

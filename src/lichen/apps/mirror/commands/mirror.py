@@ -8,13 +8,22 @@ import click
 from lichen.apps.mirror import api, texts
 from lichen.apps.mirror.commands import SUMMARY
 from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX
-from lichen.cli.app import Content, NameLookup
-from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.rendering import indented, local_time
-from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    WORDS,
+    Content,
+    Exit,
+    NameLookup,
+    Names,
+    Session,
+    _,
+    command,
+    command_group,
+    indented,
+    local_time,
+    resolve_id,
+)
 
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 MEGABYTE = 10**6

@@ -1,7 +1,6 @@
 """The commands of the moderation app."""
 
-from lichen.cli.app import Commands
-from lichen.cli.words import _
+from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
     {

@@ -7,19 +7,29 @@ import click
 import msgspec
 
 from lichen.apps.moderation import api
-from lichen.cli.command import DATA_EXITS, command, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import ANY, FEED, Names, resolve_id
-from lichen.cli.rendering import indented, local_time
-from lichen.cli.session import Session
-from lichen.cli.terminal import clean_line, short_id
-from lichen.cli.words import WORDS, _
 from lichen.people.mutes import BLOCK, NAMED_MAX
+from lichen.sdk.cli import (
+    ANY,
+    DATA_EXITS,
+    FEED,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    _,
+    command,
+    indented,
+    local_time,
+    resolve_id,
+    safe_line,
+    short_id,
+    usage_error,
+)
 
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 word_option = click.option("--word", metavar="TEXT", help=_("A word, phrase or #channel."))
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 
 
 @command(
@@ -174,7 +184,7 @@ def _person_lines(person: api.Person, names: Names) -> Iterator[str]:
     yield _line(names.name(person.feed), cause, _end(person.until_ms))
     for who, reason in person.reasons.items():
         if reason:
-            yield indented(f"{names.name(who)}: {clean_line(reason)}")
+            yield indented(f"{names.name(who)}: {safe_line(reason)}")
 
 
 def _setting_lines(settings: api.Settings, names: Names) -> Iterator[str]:
@@ -194,7 +204,7 @@ def _setting_lines(settings: api.Settings, names: Names) -> Iterator[str]:
 
 
 def _line(*parts: str) -> str:
-    return "  ".join(map(clean_line, filter(None, parts)))
+    return "  ".join(map(safe_line, filter(None, parts)))
 
 
 def _end(until_ms: float | None) -> str:

@@ -5,20 +5,32 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.apps.private import api
-from lichen.cli.command import DATA_EXITS, PAGE_MAX, command, limit_option
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.rendering import first_words, indented, local_time
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, short_id
-from lichen.cli.words import WORDS, _
+from lichen.cli.command import PAGE_MAX
+from lichen.cli.rendering import first_words
 from lichen.feed.message import FeedId
-from lichen.people.rules import believable_ms
+from lichen.sdk import believable_ms
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
+    command,
+    indented,
+    limit_option,
+    local_time,
+    resolve_id,
+    safe_block,
+    short_id,
+    since_option,
+    warn_if_incomplete,
+)
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 
 
 @command(
@@ -93,7 +105,7 @@ async def _show_one(
             out.style(names.name(message.author), "bold"),
             out.style(short_id(message.key), "dim"),
         )
-        text = indented(clean_block(message.text).strip("\n"))
+        text = indented(safe_block(message.text).strip("\n"))
         out.value(message, f"{'  '.join(head)}\n{text}\n")
     if is_empty:
         out.info(_("This conversation has no messages."))

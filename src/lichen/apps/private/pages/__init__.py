@@ -11,7 +11,7 @@ from lichen.apps.private.pages.conversation import (
     write,
 )
 from lichen.apps.private.pages.inbox import choose, mark_all_read, show_all, watch_unread
-from lichen.node.page import Page, Watch
+from lichen.sdk.web import Page, Watch
 
 PAGES = (
     Page("/private", show_all),

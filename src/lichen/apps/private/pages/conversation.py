@@ -17,13 +17,20 @@ from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.attachments.files import attach_files
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Sent, Shown, Visit
-from lichen.node.paths import message_of, segment_of
 from lichen.people.mentions import Resolved, resolve
+from lichen.sdk import ApiError
 from lichen.sdk.forms import FORM_ID_CHARACTERS_MAX, new_form_id, number_in
-from lichen.sdk.mentions import choices_in
+from lichen.sdk.web import (
+    Answer,
+    Moved,
+    Sent,
+    Shown,
+    Visit,
+    attach_files,
+    choices_in,
+    message_of,
+    segment_of,
+)
 from lichen.store.errors import StoreError
 
 

@@ -5,11 +5,8 @@ from collections.abc import Iterable
 from lichen.apps.private.queries import read_conversation, read_message
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
-from lichen.node.page import Visit
-from lichen.node.paths import feed_of, segment_of
-from lichen.node.peer import Peer
-from lichen.node.private.messages import Opened
+from lichen.sdk import ApiError, Opened, Peer
+from lichen.sdk.web import Visit, feed_of, segment_of
 
 SEPARATOR = "."
 """Separates the people in the path of a conversation."""

@@ -1,11 +1,9 @@
 """Short descriptions of posts, follows, names and likes, for the terminal."""
 
 from lichen.apps.social import content as social
-from lichen.cli.app import Content, NameLookup
-from lichen.cli.terminal import clean_line, short_id
-from lichen.cli.words import _
 from lichen.feed.revisions import original_of
 from lichen.people import abouts
+from lichen.sdk.cli import Content, NameLookup, _, safe_line, short_id
 
 
 def post_line(content: Content, _author: str, _names: NameLookup) -> str:
@@ -17,7 +15,7 @@ def post_line(content: Content, _author: str, _names: NameLookup) -> str:
     if post.root:
         words = _("reply in {thread}").format(thread=short_id(post.root))
     if post.channel:
-        words += " #" + clean_line(post.channel, 30)
+        words += " #" + safe_line(post.channel, 30)
     return f"{words}\n{post.text}"
 
 
@@ -45,7 +43,7 @@ def about_line(content: Content, author: str, names: NameLookup) -> str:
         words = _("is now called {name}") if name else _("describes themselves")
     else:
         words = _("names {subject}: {name}") if name else _("describes {subject}")
-    return words.format(subject=names.name(about.subject), name=clean_line(name or "", 40))
+    return words.format(subject=names.name(about.subject), name=safe_line(name or "", 40))
 
 
 def vote_line(content: Content, _author: str, _names: NameLookup) -> str:
@@ -63,7 +61,7 @@ def channel_line(content: Content, _author: str, _names: NameLookup) -> str:
     if not isinstance(channel, str) or not isinstance(is_subscribed, bool):
         return ""
     words = _("subscribes to {channel}") if is_subscribed else _("unsubscribes from {channel}")
-    return words.format(channel="#" + clean_line(channel.lstrip("#"), 30))
+    return words.format(channel="#" + safe_line(channel.lstrip("#"), 30))
 
 
 def edit_line(content: Content, _author: str, _names: NameLookup) -> str:

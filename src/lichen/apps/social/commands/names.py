@@ -13,23 +13,31 @@ from lichen.apps.social.api import (
     ThingsByName,
     UsedName,
 )
-from lichen.cli.command import DATA_EXITS, command, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import ANY, CANDIDATES_SHOWN_MAX, Names, resolve_id
+from lichen.cli.ids import CANDIDATES_SHOWN_MAX
 from lichen.cli.output import AmbiguousId
-from lichen.cli.publishing import dry_run_option, report_published
-from lichen.cli.retry import offer_retry
-from lichen.cli.session import Session
-from lichen.cli.terminal import clean_line
-from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import encode_compact
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id
-from lichen.node.errors import ApiError
-from lichen.sdk.requests import Request
+from lichen.sdk import ApiError, Request
+from lichen.sdk.cli import (
+    ANY,
+    DATA_EXITS,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    _,
+    command,
+    dry_run_option,
+    offer_retry,
+    report_published,
+    resolve_id,
+    safe_line,
+    usage_error,
+)
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 
 
 @command(
@@ -99,7 +107,7 @@ async def names_command(session: Session, who: str) -> int:
         session.out.line_of_json(answer)
     else:
         for each in found:
-            session.out.text(f"{clean_line(each.name)}: {_users(each, names)}")
+            session.out.text(f"{safe_line(each.name)}: {_users(each, names)}")
         for twin in answer.lookalikes:
             words = _("Somebody else has almost the same name: {name}")
             session.out.info(words.format(name=names.name(twin)))
@@ -132,5 +140,5 @@ async def _subject(client: "Client", text: str) -> str:
         if not ids:
             raise
     if len(ids) > 1:
-        raise AmbiguousId(clean_line(typed, 60), ids, ids)
+        raise AmbiguousId(safe_line(typed, 60), ids, ids)
     return ids[0]

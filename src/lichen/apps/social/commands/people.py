@@ -12,16 +12,24 @@ from lichen.apps.social.api import (
     Unfollow,
 )
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
-from lichen.cli.command import DATA_EXITS, command, limit_option
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.publishing import dry_run_option, report_published
 from lichen.cli.removal import block_and_remove
-from lichen.cli.retry import offer_retry
-from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    WORDS,
+    Exit,
+    Names,
+    Session,
+    _,
+    command,
+    dry_run_option,
+    limit_option,
+    offer_retry,
+    report_published,
+    resolve_id,
+    warn_if_incomplete,
+)
 
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 LIMIT_DEFAULT = 50

@@ -7,38 +7,43 @@ import click
 import msgspec
 
 from lichen.apps.social.api import Delete, Edit, History, Post
-from lichen.cli.attachments import attach_files
-from lichen.cli.command import DATA_EXITS, command, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
-from lichen.cli.mentions import (
-    PRIVATE_POST,
-    PostMethod,
-    mention_option,
-    parse_mentions,
-    publish_with_mentions,
-)
-from lichen.cli.notices import warn_if_incomplete
+from lichen.cli.mentions import PRIVATE_POST, PostMethod, publish_with_mentions
 from lichen.cli.private_groups import write_to_group
-from lichen.cli.publishing import (
+from lichen.cli.session import member, number_member, text_member
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    MESSAGE,
+    Exit,
+    Names,
+    Session,
+    Since,
+    _,
+    attach_files,
     attach_option,
     check_files,
+    command,
     describe_option,
     dry_run_option,
     encoding_option,
+    indented,
+    local_time,
+    mention_option,
+    offer_retry,
+    parse_mentions,
     read_stdin,
     report_published,
+    resolve_id,
+    safe_block,
+    short_id,
+    since_option,
+    usage_error,
+    warn_if_incomplete,
 )
-from lichen.cli.rendering import indented, local_time
-from lichen.cli.retry import offer_retry
-from lichen.cli.session import Session, member, number_member, text_member
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, short_id
-from lichen.cli.words import _
-from lichen.feed.canonical import JsonValue, encode_compact
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    from lichen.sdk.cli import Client
 REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 
 
@@ -284,7 +289,7 @@ async def history_command(session: Session, since: Since, message: str) -> None:
                 continue
             time, by = local_time(version.timestamp), version.key
             head = f"{time}  {_('original') if by == key else _('edited')}  {short_id(by)}"
-            text = indented(clean_block(version.text))
+            text = indented(safe_block(version.text))
             session.out.value(version, f"{head}\n{text}\n")
         await warn_if_incomplete(session.out, client)
     if version is None:

@@ -5,15 +5,22 @@ import datetime as dt
 import click
 
 from lichen.apps.social.api import Search, SearchHit, SearchPage, lossless_json
-from lichen.cli.command import DATA_EXITS, command, limit_option
-from lichen.cli.exits import Exit
-from lichen.cli.ids import Names
-from lichen.cli.output import Output
 from lichen.cli.rendering import INDENT, feeds_to_name, render_header
-from lichen.cli.session import Session
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_block, clean_line
-from lichen.cli.words import WORDS, _
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    WORDS,
+    Exit,
+    Names,
+    Output,
+    Session,
+    Since,
+    _,
+    command,
+    limit_option,
+    safe_block,
+    safe_line,
+    since_option,
+)
 from lichen.words import parse_phrase
 
 LIMIT_DEFAULT = 20
@@ -67,10 +74,10 @@ async def search_command(
 def _render(hit: SearchHit, names: Names, out: Output) -> str:
     """Return one result, with the search terms in bold."""
     if hit.care:
-        text = _("Content warning: {warning}").format(warning=clean_line(hit.care, 200))
+        text = _("Content warning: {warning}").format(warning=safe_line(hit.care, 200))
     else:
         text = "".join(
-            out.style(clean_block(piece), "bold") if is_marked else clean_block(piece)
+            out.style(safe_block(piece), "bold") if is_marked else safe_block(piece)
             for piece, is_marked in hit.excerpt.pieces
         )
     return f"{render_header(hit.message, names, out)}\n{INDENT}{text}\n"

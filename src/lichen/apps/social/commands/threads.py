@@ -13,18 +13,29 @@ from lichen.apps.social.api import (
     Thread,
     lossless_json,
 )
-from lichen.cli.command import DATA_EXITS, command, limit_option, usage_error
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve_id
-from lichen.cli.notices import warn_if_incomplete
-from lichen.cli.output import Output
-from lichen.cli.publishing import report_published
 from lichen.cli.rendering import INDENT, show_messages, written_ms
-from lichen.cli.session import Session, member, text_member
-from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import clean_line, short_id
-from lichen.cli.words import WORDS, _
-from lichen.people.mutes import Cause
+from lichen.cli.session import member, text_member
+from lichen.sdk import Cause
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    MESSAGE,
+    WORDS,
+    Exit,
+    Names,
+    Output,
+    Session,
+    Since,
+    _,
+    command,
+    limit_option,
+    report_published,
+    resolve_id,
+    safe_line,
+    short_id,
+    since_option,
+    usage_error,
+    warn_if_incomplete,
+)
 
 before_option = click.option(
     "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue an earlier list.")
@@ -85,7 +96,7 @@ async def channels_command(
         for each in found:
             posts = "99+" if each.posts > 99 else each.posts
             state = "  " + _("subscribed") if each.is_subscribed else ""
-            session.out.value(each, f"{posts:>4}  #{clean_line(each.name)}{state}")
+            session.out.value(each, f"{posts:>4}  #{safe_line(each.name)}{state}")
         _end(session.out, page.older_before, is_empty=not found)
         await warn_if_incomplete(session.out, client)
 
@@ -143,7 +154,7 @@ async def _reason_line(thread: HomeThread, names: Names, own: str) -> str:
         parts.append(await _cause_line(thread.hidden, names))
     if not thread.root:
         parts.append(_("··· {id} is missing").format(id=short_id(thread.thread)))
-    return clean_line(" · ".join(parts))
+    return safe_line(" · ".join(parts))
 
 
 def _end(out: Output, before: int | None, *, is_empty: bool) -> None:

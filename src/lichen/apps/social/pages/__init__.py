@@ -33,7 +33,7 @@ from lichen.apps.social.pages.welcome import (
     show_welcome,
     watch_welcome,
 )
-from lichen.node.page import Page, Watch
+from lichen.sdk.web import Page, Watch
 
 PAGES: tuple[Page, ...] = (
     Page("/", show_home),

@@ -20,14 +20,23 @@ from lichen.apps.social.queries import threads
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
-from lichen.node.attachments.files import attach_files, file_mentions, form_text
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
-from lichen.node.paths import message_of, segment_of
-from lichen.node.peer import Peer
+from lichen.node.attachments.files import form_text
 from lichen.people.mentions import Choices, Resolved
-from lichen.sdk.entries import Entry, read_entry
-from lichen.sdk.mentions import choices_in
+from lichen.sdk import ApiError, Peer, file_mentions
+from lichen.sdk.web import (
+    Answer,
+    Entry,
+    Moved,
+    Sent,
+    Shown,
+    Visit,
+    attach_files,
+    choices_in,
+    digest_of,
+    message_of,
+    read_entry,
+    segment_of,
+)
 from lichen.store.errors import StoreError
 from lichen.store.records import Records
 

@@ -14,8 +14,7 @@ import msgspec
 
 from lichen.apps.social.holds import holds_of
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
-from lichen.node.page import Visit, digest_of
-from lichen.node.paths import segment_of
+from lichen.sdk.web import Visit, digest_of, segment_of
 
 NEW = "new"
 """The purpose of a post that is not a reply."""

@@ -9,10 +9,7 @@ from lichen.apps.social.pages.drafts import ANSWERS, TEXT, WARNING
 from lichen.apps.social.posts import resolve_post
 from lichen.feed.message import MsgId
 from lichen.feed.refs import normalize_channel
-from lichen.node.page import Visit, digest_of
-from lichen.sdk.entries import read_entry
-from lichen.sdk.forms import query_number
-from lichen.sdk.mentions import choices_in
+from lichen.sdk.web import Visit, choices_in, digest_of, query_number, read_entry
 from lichen.text.names import unlink_names
 
 OWN_POSTS_SEARCHED_MAX = 100

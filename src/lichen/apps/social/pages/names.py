@@ -12,8 +12,8 @@ from lichen.apps.social.names import (
 )
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit
+from lichen.sdk import ApiError
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit
 from lichen.words import N_
 
 

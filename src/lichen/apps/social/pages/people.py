@@ -26,14 +26,10 @@ from lichen.apps.social.service import block, follow, unfollow
 from lichen.feed.message import FeedId
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.pictures import prepare_face
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.paths import segment_of
-from lichen.node.peer import Peer
 from lichen.people.faces import Lookalike, lookalikes
-from lichen.people.network import SocialNetwork, network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk.forms import feed_at, query_number
+from lichen.sdk import ApiError, Peer, SocialNetwork, network_of
+from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, query_number, segment_of
 from lichen.store.errors import StoreError
 
 RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {

@@ -8,10 +8,8 @@ from lichen.apps.social.queries.cards import Timeline
 from lichen.apps.social.queries.reactions import Reaction, reactions
 from lichen.apps.social.service import vote
 from lichen.feed.message import MsgId
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.paths import segment_of
-from lichen.sdk.forms import message_at
+from lichen.sdk import ApiError
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, segment_of
 
 OFFERED = ("❤️", "😂", "😊", "😮", "😢", "🤔", "🙏", "👏", "🎉", "🔥", "🌱", "👀")
 """The emoji offered as buttons; any other can be typed."""

@@ -6,12 +6,21 @@ from lichen.apps.social.api import Delete, Edit
 from lichen.apps.social.pages.undo import path_of_post
 from lichen.apps.social.revisions import check_revisable, delete, edit, versions_of
 from lichen.feed.revisions import DELETION, EDIT
-from lichen.node.page import Answer, Moved, Page, Shown, Visit
-from lichen.node.paths import segment_of
-from lichen.sdk.entries import Entry, find_entry
-from lichen.sdk.forms import message_at, query_number
 from lichen.sdk.mentions import Options
-from lichen.sdk.text_form import FormState, TextForm
+from lichen.sdk.web import (
+    Answer,
+    Entry,
+    FormState,
+    Moved,
+    Page,
+    Shown,
+    TextForm,
+    Visit,
+    find_entry,
+    message_at,
+    query_number,
+    segment_of,
+)
 
 
 async def show_editing(visit: Visit) -> Answer:

@@ -27,10 +27,8 @@ from lichen.feed.refs import (
     normalize_channel,
 )
 from lichen.feed.uris import from_uri
-from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.paths import segment_of
-from lichen.people.names import feeds_named
-from lichen.people.network import network_of
+from lichen.sdk import feeds_named, network_of
+from lichen.sdk.web import Answer, Moved, Shown, Visit, segment_of
 
 QUERY_CHARACTERS_MAX = 500
 FOUND_MAX = 50

@@ -15,12 +15,11 @@ import msgspec
 from lichen.apps.social.queries.channels import shown_channels
 from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.message import FeedId
-from lichen.node.page import Answer, Sent, Visit
-from lichen.node.paths import feed_of, segment_of
 from lichen.people import suggestions
 from lichen.people.faces import faces
-from lichen.people.network import network_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
+from lichen.sdk import network_of
+from lichen.sdk.web import Answer, Sent, Visit, feed_of, segment_of
 from lichen.text.emoji import emoji_beginning
 from lichen.text.lines import clean_line
 from lichen.text.markdown import links_in

@@ -16,12 +16,19 @@ from lichen.apps.social.queries.reactions import reactions
 from lichen.feed.canonical import JsonValue, encode_indented, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
-from lichen.node.paths import message_of
-from lichen.people.network import SocialNetwork, network_of
-from lichen.sdk.entries import Entry, read_entry
-from lichen.sdk.forms import message_at, query_number
+from lichen.sdk import ApiError, SocialNetwork, network_of
+from lichen.sdk.web import (
+    Answer,
+    Entry,
+    Moved,
+    Shown,
+    Visit,
+    digest_of,
+    message_at,
+    message_of,
+    query_number,
+    read_entry,
+)
 from lichen.text.references import channel_meant
 
 WELCOMED = "welcomed"

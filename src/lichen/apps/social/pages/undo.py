@@ -12,12 +12,9 @@ from lichen.apps.social.pages import drafts, duplicates
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.attachments.files import share_files
-from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
-from lichen.node.paths import segment_of
+from lichen.sdk import ApiError, Stored, share_files
+from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, segment_of
 from lichen.store.errors import StoreError
-from lichen.store.log import Stored
 
 WAITS_OFFERED_S = (0, 5, 10, 30, 60, holds.WAIT_S_MAX)
 

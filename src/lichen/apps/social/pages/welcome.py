@@ -11,13 +11,11 @@ from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.threads import WELCOMED
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
 from lichen.node.invites.join import joined_in, outcome
-from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
-from lichen.people.faces import Face, faces
-from lichen.people.network import network_of
+from lichen.people.faces import faces
+from lichen.sdk import ApiError, Face, LogPage, network_of
+from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of
 from lichen.store.errors import StoreError
-from lichen.store.views.queries import LogPage
 
 ONE = LogPage(limit=1)
 FACES_MAX = 8

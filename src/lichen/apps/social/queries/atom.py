@@ -1,10 +1,8 @@
 """The newest public posts of a person, thread or channel, for Atom feeds."""
 
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.peer import Peer
-from lichen.people.network import network_of
-from lichen.store.log import Stored, message_mark
-from lichen.store.views.queries import LogPage
+from lichen.sdk import LogPage, Peer, Stored, network_of
+from lichen.store.log import message_mark
 
 
 def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:

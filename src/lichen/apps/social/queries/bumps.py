@@ -13,10 +13,9 @@ import msgspec
 
 from lichen.apps.social.queries.cards import Found
 from lichen.feed.message import FeedId
-from lichen.people.network import as_hex, as_list, as_numbers
-from lichen.store.log import feed_mark
+from lichen.people.network import as_hex, as_numbers
+from lichen.sdk import SqlValue, as_list, feed_mark
 from lichen.store.records import Records
-from lichen.store.views.queries import SqlValue
 
 ROWS_FIRST = 60
 """The newest posts examined first; they usually contain a page of threads."""

@@ -14,10 +14,12 @@ from lichen.apps.social.queries.entries import Gap, causes_of, named_by, person_
 from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.mutes import NAMED_MAX, Cause
-from lichen.people.network import SocialNetwork, as_hex
-from lichen.sdk.entries import Entry, order_of, read_entry
-from lichen.store.log import Stored, message_mark
+from lichen.people.mutes import NAMED_MAX
+from lichen.people.network import as_hex
+from lichen.sdk import Cause, SocialNetwork, Stored
+from lichen.sdk.entries import order_of
+from lichen.sdk.web import Entry, read_entry
+from lichen.store.log import message_mark
 from lichen.store.records import Records
 
 CARDS_MAX = 100

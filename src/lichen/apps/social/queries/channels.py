@@ -7,8 +7,7 @@ import orjson
 
 from lichen.apps.social.api import Channel, Channels
 from lichen.feed.message import FeedId
-from lichen.people.network import SocialNetwork
-from lichen.store.log import feed_mark
+from lichen.sdk import SocialNetwork, feed_mark
 from lichen.store.records import Records
 
 PAGE_CHANNELS = 50

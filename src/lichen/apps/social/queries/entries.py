@@ -8,11 +8,9 @@ import msgspec
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.people.abouts import link_of
-from lichen.people.mutes import Cause
-from lichen.people.network import SocialNetwork
-from lichen.sdk.entries import Entry, read_entry
+from lichen.sdk import Cause, LogPage, SocialNetwork
+from lichen.sdk.web import Entry, read_entry
 from lichen.store.records import Records
-from lichen.store.views.queries import LogPage
 
 ABOUT_PAGES = (LogPage(limit=100), LogPage(limit=10, newest_first=False))
 """Where to look for a title: the newest ``about`` messages, then the oldest.

@@ -21,26 +21,29 @@ from lichen.apps.social.search.excerpts import find_terms
 from lichen.apps.social.search.query import Term
 from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
-from lichen.people.faces import NOBODY, Face, faces
-from lichen.people.names import names_of
+from lichen.people.faces import NOBODY, faces
 from lichen.people.network import (
-    BLOCKS,
-    FOLLOWS,
     Relation,
-    SocialNetwork,
-    as_list,
     as_numbers,
     feeds_in,
     feeds_marked,
-    network_of,
     read_network,
     relation_word,
 )
 from lichen.people.suggestions import whom_to_follow
-from lichen.store.log import feed_mark
+from lichen.sdk import (
+    BLOCKS,
+    FOLLOWS,
+    Face,
+    Peer,
+    SocialNetwork,
+    SqlValue,
+    as_list,
+    feed_mark,
+    names_of,
+    network_of,
+)
 from lichen.store.records import Records
-from lichen.store.views.queries import SqlValue
 
 NEARBY_SPAN = 10_000
 """The range of the log that is searched first; it usually has a few hundred contacts."""

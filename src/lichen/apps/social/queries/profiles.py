@@ -11,24 +11,13 @@ from typing import cast
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.people.faces import Face, faces, nearest
+from lichen.people.faces import faces, nearest
 from lichen.people.names import claim_of
-from lichen.people.network import (
-    BLOCKS,
-    Relation,
-    SocialNetwork,
-    as_list,
-    as_numbers,
-    feeds_in,
-    feeds_marked,
-    network_of,
-    relation_word,
-)
+from lichen.people.network import Relation, as_numbers, feeds_in, feeds_marked, relation_word
 from lichen.people.rules import choose_value
-from lichen.sdk.entries import Entry, read_entry
-from lichen.store.log import feed_mark
+from lichen.sdk import BLOCKS, Face, SocialNetwork, SqlValue, as_list, feed_mark, network_of
+from lichen.sdk.web import Entry, read_entry
 from lichen.store.records import Records
-from lichen.store.views.queries import SqlValue
 
 PROFILE_CLAIMS_MAX = 5_000
 """The most descriptions of one feed by other people that are read."""

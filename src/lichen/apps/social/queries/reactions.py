@@ -7,8 +7,9 @@ import msgspec
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, plain_expression
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.faces import nearest
-from lichen.people.network import SocialNetwork, as_hex, network_of
-from lichen.store.log import feed_mark, message_mark
+from lichen.people.network import as_hex
+from lichen.sdk import SocialNetwork, feed_mark, network_of
+from lichen.store.log import message_mark
 from lichen.store.records import Records
 
 VOTES_MAX = 20_000

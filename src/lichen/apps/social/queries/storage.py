@@ -9,7 +9,7 @@ from weakref import WeakKeyDictionary
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.node.peer import Peer
+from lichen.sdk import Peer
 
 RUN_BYTES = 1024 * 1024
 """How much of a feed is read at once."""

@@ -10,11 +10,11 @@ from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.threads import ThreadPosition
-from lichen.people.mutes import Cause
-from lichen.people.network import SocialNetwork, as_hex, as_marks, network_of
-from lichen.sdk.entries import Entry, read_entry
+from lichen.people.network import as_hex
+from lichen.sdk import Cause, SocialNetwork, Stored, as_marks, feed_mark, network_of
 from lichen.sdk.entries import title_of as title_of  # noqa: PLC0414 (released here)
-from lichen.store.log import Stored, feed_mark, message_mark
+from lichen.sdk.web import Entry, read_entry
+from lichen.store.log import message_mark
 from lichen.store.records import Records
 
 THREAD_MESSAGES_MAX = 5000

@@ -20,9 +20,9 @@ from lichen.apps.social.queries.cards import Sketch, Timeline, make_page, muted_
 from lichen.apps.social.queries.channels import subscriptions_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import normalize_channel
-from lichen.people.network import SocialNetwork, as_list, as_marks, feeds_in, network_of
+from lichen.people.network import feeds_in
 from lichen.people.suggestions import Suggestion, introducers_of, whom_to_follow
-from lichen.store.log import feed_mark
+from lichen.sdk import SocialNetwork, as_list, as_marks, feed_mark, network_of
 from lichen.store.records import Records
 
 REPLIERS_NAMED = 3

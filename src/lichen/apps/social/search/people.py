@@ -6,9 +6,9 @@ from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
-from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
-from lichen.people.network import SocialNetwork, network_of
-from lichen.sdk.entries import read_entry
+from lichen.people.names import answers_to, introduced, private_names, ranked_names
+from lichen.sdk import SocialNetwork, feeds_named, network_of
+from lichen.sdk.web import read_entry
 from lichen.store.records import Records
 
 PEOPLE_MAX = 50

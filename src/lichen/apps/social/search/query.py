@@ -18,8 +18,7 @@ import msgspec
 from lichen.apps.social.search import words
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
-from lichen.node.errors import ApiError
-from lichen.node.times import parse_past, span_s
+from lichen.sdk import ApiError, parse_past, span_s
 from lichen.text.references import channel_meant
 from lichen.words import N_, Phrase
 

@@ -28,13 +28,11 @@ from lichen.apps.social.search.query import BEST, NEWEST, Query, can_match, matc
 from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, SearchView, author_number
 from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
 from lichen.feed.message import FeedId
-from lichen.node.private.messages import PrivateMessages
 from lichen.people.abouts import parse_about
-from lichen.people.network import SocialNetwork, as_list, network_of
-from lichen.sdk.entries import Entry, read_entry, title_of
-from lichen.store.log import Stored
+from lichen.sdk import PrivateMessages, SocialNetwork, Stored, Views, as_list, network_of
+from lichen.sdk.entries import title_of
+from lichen.sdk.web import Entry, read_entry
 from lichen.store.records import Records
-from lichen.store.views.queries import Views
 
 WINDOW = 1_000
 """The messages sorted at once: a few milliseconds' work."""

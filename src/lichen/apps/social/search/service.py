@@ -25,12 +25,9 @@ from lichen.apps.social.search.results import (
 )
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.node.private.messages import PrivateMessages
 from lichen.node.values import phrase_json
-from lichen.people.network import SocialNetwork, network_of
 from lichen.people.view import NamesView
+from lichen.sdk import ApiError, Peer, PrivateMessages, SocialNetwork, network_of
 from lichen.store.records import Records
 from lichen.words import N_, N_many, Phrase
 

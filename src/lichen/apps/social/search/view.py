@@ -32,8 +32,7 @@ from lichen.apps.social.search.words import (
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
 from lichen.feed.revisions import DELETION, REVISES, Content, revise
-from lichen.people.rules import believable_ms
-from lichen.store.views import FoldRow
+from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
 
 AUTOMERGE = 8

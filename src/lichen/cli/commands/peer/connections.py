@@ -17,7 +17,7 @@ from lichen.cli.session import (
     text_member,
 )
 from lichen.cli.settings import LAN_MODES
-from lichen.cli.terminal import clean_line
+from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
@@ -259,9 +259,9 @@ def _explain(out: Output, choice: JsonValue, names: Names) -> None:
         names.name(text_member(choice, "peer")),
         _translate(member(choice, "phrases", "met")),
     )
-    out.text(f"  {clean_line(name)}  {out.style(met, 'dim')}")
+    out.text(f"  {safe_line(name)}  {out.style(met, 'dim')}")
     for line in filter(None, (reason, " ".join(carried), text_member(choice, "address"))):
-        out.text(f"    {clean_line(line)}")
+        out.text(f"    {safe_line(line)}")
 
 
 @command("metered", examples=("lichen metered", "lichen metered on", "lichen metered off"))

@@ -10,7 +10,7 @@ from lichen.cli.ids import Names
 from lichen.cli.output import Output, json_line, text_line
 from lichen.cli.rendering import describe_failure, feeds_to_name, first_words, summarize_message
 from lichen.cli.session import member, number_member, text_member
-from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.terminal import safe_line, short_id
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
@@ -156,15 +156,15 @@ def format_notice(notice: JsonValue, names: Names) -> str:
     peer, feed = (ref and names.name(ref) for ref in _named_in(notice))
     line = _line_of(topic)
     if line is None:
-        return "  ".join(filter(None, (topic, peer or feed, clean_line(detail, 100))))
+        return "  ".join(filter(None, (topic, peer or feed, safe_line(detail, 100))))
     if topic == "taken-back" and not peer:
         return _("removed: messages of {name} with an invalid signature").format(name=feed)
     return line.format(
         name=feed or peer,
         peer=peer,
         sequence=int(number_member(notice, "sequence")),
-        reason=clean_line(_reason(notice, topic), 400),
-        address=clean_line(detail, 120),
+        reason=safe_line(_reason(notice, topic), 400),
+        address=safe_line(detail, 120),
         blob=short_id(detail),
     )
 

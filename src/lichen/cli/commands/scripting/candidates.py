@@ -13,7 +13,7 @@ from lichen.cli.commands.topics import TOPICS
 from lichen.cli.config import BY_NAME, name_of
 from lichen.cli.session import connect, list_member, member, text_member
 from lichen.cli.settings import LAN_MODES
-from lichen.cli.terminal import clean_line
+from lichen.cli.terminal import safe_line
 from lichen.cli.tree import whole_tree
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -136,7 +136,7 @@ async def _names(param: click.Parameter, directory: str | None, typed: str) -> l
         if kind is not None and (home.directory / LOG_FILE).exists():  # create no identity
             async with connect(home, Settings()) as client, asyncio.timeout(WAIT_S_MAX):
                 found = await _ask(client, "channel" if sigil == "#" else kind, typed[len(sigil) :])
-            names = {clean_line(text_member(each, "name")) for each in found}
+            names = {safe_line(text_member(each, "name")) for each in found}
             # A name that begins with a hyphen would be read as an option.
             return sorted(sigil + name for name in names if name and (sigil + name)[0] != "-")
     return []

@@ -13,7 +13,7 @@ import click
 from lichen.cli.command import command
 from lichen.cli.commands.scripting.candidates import find_candidates
 from lichen.cli.session import Session
-from lichen.cli.terminal import clean_line
+from lichen.cli.terminal import safe_line
 
 SCRIPTS = {
     "bash": r"""_lichen() {
@@ -87,9 +87,9 @@ async def completion_command(
         if shell == "bash":
             text = _for_bash(value, typed, word, quote)
         elif shell == "zsh":
-            text = re.sub(r"([:\\])", r"\\\1", value) + (f":{clean_line(words)}" if words else "")
+            text = re.sub(r"([:\\])", r"\\\1", value) + (f":{safe_line(words)}" if words else "")
         else:
-            text = f"{value}\t{clean_line(words)}"
+            text = f"{value}\t{safe_line(words)}"
         if text:
             session.out.value({"word": value, "words": words}, text)
 
