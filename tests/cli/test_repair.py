@@ -169,8 +169,8 @@ def stop_for_repair(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
     """Make the peer release its folder to a process that then idles, and return that."""
     script = (
         "import asyncio, sys, time; from pathlib import Path;"
-        "from lichen.api.client import running_peer; from lichen.node.home import Home;"
-        "from lichen.store.lock import HEALER_FILE, DirectoryLock\n"
+        "from lichen.api.socket_client import running_peer; from lichen.node.home import Home;"
+        "from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock\n"
         "async def ask():\n"
         "    async with running_peer(Home(Path(sys.argv[1]))) as peer:\n"
         "        await peer.call('lichen.stepAside')\n"
@@ -179,13 +179,13 @@ def stop_for_repair(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
         "time.sleep(1000)"
     )
     begin(peer, lichen)
-    healer = subprocess.Popen([sys.executable, "-c", script, str(peer.home)])
+    repairer = subprocess.Popen([sys.executable, "-c", script, str(peer.home)])
     wait_until(lambda: not is_locked(peer.home))
-    return healer
+    return repairer
 
 
 def test_a_peer_comes_back_when_its_repairer_dies(peer: Peer, lichen: Lichen) -> None:
-    healer = stop_for_repair(peer, lichen)
+    repairer = stop_for_repair(peer, lichen)
     try:
         with pytest.raises(Exception, match="in use"):
             DirectoryLock(peer.home, REPAIR_LOCK_FILE)
@@ -193,20 +193,20 @@ def test_a_peer_comes_back_when_its_repairer_dies(peer: Peer, lichen: Lichen) ->
         assert not is_locked(peer.home), "it stays away although the folder is free"
         assert peer.process.poll() is None
     finally:
-        os.kill(healer.pid, signal.SIGKILL)
-        healer.wait()
+        os.kill(repairer.pid, signal.SIGKILL)
+        repairer.wait()
     peer.wait_for("started")
     assert lichen("post", "on we go", "--home", str(peer.home)).code == Exit.DONE
     assert peer.end() == Exit.DONE
 
 
 def test_a_peer_that_is_paused_for_repair_can_be_stopped(peer: Peer, lichen: Lichen) -> None:
-    healer = stop_for_repair(peer, lichen)
+    repairer = stop_for_repair(peer, lichen)
     try:
         assert peer.end() == Exit.DONE
     finally:
-        healer.kill()
-        healer.wait()
+        repairer.kill()
+        repairer.wait()
 
 
 def test_what_dies_instead_of_coming_back_is_reported(

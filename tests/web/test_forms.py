@@ -188,7 +188,7 @@ def test_a_full_disk_loses_no_word_of_a_draft(
         def save_draft(*_arguments: Any) -> Any:
             raise StoreWriteFailed(DISK_FULL)
 
-        monkeypatch.setattr(house.service.store.local.__class__, "save_draft", save_draft)
+        monkeypatch.setattr(house.service.store.local.drafts.__class__, "save", save_draft)
         answer = await house.post("/write", {**FORM, "act": "preview"})
         assert ">\nhello</textarea>" in answer.text
         assert (await house.post("/write", FORM)).status_code == 303, "publishing needs no draft"

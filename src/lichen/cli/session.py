@@ -10,7 +10,6 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from string import Formatter
 from typing import TYPE_CHECKING
 
-from lichen.api.maintenance_client import open_maintenance
 from lichen.cli.output import Output
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, START, Plain, plain
 from lichen.cli.words import WORDS, _
@@ -118,6 +117,8 @@ class Session:
         self, *, heals: bool = False
     ) -> AbstractAsyncContextManager["MaintenanceClient"]:
         """Return a client for maintenance methods, which work without opening the stores."""
+        from lichen.api.maintenance_client import open_maintenance  # noqa: PLC0415 (not for --help)
+
         log_to_stderr("warning")
         return open_maintenance(self.home, self.settings, heals=heals)
 

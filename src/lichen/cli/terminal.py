@@ -85,3 +85,6 @@ def short_name(ref: str, name: str | None) -> str:
     """Return a name followed by the short id, since names are not unique."""
     clean = safe_line(name, 40) if name else ""
     return f"{clean} ({short_id(ref)})" if clean else short_id(ref)
+
+
+clean_line, clean_block = safe_line, safe_block  # their released names

@@ -1,8 +1,8 @@
 """One parser for invites, friend links, aliases and addresses.
 
 Formats: ssb-invite, ssb-room, and the specifications of Rooms 2, HTTP invites and HTTP
-authentication. Friend links are described in docs/reference/messages.md. The text may have quotes and words
-around it and line breaks within it. A text that cannot be used is a ``Flaw``.
+authentication. Friend links are described in docs/reference/messages.md. The text may have quotes
+and words around it and line breaks within it. A text that cannot be used is a ``Flaw``.
 """
 
 import re

@@ -341,7 +341,8 @@ class Peer:
     @property
     def desk(self) -> Desk:
         """The released form of ``drafts``, ``read_to`` and ``mark_read``."""
-        return Desk(self.drafts, self.read_to, self.mark_read)
+        marks = self._service.store.local.read_marks
+        return Desk(self.drafts, self.read_to, self.mark_read, marks.clear)
 
     @property
     def further(self) -> Further:

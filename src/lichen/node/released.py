@@ -17,10 +17,12 @@ class Desk:
         drafts: Drafts,
         read_to: Callable[[MsgId], int],
         mark_read: Callable[[MsgId, int], Future[None]],
+        forget_all_marks: Callable[[], None],
     ) -> None:
         self.read_to, self.mark_read = read_to, mark_read
         self.draft, self.drafts = drafts.get, drafts.all
         self.save_draft, self.drop_draft = drafts.save, drafts.drop
+        self.forget_all_marks = forget_all_marks
 
 
 class Further(Replication):

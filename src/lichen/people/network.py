@@ -133,6 +133,16 @@ class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
         """``blocks`` as a JSON list for SQL."""
         return as_list(self.blocks)
 
+    @cached_property
+    def blocks_marked(self) -> str:
+        """The marks of ``blocks`` as a JSON list for SQL."""
+        return as_marks(self.blocks)
+
+    @cached_property
+    def mine_marked(self) -> str:
+        """The marks of ``mine`` as a JSON list for SQL."""
+        return as_numbers(self.mine_marks)
+
     def word_for(self, feed: FeedId) -> str:
         """Return ``follows``, ``blocks`` or ``none``."""
         if feed in self.follows:

@@ -58,7 +58,7 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
             found = {}
             others = sorted(feed for feed in store.log.clock() if feed != own)
             network = SocialNetwork(own, frozenset(others[:20]), frozenset(others[20:23]))
-            patch.setattr(service, "circle_of", lambda _store, _viewer: network)
+            patch.setattr(service, "network_of", lambda _store, _viewer: network)
             for name, question in questions(store, own, network).items():
                 counted.clear()
                 question()
@@ -109,7 +109,7 @@ def questions(store: Store, own: FeedId, network: SocialNetwork) -> dict[str, Ca
     views, last = store.views, store.log.last_no
     root = next(root.key for root in threads.newest_roots(store) if replies(store, root.key) == 3)
     author = max((last, feed) for feed, last in store.log.clock().items() if feed != own)[1]
-    told: dict[str, Any] = {"circle": network, "limit": LIMIT}
+    told: dict[str, Any] = {"network": network, "limit": LIMIT}
     few = LogPage(limit=LIMIT)
     return {
         "home": lambda: timeline.home_page(store, own, **told),

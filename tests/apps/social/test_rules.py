@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 
 from lichen.apps.social.rules import (
     ThreadMessage,
-    first_words,
     heads,
     message_links,
     plain_expression,
@@ -22,6 +21,7 @@ from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_id_from_bytes, is_msg_id, msg_id_from_bytes
 from lichen.people.rules import Claim, believable_ms, choose_value, name_skeleton
+from lichen.text.excerpts import first_line
 from lichen.text.lines import clean_line
 from lichen.words import SSB_BEGAN_S
 
@@ -176,7 +176,7 @@ def test_name_is_mine_then_the_owners_then_the_most_frequent(
     ],
 )
 def test_title_is_the_first_line_that_says_anything(text: str, title: str) -> None:
-    assert first_words(text) == title
+    assert first_line(text) == title
 
 
 @given(st.text(max_size=400), st.integers(1, 60))
@@ -189,7 +189,7 @@ def test_a_clean_line_is_one_line_and_not_too_long(text: str, characters_max: in
 
 @given(st.text(max_size=300))
 def test_no_text_breaks_titles_and_skeletons(text: str) -> None:
-    assert len(first_words(text)) <= 81
+    assert len(first_line(text)) <= 81
     assert name_skeleton(text) == name_skeleton(text.upper().lower()) or not text.isascii()
 
 

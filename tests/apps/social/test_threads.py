@@ -5,11 +5,11 @@ from typing import Any
 import msgspec
 import pytest
 
-from lichen.apps.social.content import Place
 from lichen.apps.social.queries import threads
 from lichen.apps.social.queries.entries import Gap, Hidden
 from lichen.apps.social.queries.threads import Participant, count_replies_after, open_thread
 from lichen.feed.refs import msg_id_from_bytes
+from lichen.feed.threads import ThreadPosition
 from lichen.sdk.entries import Entry, read_entry
 from lichen.store.log import Stored
 
@@ -274,7 +274,7 @@ def stored(content: Any, timestamp: float = 5.0, received_ms: float = 9.0) -> St
 def test_entry_of_a_box_says_only_that_it_is_private() -> None:
     entry = read_entry(stored("abc.box"))
     assert entry.is_private
-    assert (entry.type, entry.text, entry.content, entry.place) == (None, "", {}, Place())
+    assert (entry.type, entry.text, entry.content, entry.place) == (None, "", {}, ThreadPosition())
 
 
 def test_entry_keeps_both_times_and_shows_the_believable_one() -> None:

@@ -20,7 +20,7 @@ class Call:
     ``error``: both fail, and these members of the errors are equal. Otherwise neither may fail.
     ``view``: compare only this function of each answer.
     ``ours``: the answers differ, and this holds for Lichen's; an error is ``{"error": ...}``.
-    ``why``: the difference and its reason, as docs/reference/compatibility.md gives them. A ``view`` needs
+    ``why``: the difference and its reason, as the manual gives them. A ``view`` needs
     none if it only hides what differs between any two servers, such as a new signature.
     ``changes``: the logs differ afterwards, so the call runs after all others.
     """

@@ -1,4 +1,4 @@
-"""What docs/reference/compatibility.md says. Run this file to renew its table of compared differences."""
+"""The differences in docs/reference/compatibility.md. Run this file to update its table."""
 
 import re
 from pathlib import Path

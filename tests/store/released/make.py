@@ -28,6 +28,9 @@ def tell(store: Any, peers: list[str]) -> dict[str, Any]:
     """Return everything that a store holds, as JSON has it."""
     local, log = store.local, store.log
     stored = log.since(0, 10**6)
+    # This runs with the release and with the current code, which has separate objects for these.
+    marks = getattr(local, "read_marks", local)
+    drafts = local.drafts() if marks is local else local.drafts.all()
     told = {
         "own": store.own(),
         "messages": {each.key: each.data.decode() for each in stored},
@@ -39,8 +42,8 @@ def tell(store: Any, peers: list[str]) -> dict[str, Any]:
         "forked": sorted(log.forked()),
         "blobs": {blob: len(store.blobs.read(blob)) for blob in sorted(store.blobs.sizes())},
         "settings": local.settings(),
-        "drafts": {place: (each.text, each.saved_ms) for place, each in local.drafts().items()},
-        "read": {each.key: local.read_to(each.key) for each in stored if local.read_to(each.key)},
+        "drafts": {place: (each.text, each.saved_ms) for place, each in drafts.items()},
+        "read": {each.key: marks.read_to(each.key) for each in stored if marks.read_to(each.key)},
         "addresses": [
             (each.address, each.peer, each.autoconnect, each.failures, each.source)
             for each in local.addresses()

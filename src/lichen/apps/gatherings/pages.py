@@ -278,3 +278,5 @@ WATCHES = (
     Watch("gatherings.one", watch_one),
     Watch("gatherings.lines", watch_lines),
 )
+
+__path__: list[str] = []  # released as a package; see lichen.moved

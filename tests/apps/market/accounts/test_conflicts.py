@@ -103,7 +103,7 @@ class Pair:
 @pytest.fixture(autouse=True, scope="module")
 def _nobody_is_hidden() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(queries, "circle_of", lambda *_: SimpleNamespace(hidden=()))
+        patch.setattr(queries, "network_of", lambda *_: SimpleNamespace(hidden=()))
         yield
 
 

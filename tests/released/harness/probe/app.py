@@ -4,13 +4,13 @@ import json
 from typing import Any
 
 from lichen.node.attachments.attaching import attach_files
+from lichen.people.circle import circle_of
 from surface import check, describe
 
 from lichen.library import CallError, StartError
 from lichen.node.app import App, answer
 from lichen.node.errors import ApiError
 from lichen.node.page import Page, Sent
-from lichen.people.circle import circle_of
 
 OBJECTS = (
     "call",
@@ -41,7 +41,8 @@ OBJECTS = (
     "CallError('text', 'name')",
     "StartError('text', 'name')",
 )
-FUNCTIONS = {each.__name__: each for each in (answer, circle_of, ApiError, CallError, StartError)}
+FUNCTIONS = {each.__name__: each for each in (answer, ApiError, CallError, StartError)}
+FUNCTIONS["circle_of"] = circle_of
 calls: list[Any] = []
 
 

@@ -366,3 +366,5 @@ PAGES = (
     Page("/issues/{message}/merge", merge, "POST"),
 )
 WATCHES = (Watch("git.issue", watch_issue), Watch("git.revision", watch_revision))
+
+__path__: list[str] = []  # released as a package; see lichen.moved
