@@ -1,6 +1,6 @@
-"""What tests of all rooms share: people who write, a peer whose pages are asked in this process.
+"""Fixtures for all packages: authors of messages, and a peer with its web app in this process.
 
-They read English, whatever the machine speaks: the command line chooses when it is imported.
+The tests expect English on any machine. The command line chooses its language on import.
 """
 
 import asyncio
@@ -37,7 +37,7 @@ sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]
 
 from sizes import IS_FULL, SLICE, sized  # noqa: E402 (found by the line above)
 
-# Look for garbage rarely: a full collection visits the objects of thousands of tests.
+# Collect garbage rarely: a full collection visits the objects of thousands of tests.
 gc.set_threshold(20_000)
 os.environ["LICHEN_LANGUAGE"] = "en"
 # Tests start hundreds of processes; without bytecode on disk each compiles all that it imports.
@@ -45,7 +45,7 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 # A job in a shell's background ignores interrupts, and its children with it; tests send them.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-# What a property says holds on a busy machine, too: no example has to be quick.
+# A property must hold on a busy machine too, so examples have no deadline.
 settings.register_profile(
     "patient",
     settings(),
@@ -69,7 +69,7 @@ MEMORY_BYTES_MIN = 4 << 30
 
 
 def pytest_configure() -> None:
-    """Keep temporary folders in memory where there is room: tests flush thousands of databases."""
+    """Put temporary folders in memory if there is space: tests flush thousands of databases."""
     if IS_FULL or not os.access(MEMORY, os.W_OK):
         return
     status = os.statvfs(MEMORY)
@@ -87,7 +87,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 def _free_memory(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[None]:
-    """Remove the folders at the end. Sooner, a path would come twice, and caches know paths."""
+    """Remove the folders only at the end. Otherwise a path could repeat, and caches use paths."""
     yield
     if not request.session.testsfailed:
         shutil.rmtree(tmp_path_factory.getbasetemp(), ignore_errors=True)
@@ -95,7 +95,7 @@ def _free_memory(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Let no test be skipped where all that tests need must be there."""
+    """Turn a skipped test into a failure in CI, where everything needed must be installed."""
     report = yield
     if IS_CI and report.skipped:
         report.outcome = "failed"
@@ -123,15 +123,15 @@ def pytest_make_collect_report(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems() -> Generator[None, None, None]:
-    """Take turns here too: Hypothesis parses all our modules for constants, and caches them."""
+    """Use the same lock here: Hypothesis parses all our modules for constants, and caches them."""
     with _locked(Path(__file__)):
         return (yield)
 
 
 def pytest_make_parametrize_id(val: object, argname: str) -> str | None:
-    """Call a test with long data by the argument's name.
+    """Use the argument's name as the id of a long parameter.
 
-    Every process that runs tests has to call them alike, and a file made here may hold the time.
+    All workers must compute the same ids, and generated data may contain the time.
     """
     return argname if isinstance(val, bytes) and len(val) > DATA_SHOWN_BYTES_MAX else None
 
@@ -145,7 +145,7 @@ def caplog(caplog: pytest.LogCaptureFixture) -> pytest.LogCaptureFixture:
 
 @pytest.fixture(autouse=True)
 def _usual_logging() -> Iterator[None]:
-    """A command that ran in this process logs to a standard error that ends with its test."""
+    """Reset logging: a command that ran in this process logs to its own test's standard error."""
     yield
     structlog.reset_defaults()
     log.reset()
@@ -153,7 +153,7 @@ def _usual_logging() -> Iterator[None]:
 
 @pytest.fixture(autouse=True, scope="session")
 def _patient_answers() -> Iterator[None]:
-    """A busy peer soon answers with the part that it has. Tests assert the whole answer."""
+    """Raise the timeouts after which a busy peer gives a partial answer."""
     with pytest.MonkeyPatch.context() as patch:
         for limit in ANSWER_LIMITS:
             patch.setattr(limit, ANSWER_S_MAX)
@@ -161,7 +161,7 @@ def _patient_answers() -> Iterator[None]:
 
 
 class Writer(SignedFeed):
-    """Somebody with a key who writes messages, also ones that no program of ours would write."""
+    """An author with a key, who can also write messages that Lichen never would."""
 
     def __init__(self, number: int) -> None:
         super().__init__(generate_identity(bytes([number]) * 32))
@@ -173,13 +173,13 @@ class Writer(SignedFeed):
         return self.add(said, 1.7e12 + 1000 * len(self.messages)).key
 
     def unsent(self) -> list[Any]:
-        """Return what was written since the last time."""
+        """Return the messages written since the last call."""
         fresh, self._sent = self.messages[self._sent :], len(self.messages)
         return fresh
 
 
 class House:
-    """A peer without a network, its pages asked in this process, and a browser that was let in."""
+    """A peer without a network, its web app in this process, and a browser that is logged in."""
 
     def __init__(self, service: Any, server: Any, browser: Any) -> None:
         self.service = service
@@ -197,13 +197,13 @@ class House:
         return await self.browser.post(path, data=dict(fields), headers=headers, **more)
 
     async def receive(self, *writers: Writer) -> None:
-        """Take in what people wrote, and wait until it can be shown."""
+        """Ingest the authors' new messages, and wait until they are in the views."""
         await self.receive_unfolded(*writers)
         names = [each.name for each in self.service.store.views.progress()]  # private ones too
         await asyncio.wrap_future(self.service.store.wait_folded(*names))
 
     async def receive_unfolded(self, *writers: Writer, verifies_all: bool = True) -> None:
-        """Take in what people wrote; without ``verifies_all`` signatures wait for the audit."""
+        """Ingest the authors' new messages; without ``verifies_all`` they stay unaudited."""
         fresh = [message for writer in writers for message in writer.unsent()]
         raw = [RawMessage(each.author, each.sequence, each.data) for each in fresh]
         for start in range(0, len(raw), 500):
@@ -251,7 +251,7 @@ async def open_house(directory: Path) -> AsyncIterator[House]:
 
 @pytest.fixture
 def visit(tmp_path: Path) -> Iterator[Callable[[Scene], None]]:
-    """Return what plays a scene in a house of its own."""
+    """Return a function that runs a scenario with a new peer."""
 
     async def play(scene: Scene) -> None:
         async with open_house(tmp_path / "house") as house:
@@ -264,12 +264,12 @@ def visit(tmp_path: Path) -> Iterator[Callable[[Scene], None]]:
 
 @pytest.fixture
 def paused_audit(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The audit does nothing until somebody waits for it: messages seem to pour in for ever."""
+    """Delay the audit until somebody waits for it, as during an endless sync."""
     monkeypatch.setattr(auditor, "CALM_S", 1e6)
     monkeypatch.setattr(auditor, "WAIT_S_MAX", 1e6)
 
 
 @pytest.fixture
 def writer() -> Callable[[int], Writer]:
-    """Make somebody from a number."""
+    """Create an author from a seed number."""
     return Writer

@@ -1,4 +1,4 @@
-"""What takes several messages is published in one transaction, so that no kill leaves a part."""
+"""An action with several messages is one transaction, so that a kill leaves no part of it."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""No question walks through a whole table: every query in the source is put to SQLite's planner.
+"""No query scans a whole table: every query in the source is checked with SQLite's planner.
 
 The texts are found in the source itself, so that no query is forgotten. What stands in the braces
 of an f-string has to be told here.
@@ -41,7 +41,7 @@ FILLINGS = {
     "source": "search_times t WHERE t.received_no BETWEEN :bottom AND :top",
     "'search.rowid' if has_words else 't.received_no'": "t.received_no",
 }
-"""What stands in the braces of a query."""
+"""Values for the placeholders in queries."""
 WHOLE = {
     "SELECT source, target, value, sequence FROM contacts": "the whole graph is asked for",
     "SELECT group_id FROM group_keys_used": "the owner is in few groups",
@@ -50,12 +50,12 @@ WHOLE = {
     " ORDER BY feed_no, first": "read once",
     "SELECT ifnull(max(received_no), 0) FROM messages": "one row at the end of the table",
 }
-"""Queries that go through a table, and why they may. Feeds are gone through once, at opening."""
+"""Queries that may scan a table, each with its reason. The feeds are scanned once, at opening."""
 ONCE = "SELECT feed_no, feed, format, (SELECT max(sequence)"
 
 
 def queries(*rooms: str) -> Iterator[tuple[str, str]]:
-    """Yield where each query stands, and its text."""
+    """Yield the location and text of each query."""
     for room in rooms:
         place = SOURCE / room
         for file in sorted(place.rglob("*.py")) if place.is_dir() else [place]:
@@ -108,12 +108,13 @@ def log() -> apsw.Connection:
 
 
 def walks(db: apsw.Connection, sql: str) -> list[str]:
-    """Return the steps of a plan that go through a whole table or index."""
+    """Return the steps of a plan that scan a whole table or index."""
     steps = [str(row[3]) for row in db.execute(f"EXPLAIN QUERY PLAN {sql}", apsw._null_bindings)]
     return [
         step
         for step in steps
-        # What json_each makes of a list, an index of FTS, and inner queries are as long as asked.
+        # Scans of json_each, of an FTS index and of subqueries are bounded by the query's
+        # arguments.
         if step.startswith("SCAN")
         and "VIRTUAL TABLE" not in step
         and not step.startswith(("SCAN CONSTANT ROW", "SCAN (subquery"))

@@ -24,7 +24,7 @@ OUTPUT_TO_LOG = ("sh", "-c", 'exec "$@" >&2', "sh")
 
 
 class Account:
-    """The home of a user. ``close`` ends all that was started in it."""
+    """A user's home folder. ``close`` stops every process that was started in it."""
 
     def __init__(self, home: Path, secret: str) -> None:
         for kind in SETS:

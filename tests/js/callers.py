@@ -1,4 +1,4 @@
-"""A peer that is only a connection: tests and benchmarks of servers make its calls one by one."""
+"""A bare connection, on which tests and benchmarks of servers make calls one by one."""
 
 import asyncio
 import json
@@ -31,7 +31,7 @@ from lichen.wire.events import (
 
 
 class Caller:
-    """Keeps what it hears, by the number of the call."""
+    """Records the events that it receives, by call number."""
 
     def __init__(self, identity: Identity | None = None) -> None:
         self.identity = identity or generate_identity(os.urandom(32))
@@ -54,7 +54,7 @@ class Caller:
         return self
 
     async def until(self, claim: Callable[[], object]) -> None:
-        """Wait until what was heard makes a claim hold."""
+        """Wait until a condition on the received events holds."""
         async with asyncio.timeout(CALL_S_MAX):
             while not claim():
                 if self.link.is_lost:

@@ -44,7 +44,7 @@ def gitssb_environment(server: Peer) -> dict[str, str]:
 
 
 def push(work: Work, *arguments: str) -> None:
-    """Push with git-ssb. It often fails after it has published, so only its words count."""
+    """Push with git-ssb. It often fails after publishing, so only its output is checked."""
     said = work.run("git", "push", *arguments).stderr.decode(errors="replace")
     assert "Published %" in said, said[-2000:]
 

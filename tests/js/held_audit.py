@@ -1,8 +1,9 @@
-"""``lichen`` as a process whose audit stops in the middle of a feed, until a file is there.
+"""``lichen`` with an audit that stops in the middle of a feed until a file exists.
 
     python held_audit.py FILE start --home ...
 
-Only the pace of the audit is changed: small errands, each written down, and a pause in between.
+Only the pace of the audit changes: it runs in small batches, each recorded, with pauses between
+them.
 """
 
 import sys
@@ -15,13 +16,13 @@ from lichen.store import auditor
 from lichen.store.auditor import Auditor, Piece
 
 AUDITED_SEQUENCE_MAX = 1000
-"""Errands are not counted: they are small when the audit keeps up with a slow sender."""
+"""Batches are not counted: they are small when the audit keeps up with a slow sender."""
 JOB_MESSAGES = 100
 PAUSE_S = 0.02
 
 
 def hold(file: Path) -> None:
-    """Let audits stop at a place in the feed, and go on slowly once the file is there."""
+    """Stop the audit at a position in the feed, and continue slowly once the file exists."""
     auditor.JOB_MESSAGES = JOB_MESSAGES
     auditor.MARK_MESSAGES = 1
     check = Auditor._check

@@ -25,7 +25,7 @@ NODE = NODE_HOME / "bin" / "node"
 NPM = NODE_HOME / "lib" / "node_modules" / "npm" / "bin" / "npm-cli.js"
 ATTEMPTS = 3
 MANNER = 1
-"""Counts the ways in which packages were installed here: another one installs them again."""
+"""The version of the installation procedure; raising it installs the packages again."""
 
 
 def modules(kind: str) -> Path:
@@ -34,7 +34,7 @@ def modules(kind: str) -> Path:
 
 
 def is_installed(kind: str) -> bool:
-    """Return whether the packages of the present lock file are there."""
+    """Return whether the packages of the current lock file are installed."""
     stamp = _stamp(kind)
     return stamp.exists() and stamp.read_text() == _fingerprint(kind)
 

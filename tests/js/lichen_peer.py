@@ -30,7 +30,7 @@ RECEIVE_BYTES = 1 << 18
 
 
 class LocalSocket:
-    """A program's connection to the running peer: one call at a time, bodies as they came."""
+    """A local program's connection to the peer: one call at a time, with raw bodies."""
 
     def __init__(self, path: Path) -> None:
         self._socket = socket.socket(socket.AF_UNIX)
@@ -41,7 +41,7 @@ class LocalSocket:
         self._call = 0
 
     def close(self) -> None:
-        """Hang up."""
+        """Close the connection."""
         self._socket.close()
 
     def call(self, name: str, *args: object) -> bytes:
@@ -87,7 +87,7 @@ class LichenPeer:
     """Lichen, started as a person would start it."""
 
     python = sys.executable
-    """The Python that has the program."""
+    """The Python interpreter in which Lichen is installed."""
 
     def __init__(
         self,
@@ -101,7 +101,7 @@ class LichenPeer:
     ) -> None:
         self.kind = "lichen"
         self.serving = serving
-        """How it is started; on its own machine only, unless a test has made it a network."""
+        """Its options: loopback only, unless a test has made a network for it."""
         self._within = within
         self.home = home
         self.feed = ""
@@ -119,7 +119,7 @@ class LichenPeer:
 
     @property
     def pid(self) -> int:
-        """The number of the process."""
+        """The process id."""
         assert self._process is not None, "the peer is not running"
         return self._process.popen.pid
 
@@ -156,7 +156,7 @@ class LichenPeer:
         ]
 
     def _introduce(self, stdout: IO[bytes]) -> None:
-        """Read what the peer says of itself after its first line."""
+        """Read the lines that the peer prints after its first one."""
 
     def stop(self) -> None:
         """Stop it as Ctrl-C or a service manager does."""
@@ -171,14 +171,14 @@ class LichenPeer:
             raise PeerError(f"Lichen ended with exit code {code}: {self.printed}")
 
     def kill(self) -> None:
-        """End it as a power cut would."""
+        """Kill the process."""
         self._hang_up()
         if self._process is not None:
             self._process.kill()
             self._process = None
 
     def command(self, *arguments: str, input_text: str = "") -> list[Any]:
-        """Run a ``lichen`` command beside the peer and return its lines of JSON."""
+        """Run a ``lichen`` command against the peer, and return its lines of JSON."""
         finished = subprocess.run(
             [
                 *(self.python, "-m", "lichen", arguments[0], *self._settings, "--json"),
@@ -198,7 +198,7 @@ class LichenPeer:
         return orjson.loads(self._local().call(name, *args))
 
     def source(self, name: str, *args: object) -> Iterator[bytes]:
-        """Call a source of the local API and yield its items as they came."""
+        """Call a source of the local API, and yield its raw items."""
         return self._local().source(name, *args)
 
     def publish(self, content: object) -> int:
@@ -220,7 +220,7 @@ class LichenPeer:
         self.publish({"type": "contact", "contact": feed, "following": True})
 
     def unfollow(self, feed: str) -> None:
-        """Follow a feed no longer."""
+        """Unfollow a feed."""
         self.publish({"type": "contact", "contact": feed, "following": False})
 
     def block(self, feed: str) -> None:
@@ -236,7 +236,7 @@ class LichenPeer:
         return [peer["peer"] for peer in self.call("conn.peers")]
 
     def wait_for(self, clock: Mapping[str, int], timeout_s: float = CALL_S_MAX) -> int:
-        """Wait until each feed is held that far; return when it was seen to be."""
+        """Wait until each feed has reached a sequence, and return when that was observed."""
         deadline = time.monotonic() + timeout_s
         missing = dict(clock)
         while True:
@@ -273,7 +273,7 @@ class LichenPeer:
         return int(self.call("status")["unaudited"])
 
     def wait_until_ready(self, timeout_s: float) -> None:
-        """Wait until all that is here is checked, so that it is sent, and sorted in."""
+        """Wait until all messages are audited, so that they are sent on, and folded."""
         wait_until(lambda: not self.unaudited() and self.call("lichen.folding") is None, timeout_s)
 
     def load(self, file: Path) -> None:
@@ -284,7 +284,7 @@ class LichenPeer:
             raise PeerError(f"import of {file}: {told | {'rejected': told['rejected'][:3]}}")
 
     def open_web(self) -> str:
-        """Return a link that lets a browser in to the web app, once."""
+        """Return a one-time login link for the web app."""
         deadline = time.monotonic() + START_S_MAX
         while True:
             try:
@@ -295,7 +295,7 @@ class LichenPeer:
             time.sleep(POLL_S)
 
     def watch(self) -> None:
-        """Tell in ``seen`` of every message added from now on."""
+        """Record in ``seen`` every message that is added from now on."""
         self._watching = LocalSocket(Home(self.home.absolute()).socket)
         self._watching.endless()
         threading.Thread(target=self._hear, args=(self._watching,), daemon=True).start()
@@ -356,7 +356,7 @@ def split_line(line: str) -> tuple[str, str]:
 
 
 def _drain(process: Process) -> None:
-    """Read what the peer says, so that its pipe never fills."""
+    """Drain the peer's output, so that its pipe never fills."""
     assert process.popen.stdout is not None
     try:
         for _line in process.popen.stdout:
@@ -366,7 +366,7 @@ def _drain(process: Process) -> None:
 
 
 class HeldPeer(LichenPeer):
-    """Lichen whose audit of signatures stops after a while, until ``let_go``."""
+    """Lichen with an audit that stops after a while, until ``let_go``."""
 
     @property
     def _file(self) -> Path:

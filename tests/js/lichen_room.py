@@ -83,14 +83,14 @@ class LichenRoom:
         return self
 
     def stop(self) -> int:
-        """End it in good order; return its exit code."""
+        """Stop it cleanly, and return its exit code."""
         assert self._process is not None
         self._process.popen.terminate()
         self._process.close()
         return self._process.popen.returncode
 
     def kill(self) -> None:
-        """End it as a power cut would."""
+        """Kill the process."""
         if self._process is not None:
             self._process.kill()
 

@@ -1,4 +1,4 @@
-"""Peers as processes that a test or a benchmark drives: JavaScript ones and Lichen, alike.
+"""JavaScript and Lichen peers as processes that a test or a benchmark drives.
 
 Both kinds have the same methods (``Peer``), so that a scenario is written once and run with any
 pair. Peers listen on 127.0.0.1 and look for nobody by themselves, unless a test has made them a
@@ -34,7 +34,7 @@ class PeerError(Exception):
 
 
 class Peer(Protocol):
-    """What a scenario asks of a peer, whoever wrote it."""
+    """The interface of a peer in a scenario, for either implementation."""
 
     kind: str
     home: Path
@@ -83,13 +83,13 @@ class Process:
             )
 
     def kill(self) -> None:
-        """End it as a power cut would, and wait."""
+        """Kill it, and wait."""
         if self.popen.poll() is None:
             os.killpg(self.popen.pid, signal.SIGKILL)
         self.close()
 
     def close(self) -> None:
-        """Wait for its end and let go of its pipes."""
+        """Wait for it to exit, and close its pipes."""
         self.popen.wait(CALL_S_MAX)
         for pipe in (self.popen.stdin, self.popen.stdout):
             if pipe is not None:
@@ -160,7 +160,7 @@ class JsPeer:
 
     @property
     def pid(self) -> int:
-        """The number of the process."""
+        """The process id."""
         return self._running().popen.pid
 
     @property
@@ -192,7 +192,7 @@ class JsPeer:
         return self
 
     def stop(self) -> None:
-        """Close it in good order."""
+        """Stop it cleanly."""
         if self._process is None:
             return
         self.call("stop")
@@ -200,13 +200,13 @@ class JsPeer:
         self._process = None
 
     def kill(self) -> None:
-        """End it as a power cut would."""
+        """Kill the process."""
         if self._process is not None:
             self._process.kill()
             self._process = None
 
     def call(self, method: str, *args: object, timeout_s: float = CALL_S_MAX) -> Any:
-        """Ask for something and wait for the answer."""
+        """Send a request and wait for the answer."""
         number = next(self._numbers)
         future: Future[Any] = Future()
         self._waiting[number] = future
@@ -232,7 +232,7 @@ class JsPeer:
         self.call("follow", feed)
 
     def unfollow(self, feed: str) -> None:
-        """Follow a feed no longer."""
+        """Unfollow a feed."""
         self.call("unfollow", feed)
 
     def block(self, feed: str) -> None:
@@ -252,7 +252,7 @@ class JsPeer:
         return list(self.call("peers"))
 
     def wait_for(self, clock: Mapping[str, int], timeout_s: float = CALL_S_MAX) -> int:
-        """Wait until each feed is held that far; return when it was."""
+        """Wait until each feed has reached a sequence, and return when it did."""
         return int(self.call("reached", dict(clock), timeout_s=timeout_s))
 
     def received(self, feed: str) -> int:
@@ -264,7 +264,7 @@ class JsPeer:
         return [(key, text) for key, text in self.call("messages", feed)]
 
     def count(self) -> int:
-        """Return how many messages the log has, doubles counted as often as they are there."""
+        """Return how many messages the log has, including duplicates."""
         return int(self.call("count"))
 
     def load(self, file: Path) -> None:
@@ -272,7 +272,7 @@ class JsPeer:
         self.call("load", str(file), timeout_s=300)
 
     def watch(self) -> None:
-        """Tell in ``seen`` of every message added from now on."""
+        """Record in ``seen`` every message that is added from now on."""
         self.call("watch", True)
 
     def add_blob(self, data: bytes) -> str:
@@ -323,7 +323,7 @@ class JsPeer:
 
 
 def free_port() -> int:
-    """Return a port that nobody listens on, and that the system gives to nobody by itself."""
+    """Return a free port outside the range that the system assigns by itself."""
     while True:
         port = random.SystemRandom().randrange(10_000, 32_768)
         with socket.socket() as probe, suppress(OSError):
@@ -332,7 +332,7 @@ def free_port() -> int:
 
 
 def wait_until(claim: Callable[[], object], timeout_s: float = 60, every_s: float = 0.05) -> None:
-    """Wait until a claim holds; ``TimeoutError`` if it never does."""
+    """Wait until a condition holds. Raises ``TimeoutError``."""
     deadline = time.monotonic() + timeout_s
     while not claim():
         if time.monotonic() > deadline:

@@ -1,4 +1,4 @@
-"""What the scenarios have in common: contents of all sorts, made-up authors, comparisons."""
+"""Helpers for scenarios: varied contents, generated authors, comparisons."""
 
 import itertools
 import json
@@ -53,7 +53,7 @@ class MadeFeed(SignedFeed):
 
 
 def load(peer: Peer, feeds: Sequence[MadeFeed], file: Path) -> None:
-    """Bring feeds into a peer as a file."""
+    """Import feeds into a peer from a file."""
     file.write_text("".join(f"{line}\n" for feed in feeds for line in feed.lines))
     peer.load(file)
 

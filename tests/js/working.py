@@ -1,4 +1,4 @@
-"""Working copies for tests and benchmarks of git, apart from the settings of whoever runs them."""
+"""Git working copies for tests and benchmarks, isolated from the user's settings."""
 
 import os
 import random
@@ -31,7 +31,7 @@ class Work:
         }
 
     def run(self, *command: str, data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        """Run a program here, whatever comes of it, and end all processes that it has started."""
+        """Run a program here, ignore its exit code, and stop all processes that it started."""
         with subprocess.Popen(
             command,
             cwd=self.path,

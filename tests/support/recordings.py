@@ -1,7 +1,7 @@
-"""Sound and films as recorders lay them out, without real samples."""
+"""Audio and video files with the layout of real recorders, but without real samples."""
 
 SAMPLES = b"hdlr\0\0\0\0\0\0\0\0vide\xa9xyz" * 1000
-"""They spell, as if by chance, what only the description of a recording may say."""
+"""The samples contain bytes that may count only in the metadata of a recording."""
 
 
 def box(name: bytes, *parts: bytes) -> bytes:
