@@ -6,23 +6,27 @@
 
 The peers follow each other and are connected over loopback, in a network of their own. Every
 method first waits until all messages have arrived and are in the views, so a test never sleeps.
+Blobs are not waited for. The peers run only during these calls, so tests are not coroutines.
 """
 
 import asyncio
 import os
+import string
 import subprocess
 import sys
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import AsyncExitStack, contextmanager
-from itertools import combinations, permutations
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager
+from importlib import import_module
+from itertools import permutations
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TypeVar, overload
 from urllib.error import HTTPError
-from urllib.parse import urlencode
+from urllib.parse import quote, urlencode
 from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 from urllib.request import Request as HttpRequest
 
+import apsw
 import msgspec
 
 from lichen.api.client import OfflineClient
@@ -31,14 +35,15 @@ from lichen.apps import load_apps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip.events import HopsChanged, PeerDismissed
-from lichen.node.app import App
-from lichen.node.apps import run_app_work
+from lichen.node.app import App, private_views_of, views_of
+from lichen.node.apps import failed_folds, run_app_work
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.people.network import BLOCKS
 from lichen.sdk.requests import Request, StreamRequest
 from lichen.store.log import Stored
 from lichen.web.server import WebServer, open_web
+from lichen.words import add_locale
 
 __all__ = ["Response", "RunningPeer", "peers"]
 
@@ -55,6 +60,7 @@ class Response(msgspec.Struct, frozen=True):
     status: int
     text: str
     path: str
+    """The path and query after the last redirect."""
 
 
 class RunningPeer:
@@ -94,7 +100,10 @@ class RunningPeer:
         return self._network.step(result)
 
     def publish(self, content: dict[str, JsonValue]) -> Stored:
-        """Publish any content, also one that the app itself would not write. Raises ApiError."""
+        """Publish any content, even one that the app itself would not write. Raises ApiError.
+
+        A content with ``recps`` is encrypted for them.
+        """
         return self._network.step(lambda: self._service.context.publish([content]))[0]
 
     def get(self, path: str) -> Response:
@@ -127,8 +136,10 @@ class RunningPeer:
     def offline(self) -> Iterator[None]:
         """Disconnect this peer from the others for the time of a ``with`` block."""
         self._network.step(lambda: self._network.disconnect(self._service))
-        yield
-        self._network.step(lambda: self._network.reconnect(self._service))
+        try:
+            yield
+        finally:
+            self._network.step(lambda: self._network.reconnect(self._service))
 
     async def _browse(self, path: str, body: bytes | None) -> Response:
         if not self._is_logged_in:
@@ -139,7 +150,8 @@ class RunningPeer:
 
     def _fetch(self, path: str, body: bytes | None) -> Response:
         headers = {"Origin": self._web.origin, "Sec-Fetch-Site": "same-origin"}
-        request = HttpRequest(self._web.origin + path, body, headers)  # noqa: S310 (HTTP on loopback)
+        url = self._web.origin + quote(path, safe=string.punctuation)
+        request = HttpRequest(url, body, headers)  # noqa: S310 (HTTP on loopback)
         try:
             answer = self._browser.open(request, timeout=TIMEOUT_S)
         except HTTPError as error:
@@ -162,8 +174,9 @@ class _Network:
         """Wait until the peers are in sync, then run an action."""
 
         async def run() -> T:
-            async with asyncio.timeout(TIMEOUT_S):
+            async with _timeout(lambda: next(self._missing(), "the views to be built")):
                 await self._synced()
+            async with _timeout(lambda: "the call to end"):
                 return await action()
 
         return self._runner.run(run())
@@ -195,6 +208,8 @@ class _Network:
         self._online.append(service)
 
     async def disconnect(self, service: Service) -> None:
+        if service not in self._online:
+            raise RuntimeError("this peer is already offline")
         self._online.remove(service)
         for other in self._online:
             for one, two in (service, other), (other, service):
@@ -203,11 +218,33 @@ class _Network:
     async def _synced(self) -> None:
         for service in self._services:  # otherwise new contacts count only after a moment
             service.shell.deliver(HopsChanged(service.hops_max))
-        while any(_lacks(a, b) or _lacks(b, a) for a, b in combinations(self._online, 2)):  # noqa: ASYNC110 (no one event covers all peers)
+        while any(self._missing()):  # noqa: ASYNC110 (no one event covers all peers)
             await asyncio.sleep(POLL_S)
         for service in self._services:
-            names = [view.name for view in service.store.views.progress()]
-            await asyncio.wrap_future(service.store.wait_folded(*names))
+            views = [*views_of(service.apps), *private_views_of(service.apps)]
+            await asyncio.wrap_future(service.store.wait_folded(*(view.name for view in views)))
+            for problem, _remedy in failed_folds(service):
+                raise AssertionError(f"{problem} The captured log has the traceback.")
+
+    def _missing(self) -> Iterator[str]:
+        """Describe each feed of which a peer will get more messages from another."""
+        number = self._services.index
+        for reader, holder in permutations(self._online, 2):
+            for author in self._services:
+                if _lacks(reader, holder, author):
+                    yield f"peer {number(reader)} to get the messages of peer {number(author)}"
+
+
+@asynccontextmanager
+async def _timeout(awaited: Callable[[], str]) -> AsyncIterator[None]:
+    """Limit a block to ``TIMEOUT_S``, with an error that says what was waited for."""
+    try:
+        async with asyncio.timeout(TIMEOUT_S) as limit:
+            yield
+    except TimeoutError as error:
+        if not limit.expired():
+            raise
+        raise TimeoutError(f"waited {TIMEOUT_S:g} s for {awaited()}") from error
 
 
 def _is_blocked(one: Service, other: Service) -> bool:
@@ -217,21 +254,49 @@ def _is_blocked(one: Service, other: Service) -> bool:
     )
 
 
-def _lacks(reader: Service, author: Service) -> bool:
-    """Return whether a peer will get more messages of an author."""
+def _lacks(reader: Service, holder: Service, author: Service) -> bool:
+    """Return whether one peer will get more messages of an author from another."""
     feed = author.keyring.id
-    is_behind = reader.store.log.received(feed) < author.store.log.received(feed)
-    return is_behind and reader.peer_for("").is_kept(feed) and not _is_blocked(reader, author)
+    return (
+        reader.store.log.received(feed) < holder.store.log.received(feed)
+        and all(each.peer_for("").is_kept(feed) for each in (reader, holder))
+        and not any(_is_blocked(*pair) for pair in permutations({reader, holder, author}, 2))
+    )
+
+
+def _apps_with(extra: Sequence[App]) -> list[App]:
+    """Return all apps. Raises for mistakes that a peer would tolerate, or report less clearly."""
+    loaded = load_apps()
+    for left_out in loaded.left_out:
+        raise ImportError(left_out.words)
+    added = [app for app in extra if app not in loaded]
+    for app in added:
+        add_locale(Path(import_module(app.package).__path__[0], "locale"))
+    apps = [*loaded, *added]
+    for app in apps:
+        if not app.package.startswith("lichen.apps."):
+            _check_schemas(app)
+    return apps
+
+
+def _check_schemas(app: App) -> None:
+    with closing(apsw.Connection(":memory:")) as db:
+        for view in (*app.views, *app.private_views):
+            try:
+                db.execute(view.schema)
+            except apsw.SQLError as error:
+                raise ValueError(f"the schema of {view.name} is invalid: {error}") from error
 
 
 @contextmanager
 def peers(count: int = 2, *, apps: Sequence[App] = ()) -> Iterator[list[RunningPeer]]:
     """Run ``count`` connected peers in a temporary folder, for the time of a ``with`` block.
 
-    They have all built-in and installed apps. ``apps`` adds some that are not installed.
+    They have all built-in and installed apps. ``apps`` adds some that are not installed. Unlike
+    a real peer, they fail if an installed app cannot be imported or a fold raises. A call that
+    takes more than a minute raises ``TimeoutError``.
     """
-    loaded = load_apps()
-    chosen = [*loaded, *(app for app in apps if app not in loaded)]
+    chosen = _apps_with(apps)
     with TemporaryDirectory(prefix="lichen-") as folder, asyncio.Runner() as runner:
         network = _Network(runner)
         homes = [Home(Path(folder, str(number))) for number in range(count)]
