@@ -5,7 +5,6 @@ site_dir: build/site
 use_directory_urls: false
 
 exclude_docs: |
-  apps.md
   *.py
   __pycache__/
 
@@ -52,6 +51,7 @@ nav:
       - guides/migration.md
       - guides/servers.md
       - guides/scripting.md
+      - guides/apps.md
   - Reference:
       - reference/commands.md
       - reference/settings.md

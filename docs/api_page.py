@@ -6,7 +6,6 @@ import ast
 import datetime as dt
 import inspect
 import json
-import re
 import textwrap
 from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
@@ -18,7 +17,7 @@ from types import NoneType, UnionType
 from typing import Annotated, Any, ForwardRef, Literal, NewType, Union, get_args, get_origin
 
 import msgspec
-from markup import escape, table
+from markup import anchor, markdown, table
 from msgspec.structs import FieldInfo
 
 from lichen.api.methods import methods_of
@@ -131,7 +130,7 @@ def method_blocks(name: str, method: Method, types: "Types") -> Iterator[str]:
     doc = method.doc if request is None else request.__doc__
     yield f"### {name}"
     yield f"*{method.kind}{_READS[method.reads]}*"
-    yield _markdown(doc or "")
+    yield markdown(doc or "")
     if request is None:
         return
     rows = (
@@ -179,7 +178,7 @@ class Types:
             tables |= {struct: self._table(struct) for struct in todo}
         for struct in sorted(tables, key=self._titles.__getitem__):
             yield f"### {self._titles[struct]}"
-            yield _markdown(struct.__doc__ or "")
+            yield markdown(struct.__doc__ or "")
             yield tables[struct]
 
     def _item_name(self, hint: Any) -> str:
@@ -194,7 +193,7 @@ class Types:
         if isinstance(hint, NewType):
             return self.name(hint.__supertype__)
         if issubclass(hint, msgspec.Struct):
-            return f"[{hint.__name__}](#{_anchor(self._title(hint))})"
+            return f"[{hint.__name__}](#{anchor(self._title(hint))})"
         if issubclass(hint, Enum):
             return _choices(each.value for each in hint)
         if issubclass(hint, str):
@@ -248,7 +247,7 @@ def _choices(values: Iterable[object]) -> str:
 def _member_doc(struct: type, field: FieldInfo) -> str:
     docs = (_attribute_docs(cls).get(field.name) for cls in struct.__mro__)
     # A table cell is one line, and cannot hold "|" even in a code span.
-    return " ".join(_markdown(next(filter(None, docs), "")).replace("|", "or").split())
+    return " ".join(markdown(next(filter(None, docs), "")).replace("|", "or").split())
 
 
 @cache
@@ -262,17 +261,3 @@ def _attribute_docs(cls: type) -> dict[str, str]:
         for attribute, following in pairwise(body)
         if isinstance(attribute, ast.AnnAssign) and isinstance(following, ast.Expr)
     }
-
-
-def _markdown(doc: str) -> str:
-    """Return a docstring as Markdown, with one line for each paragraph."""
-    paragraphs = (" ".join(each.split()) for each in inspect.cleandoc(doc).split("\n\n"))
-    return "\n\n".join(re.sub(r"``(.+?)``|((?:(?!``)\S)+)", _span, each) for each in paragraphs)
-
-
-def _span(match: re.Match[str]) -> str:
-    return f"`{match[1]}`" if match[1] else escape(match[2])
-
-
-def _anchor(title: str) -> str:
-    return re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-")

@@ -19,6 +19,7 @@ os.environ["LICHEN_LANGUAGE"] = "en"
 
 from api_page import api_page
 from markup import code_block, escape, table
+from sdk_page import sdk_page
 
 from lichen.cli.exits import Exit
 from lichen.cli.group import build_group
@@ -106,6 +107,7 @@ def _options_table(options: Iterable[tuple[str, str]]) -> str:
 PAGES: dict[str, Callable[[], Iterable[str]]] = {
     "reference/api.md": api_page,
     "reference/commands.md": commands_page,
+    "reference/sdk.md": sdk_page,
 }
 """Each generated page, and the function that yields its Markdown blocks."""
 

@@ -2,7 +2,9 @@
 
 # ruff: noqa: INP001 (part of a script)
 
+import inspect
 import re
+import textwrap
 from collections.abc import Iterable
 
 _MARKUP = re.compile(r"[\\`*|]|\b_|_\b|\](?=[(\[])|^#")
@@ -27,3 +29,23 @@ def code_block(lines: Iterable[str], language: str) -> str:
     """Return a fenced code block, or an empty string if there are no lines."""
     text = "\n".join(lines)
     return f"```{language}\n{text}\n```" if text else ""
+
+
+def markdown(doc: str) -> str:
+    """Return a docstring as Markdown, with one line for each paragraph. Indented ones are code."""
+    return "\n\n".join(map(_paragraph, inspect.cleandoc(doc).split("\n\n")))
+
+
+def _paragraph(text: str) -> str:
+    if text.startswith("    "):
+        return code_block(textwrap.dedent(text).splitlines(), "python")
+    return re.sub(r"``(.+?)``|((?:(?!``)\S)+)", _span, " ".join(text.split()))
+
+
+def _span(match: re.Match[str]) -> str:
+    return f"`{match[1]}`" if match[1] else escape(match[2])
+
+
+def anchor(title: str) -> str:
+    """Return the anchor of a heading."""
+    return re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-")

@@ -1,6 +1,5 @@
-"""The example of ``docs/apps.md``, built and installed into a folder of its own."""
+"""The app in ``example``, built and installed into a folder of its own."""
 
-import re
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -9,31 +8,23 @@ from pathlib import Path
 
 import pytest
 
-import lichen
 from lichen.words import words
 
-DOCUMENT = Path(lichen.__file__).parents[2] / "docs" / "apps.md"
-FILES = re.compile(r"^### `([^`]+)`\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+EXAMPLE = Path(__file__).with_name("example")
 
 
 def install(source: Path, place: Path) -> None:
     """Build and install a package, without a network."""
-    alone = ("--no-index", "--no-deps", "--no-build-isolation", "--no-compile", "--quiet")
-    command = [sys.executable, "-m", "pip", "install", *alone, "--target", str(place), str(source)]
+    flags = ("--no-index", "--no-deps", "--no-build-isolation", "--no-compile", "--quiet")
+    command = [sys.executable, "-m", "pip", "install", *flags, "--target", str(place), str(source)]
     subprocess.run([*command, "--disable-pip-version-check"], check=True, timeout=120)
 
 
 @pytest.fixture(scope="session")
 def example_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a folder in which the example is installed; other processes find it by PYTHONPATH."""
-    source, place = tmp_path_factory.mktemp("lichen-seeds"), tmp_path_factory.mktemp("installed")
-    text = DOCUMENT.read_text("utf-8")
-    files = FILES.findall(text)
-    assert len(files) == text.count("\n### `")
-    for name, text in files:
-        (source / name).parent.mkdir(parents=True, exist_ok=True)
-        (source / name).write_text(text, "utf-8")
-    install(source, place)
+    place = tmp_path_factory.mktemp("installed")
+    install(EXAMPLE, place)
     return place
 
 

@@ -14,6 +14,7 @@ from lichen.node.peer import Peer as Peer
 from lichen.node.peer import Status as Status
 from lichen.node.net.blobs import PeerBlobs as PeerBlobs
 from lichen.node.replication import Replication as Replication
+from lichen.node.storage import Storage as Storage
 from lichen.store.drafts import Drafts as Drafts
 
 # Messages and ids
@@ -21,6 +22,7 @@ from lichen.feed.canonical import JsonValue as JsonValue
 from lichen.feed.message import BlobId as BlobId
 from lichen.feed.message import FeedId as FeedId
 from lichen.feed.message import MsgId as MsgId
+from lichen.feed.refs import RefError as RefError
 from lichen.feed.refs import is_blob_id as is_blob_id
 from lichen.feed.refs import is_feed_id as is_feed_id
 from lichen.feed.refs import is_msg_id as is_msg_id
@@ -29,6 +31,7 @@ from lichen.store.log import Log as Log
 from lichen.store.log import Stored as Stored
 
 # Views
+from apsw import Connection as Connection
 from lichen.people.network import as_list as as_list
 from lichen.people.network import as_marks as as_marks
 from lichen.people.rules import believable_ms as believable_ms

@@ -4,6 +4,7 @@
 # Declaring commands
 from lichen.cli.app import Commands as Commands
 from lichen.cli.app import Content as Content
+from lichen.cli.app import LineRenderer as LineRenderer
 from lichen.cli.app import NameLookup as NameLookup
 from lichen.cli.command import DATA_EXITS as DATA_EXITS
 from lichen.cli.command import command as command
@@ -12,6 +13,7 @@ from lichen.cli.command import usage_error as usage_error
 from lichen.cli.exits import Exit as Exit
 from lichen.cli.words import WORDS as WORDS
 from lichen.cli.words import _ as _
+from lichen.cli.words import ngettext as ngettext
 
 # Running a command
 from lichen.api.client import Client as Client

@@ -29,6 +29,7 @@ from lichen.sdk.entries import find_entry as find_entry
 from lichen.sdk.entries import read_entry as read_entry
 
 # Forms
+from lichen.node.attachments.files import FormText as FormText
 from lichen.node.attachments.files import attach_files as attach_files
 from lichen.sdk.mentions import choices_in as choices_in
 from lichen.sdk.text_form import FormState as FormState

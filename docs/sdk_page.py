@@ -1,0 +1,299 @@
+"""Generates the reference of the SDK from its stub files and the source of their names.
+
+Run as a script, it prints the list of public names that ``tests/sdk/public.txt`` holds.
+"""
+
+# ruff: noqa: INP001, T201 (part of a script)
+
+import ast
+import copy
+import inspect
+import re
+from collections.abc import Iterator
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+from typing import NamedTuple
+
+from markup import anchor, code_block, markdown, table
+
+INTRO = """\
+These are the names that an app imports. [Your first app](../tutorials/first-app.md) shows them at
+work, and [Writing apps](../guides/apps.md) covers templates, translations and other tasks.
+
+## What is public
+
+Later versions keep these names, with their members and parameters:
+
+- what this page lists for `lichen.sdk`, `lichen.sdk.web`, `lichen.sdk.cli` and
+  `lichen.sdk.testing`;
+- the [library](library.md): `lichen.library`, `lichen.connect` and `lichen.Peer`;
+- what the manual of the last release documented, at its old paths.
+
+Everything else may change in any version, including the modules that define the names below. A
+class without a constructor on this page is created by Lichen. Where `store` is a parameter, pass
+the `Peer`.
+
+These released names still work, but new code should use the present ones:
+"""
+
+MODULES = ("lichen.sdk", "lichen.sdk.web", "lichen.sdk.cli", "lichen.sdk.testing")
+
+RELEASED = {
+    "Place": "NavItem",
+    "circle_of": "network_of",
+    "answer(alone=)": "answer(lock=)",
+    "Peer.alone": "Peer.lock",
+    "Peer.standing": "Peer.status",
+    "Peer.desk": "Peer.drafts, Peer.read_to, Peer.mark_read",
+    "Peer.further": "Peer.replication",
+    "Further.keep_feeds": "Replication.fetch_feeds",
+    "Further.seek_blobs": "Replication.fetch_blobs",
+    "Peer.folded_all(patience_s=)": "Peer.folded_all(timeout_s=)",
+    "Stored.feed": "Stored.author",
+    "FoldRow.feed": "FoldRow.author",
+    "ApiError.told": "ApiError.translate",
+    "Words.tell": "Words.translate",
+    "Output.words": "Output.info",
+    "Since.holds": "Since.includes",
+}
+"""Released aliases and their present names. The reference has them only in a table."""
+
+INTERNAL = {
+    "AmbiguousNamesError": "details open_names",
+    "ApiError": "details words",
+    "App": "is_private",
+    "BaseRequest": "parse to_args",
+    "FactsView": "schema title",
+    "Groups": "memberships seal",
+    "Log": "audited close cuts damage earlier_ms file_bytes is_audited is_checked run_texts"
+    " unaudited unaudited_count unaudited_feeds",
+    "Output": "end_quiet",
+    "Page": "retry_invite",
+    "Peer": "introductions_version key_guard known_facts own",
+    "PeerBlobs": "close earlier is_opened mark on_received perform report set_mark set_opened",
+    "Session": "configured given maintenance_client reconfigure save_to_config settings_in",
+    "Views": "set_aside",
+    "Words": "add for_pages",
+}
+"""Members that only Lichen itself uses."""
+
+CONSTRUCTED = frozenset(
+    {"ApiError", "App", "Commands", "Download", "FactsView", "Kind", "LogPage", "Moved", "Names"}
+    | {"NavItem", "Page", "Sent", "Shown", "TextForm", "Tie", "Watch"}
+)
+"""The classes whose constructors apps call."""
+
+DESCRIPTIONS = {
+    "Connection": "The SQLite connection that a fold writes to: ``apsw.Connection``.",
+    "log": 'The peer\'s log, with a method for each level: ``log.warning("event", count=2)``.',
+    "Answer": "What the function of a page returns.",
+    "BLOCKS": "The result of ``Peer.relation`` for a feed that the owner blocks.",
+    "FOLLOWS": "The result of ``Peer.relation`` for a feed that the owner follows.",
+    "attach_option": "Adds ``--attach`` to a command, as ``files`` for ``attach_files``.",
+    "describe_option": "Adds ``--describe`` to a command, which receives ``descriptions``.",
+    "dry_run_option": "Adds ``--dry-run`` to a command, which receives ``is_dry_run``.",
+    "encoding_option": "Adds ``--encoding`` to a command, as ``encoding`` for ``read_stdin``.",
+}
+"""Texts for the names that have no docstring in Lichen's source."""
+
+Function = ast.FunctionDef | ast.AsyncFunctionDef
+
+
+class Definition(NamedTuple):
+    """A public name or member. ``outline`` is its signature without types."""
+
+    name: str
+    signature: str
+    outline: str
+    doc: str
+    members: tuple["Definition", ...] = ()
+
+
+def sdk_page() -> Iterator[str]:
+    """Yield the blocks of the SDK reference."""
+    yield "# SDK"
+    yield "<!-- fmt:off -->"  # otherwise ruff rewrites the signatures
+    yield INTRO
+    rows = ((f"`{old}`", f"`{new.replace(', ', '`, `')}`") for old, new in RELEASED.items())
+    yield table(("released", "present"), rows)
+    for module in MODULES:
+        sections = _sections(module)
+        yield f"## {module}"
+        yield markdown(import_module(module).__doc__ or "")
+        if len(sections) > 1:
+            yield " · ".join(f"[{title}](#{anchor(title)})" for title in sections)
+        for title, names in sections.items():
+            yield f"### {title}"
+            for name in names:
+                found = _define(module, name)
+                yield f"#### `{name}`"
+                yield code_block([found.signature], "python")
+                yield markdown(found.doc)
+                yield "\n".join(map(_list_item, found.members))
+
+
+def public_names() -> Iterator[str]:
+    """Yield a line for each public name, followed by an indented one for each of its members."""
+    for module in (*MODULES, "lichen.library"):
+        for name in sorted(import_module(module).__all__):
+            found = _define(module, name)
+            yield f"{module}.{found.outline}"
+            yield from sorted(f"    {member.outline}" for member in found.members)
+
+
+def _list_item(member: Definition) -> str:
+    doc = " ".join(markdown(member.doc).split())
+    return f"- `{member.signature}`" + (f"<br>{doc}" if doc else "")
+
+
+def _sections(module: str) -> dict[str, list[str]]:
+    """Return the names of a module by the headings in its stub."""
+    stub = Path(f"{import_module(module).__file__}i")
+    if not stub.exists():
+        return {"Peers for tests": import_module(module).__all__}
+    sections: dict[str, list[str]] = {}
+    for line in stub.read_text("utf-8").splitlines():
+        if line.startswith("# "):
+            title = line.removeprefix("# ")
+        elif line.startswith("from "):
+            sections.setdefault(title, []).append(line.split()[3])
+    return sections
+
+
+def _define(module: str, name: str) -> Definition:
+    node, doc = _find(module, name)
+    doc = doc or DESCRIPTIONS.get(name, "")
+    if isinstance(node, ast.ImportFrom):
+        return Definition(name, ast.unparse(node).partition(" as ")[0], name, doc)
+    if isinstance(node, ast.ClassDef):
+        return _class(getattr(import_module(module), name), node, doc)
+    return _function(node, doc) if isinstance(node, Function) else _variable(name, node, doc)
+
+
+def _find(module: str, name: str) -> tuple[ast.stmt, str]:
+    """Return the statement that defines a name, following imports, and its docstring."""
+    node, doc = _module_names(module)[name]
+    if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("lichen"):
+        (original,) = (each.name for each in node.names if (each.asname or each.name) == name)
+        return _find(node.module or "", original)
+    return node, doc
+
+
+@cache
+def _module_names(module: str) -> dict[str, tuple[ast.stmt, str]]:
+    file = Path(import_module(module).__file__ or "")
+    source = stub if (stub := file.with_suffix(".pyi")).exists() else file
+    return _names_in(ast.parse(source.read_text("utf-8")).body)
+
+
+def _names_in(body: list[ast.stmt]) -> dict[str, tuple[ast.stmt, str]]:
+    """Return the statement and the docstring of each name that a block defines."""
+    found: dict[str, tuple[ast.stmt, str]] = {}
+    for node, following in zip(body, [*body[1:], None], strict=False):
+        match node:
+            case ast.If():
+                found |= _names_in(node.body) | _names_in(node.orelse)
+            case ast.ImportFrom():
+                found |= {each.asname or each.name: (node, "") for each in node.names}
+            case ast.ClassDef() | ast.FunctionDef() | ast.AsyncFunctionDef():
+                if not any(ast.unparse(each).endswith(".setter") for each in node.decorator_list):
+                    found[node.name] = node, ast.get_docstring(node) or ""
+            case ast.Assign(targets=[target]) | ast.AnnAssign(target=target):
+                text = getattr(following, "value", None) if type(following) is ast.Expr else None
+                found[ast.unparse(target)] = node, getattr(text, "value", "")
+    return found
+
+
+def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
+    members: dict[str, Definition] = {}
+    parameters = ast.arguments([], [], None, [], [], None, [])
+    for base in reversed(cls.__mro__):
+        if not base.__module__.startswith("lichen."):
+            continue
+        owner = base.__name__
+        names = _names_in(_find(base.__module__, owner)[0].body)
+        if "__init__" in names:
+            parameters = names["__init__"][0].args
+            for name, (each, text) in _names_in(names["__init__"][0].body).items():
+                if name.startswith("self."):
+                    attribute = name.removeprefix("self.")
+                    given = {arg.arg: arg.annotation for arg in parameters.args}
+                    annotation = getattr(each, "annotation", given.get(attribute))
+                    names.setdefault(attribute, (ast.AnnAssign(None, annotation, None), text))
+        for name, (each, text) in names.items():
+            is_hidden = f"{owner}.{name}" in RELEASED or name in INTERNAL.get(owner, "").split()
+            if name.startswith("_") or not name.isidentifier() or is_hidden:
+                continue
+            is_method = isinstance(each, Function)
+            members[name] = (
+                _function(each, text, owner) if is_method else _variable(name, each, text)
+            )
+    signature = outline = node.name
+    if node.name in CONSTRUCTED:
+        if parameters.args:
+            typed, plain = _parameters(parameters, node.name, is_method=True)
+        else:
+            fields = inspect.signature(cls).parameters.values()
+            typed = plain = ", ".join(
+                each.name + ("" if each.default is each.empty else "=...")
+                for each in fields
+                if each.name in members
+            )
+        signature, outline = f"{node.name}({typed})", f"{node.name}({plain})"
+    return Definition(node.name, f"class {signature}", outline, doc, tuple(members.values()))
+
+
+def _function(node: Function, doc: str, owner: str = "") -> Definition:
+    returned = _annotation(node.returns)
+    decorators = {ast.unparse(each).rpartition(".")[2] for each in node.decorator_list}
+    if decorators & {"property", "cached_property"}:
+        return Definition(node.name, f"{node.name}: {returned}", node.name, doc)
+    path = f"{owner}.{node.name}".lstrip(".")
+    typed, plain = _parameters(node.args, path, bool(owner) and "staticmethod" not in decorators)
+    prefix = "async " if isinstance(node, ast.AsyncFunctionDef) else ""
+    if decorators & {"contextmanager", "asynccontextmanager"}:
+        manager = "AsyncContextManager" if prefix else "ContextManager"
+        prefix, returned = "", f"{manager}[{returned.partition('[')[2]}"
+    signature = f"{prefix}{'' if owner else 'def '}{node.name}({typed}) -> {returned}"
+    return Definition(node.name, signature, f"{node.name}({plain})", doc)
+
+
+def _parameters(arguments: ast.arguments, path: str, is_method: bool) -> tuple[str, str]:
+    """Return the parameters of a function with types and defaults, and without them."""
+    shown = copy.deepcopy(arguments)
+    if is_method:
+        del (shown.posonlyargs or shown.args)[0]
+    for number, each in reversed(list(enumerate(shown.kwonlyargs))):
+        if f"{path}({each.arg}=)" in RELEASED:
+            del shown.kwonlyargs[number], shown.kw_defaults[number]
+    parameters = [each for each in ast.walk(shown) if isinstance(each, ast.arg)]
+    for each in parameters:
+        each.annotation = each.annotation and ast.Name(_annotation(each.annotation))
+    typed = re.sub(r"(: [^=]+?)=", r"\1 = ", ast.unparse(shown))
+    for each in parameters:
+        each.annotation = None
+    shown.defaults = [ast.Constant(...) for _default in shown.defaults]
+    shown.kw_defaults = [default and ast.Constant(...) for default in shown.kw_defaults]
+    return typed, ast.unparse(shown)
+
+
+def _variable(name: str, node: ast.stmt, doc: str) -> Definition:
+    """Describe a field or constant. Its value is shown unless a call computes it."""
+    signature = name
+    if (annotation := _annotation(getattr(node, "annotation", None))) not in {"", "Final"}:
+        signature += f": {annotation}"
+    if node.value and not any(isinstance(each, ast.Call) for each in ast.walk(node.value)):
+        signature += f" = {ast.unparse(node.value)}"
+    return Definition(name, signature, name, doc)
+
+
+def _annotation(node: ast.expr | None) -> str:
+    if node is None:
+        return ""
+    text = node.value if isinstance(node, ast.Constant) and node.value else ast.unparse(node)
+    return text if "Literal" in text else text.replace("'", "")
+
+
+if __name__ == "__main__":
+    print("\n".join(public_names()))
