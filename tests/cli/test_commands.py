@@ -13,6 +13,7 @@ from lichen.cli.commands.identity import OVERRIDE_WORDS
 from lichen.cli.exits import Exit
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.sdk import Published, to_json
 
 ANNA, BERT = feed_id_from_bytes(b"\1" * 32), feed_id_from_bytes(b"\2" * 32)
 FIRST, SECOND = msg_id_from_bytes(b"\3" * 32), msg_id_from_bytes(b"\4" * 32)
@@ -37,7 +38,7 @@ def test_flags_may_stand_before_the_command(lichen: Lichen, client: Any) -> None
 
 
 def test_post_prints_the_id_and_words_apart(lichen: Lichen, client: Any) -> None:
-    client.answers["social.post"] = {"message": item()}
+    client.answers["social.post"] = to_json(Published(message=item()))
     ended = lichen("post", "hello", "--channel", "garden")
     assert ended.out == FIRST + "\n"
     assert "message 7" in ended.err
@@ -45,7 +46,7 @@ def test_post_prints_the_id_and_words_apart(lichen: Lichen, client: Any) -> None
 
 
 def test_post_reads_standard_input(lichen: Lichen, client: Any) -> None:
-    client.answers["social.post"] = {"message": item()}
+    client.answers["social.post"] = to_json(Published(message=item()))
     lichen("post", "-", "--root", FIRST, stdin="grüße\n".encode())
     assert client.asked("social.post") == [({"text": "grüße", "root": FIRST},)]
 
@@ -56,7 +57,7 @@ def test_empty_post_is_wrong_usage(lichen: Lichen, client: Any) -> None:
 
 
 def test_dry_run_shows_the_exact_content(lichen: Lichen, client: Any) -> None:
-    client.answers["social.post"] = {"content": {"type": "post", "text": "hello"}}
+    client.answers["social.post"] = to_json(Published(content={"type": "post", "text": "hello"}))
     ended = lichen("post", "hello", "--dry-run")
     assert ended.out == '{"type":"post","text":"hello"}\n'
     assert "30 bytes" in ended.err
@@ -97,7 +98,7 @@ def test_publish_of_too_much_reaches_a_limit(lichen: Lichen, client: Any) -> Non
 def test_relations_name_a_feed_and_may_be_so_already(
     verb: str, lichen: Lichen, client: Any
 ) -> None:
-    client.answers[f"social.{verb}"] = {"already": True}
+    client.answers[f"social.{verb}"] = to_json(Published(already=True))
     ended = lichen(verb, ANNA)
     assert ended.code == Exit.DONE
     assert "Nothing to change" in ended.out
@@ -105,7 +106,7 @@ def test_relations_name_a_feed_and_may_be_so_already(
 
 
 def test_name(lichen: Lichen, client: Any) -> None:
-    client.answers["social.setName"] = {"message": item()}
+    client.answers["social.setName"] = to_json(Published(message=item()))
     lichen("name", ANNA, "anna")
     assert client.asked("social.setName") == [({"id": ANNA, "name": "anna"},)]
 

@@ -6,11 +6,13 @@ from typing import Any
 
 import pytest
 
+from lichen.apps.social.api import Named
 from lichen.apps.social.names import NAMES_ASKED_MAX
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.feed.uris import to_uri
+from lichen.sdk import Published, to_json
 
 ANNA, BERT = feed_id_from_bytes(b"\1" * 32), feed_id_from_bytes(b"\2" * 32)
 MESSAGE = msg_id_from_bytes(b"\3" * 32)
@@ -20,7 +22,7 @@ Lichen = Callable[..., Any]
 @pytest.fixture
 def followed(lichen: Lichen, client: Any) -> Callable[[str], Any]:
     """Return what ``lichen follow`` follows when somebody types this."""
-    client.answers["social.follow"] = {"already": True}
+    client.answers["social.follow"] = to_json(Published(already=True))
 
     def followed(typed: str) -> Any:
         ended = lichen("follow", typed, "--json")
@@ -73,7 +75,7 @@ def test_an_address_names_its_peer_and_an_invite_does_not(
 
 @pytest.mark.parametrize("typed", ["@anna", "anna"])
 def test_name(typed: str, followed: Callable[[str], Any], client: Any) -> None:
-    client.answers["social.byName"] = [{"id": ANNA, "name": "Anna"}]
+    client.answers["social.byName"] = to_json([Named(ANNA, "Anna")])
     assert followed(typed) == ANNA
     assert client.asked("social.byName") == [("anna",)]
 
@@ -100,7 +102,7 @@ def test_nothing_found(followed: Callable[[str], Any]) -> None:
 
 
 def test_two_of_one_name_are_listed(followed: Callable[[str], Any], client: Any) -> None:
-    client.answers["social.byName"] = [{"id": ANNA, "name": "a"}, {"id": BERT, "name": "a"}]
+    client.answers["social.byName"] = to_json([Named(ANNA, "a"), Named(BERT, "a")])
     ended = followed("@a")
     assert ended.code == Exit.USAGE
     assert ended.fault["candidates"] == [ANNA, BERT]
@@ -110,7 +112,7 @@ def test_two_of_one_name_are_listed(followed: Callable[[str], Any], client: Any)
 def test_nobody_takes_over_an_id_by_being_named_like_it(
     followed: Callable[[str], Any], client: Any
 ) -> None:
-    client.answers["social.byName"] = [{"id": BERT, "name": ANNA[1:7]}]
+    client.answers["social.byName"] = to_json([Named(BERT, ANNA[1:7])])
     client.answers["lichen.resolve"] = [ANNA]
     ended = followed(ANNA[:7])
     assert ended.code == Exit.USAGE

@@ -7,6 +7,7 @@ import pytest
 
 from lichen.cli import mentions
 from lichen.cli.exits import Exit
+from lichen.sdk import Published, to_json
 
 Lichen = Callable[..., Any]
 ANNA, OTHER = (f"@{letter * 42}E=.ed25519" for letter in "AB")
@@ -17,14 +18,14 @@ def person(feed: str, known: str, *by: str) -> dict[str, Any]:
     return {"id": feed, "name": "Anna", "image": None, "known": known, "by": list(by)}
 
 
-def answer(options: dict[str, Any]) -> dict[str, Any]:
+def answer(options: dict[str, Any]) -> Any:
     """Answer as the peer does when two people are called Anna."""
     if not options.get("dryRun"):
-        return {"message": {"key": "%x", "value": {"sequence": 1}}}
+        return to_json(Published({"key": "%x", "value": {"sequence": 1}}))
     is_open = "people" not in options
     fits = [person(ANNA, "followed"), person(OTHER, "nearby", ANNA)]
-    named = {"name": "Anna", "id": None, "isOpen": is_open, "candidates": fits}
-    return {"content": CONTENT, "people": [named], "unknown": ["Zoe"]}
+    named: Any = {"name": "Anna", "id": None, "isOpen": is_open, "candidates": fits}
+    return to_json(Published(content={**CONTENT}, people=[named], unknown=["Zoe"]))
 
 
 @pytest.fixture(autouse=True)

@@ -2,10 +2,11 @@
 
 from typing import Any
 
-from lichen.apps.social.api import Named, Published, SubjectNames, UsedName
+from lichen.apps.social.api import Named, SubjectNames, UsedName
 from lichen.cli.exits import Exit
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes
 from lichen.node.values import to_json
+from lichen.sdk import Published
 
 ANNA, BLOB = feed_id_from_bytes(bytes(32)), blob_id_from_bytes(bytes(32))
 

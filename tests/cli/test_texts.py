@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.cli.exits import Exit
+from lichen.sdk import Published, to_json
 
 Lichen = Callable[..., Any]
 LETTER = "Grüße aus dem Wald\n\n“Zweite” Zeile"
@@ -13,7 +14,7 @@ LETTER = "Grüße aus dem Wald\n\n“Zweite” Zeile"
 
 @pytest.fixture(autouse=True)
 def answers(client: Any) -> None:
-    client.answers["social.post"] = {"already": True}
+    client.answers["social.post"] = to_json(Published(already=True))
     client.answers["lichen.publishMany"] = []
 
 

@@ -1,4 +1,4 @@
-"""Resolve ``@Name`` mentions in a text before it is published.
+"""Publish the text of a command, with its attachments and ``@Name`` mentions.
 
 If a name is ambiguous, the user is asked on a terminal. Without one, nothing is published, and the
 error lists the possible ``--mention`` options.
@@ -7,13 +7,18 @@ error lists the possible ``--mention`` options.
 import shlex
 import sys
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import click
+from msgspec.structs import replace
 
 from lichen.cli.command import usage_error
 from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.output import AmbiguousId, Output
+from lichen.cli.publishing import attach_files, check_files, read_stdin
+from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import _
@@ -21,6 +26,9 @@ from lichen.feed.canonical import JsonValue
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
+    from lichen.sdk.requests import Request
+
+Result = TypeVar("Result")
 
 _KNOWN = {
     "named": _("you gave them this name"),
@@ -39,58 +47,73 @@ mention_option = click.option(
 """Adds ``--mention`` to a command, which receives ``mentions`` for ``parse_mentions``."""
 
 
-class PostMethod(NamedTuple):
-    """An API method that publishes a text with mentions.
+class TypedText(NamedTuple):
+    """The text of a command that publishes, and the values of its options."""
 
-    ``choices`` is the request member that maps names to ids. ``named`` is the member in which a dry
-    run lists the names that it found.
-    """
+    text: str
+    is_piped: bool
+    is_dry_run: bool
+    mentions: Sequence[str]
+    files: Sequence[Path] = ()
+    descriptions: Sequence[str] = ()
 
-    method: str = "social.post"
-    choices: str = "people"
-    named: str = "people"
+    def offer_retry(self, session: Session, *words: str) -> AbstractContextManager[None]:
+        """Return ``offer_retry`` for a command that starts with ``words`` and ends with this."""
+        text = self.text
+        return offer_retry(
+            session,
+            *words,
+            *(word for each in self.mentions for word in ("--mention", each)),
+            *(word for each in self.files for word in ("--attach", str(each))),
+            *(word for each in self.descriptions for word in ("--describe", each)),
+            *(["-"] if self.is_piped else ["--", text] if text.startswith("-") else [text]),
+            piped=text if self.is_piped else None,
+            is_dry_run=self.is_dry_run,
+        )
 
 
-PUBLIC_POST = PostMethod()
-PRIVATE_POST = PostMethod("private.write", "mentions", "named")
-"""The ``PostMethod`` for a private message."""
-GROUP_POST = PostMethod("groups.write", "mentions", "named")
+def read_text(text: str, encoding: str | None, **options: Any) -> TypedText:
+    """Return a post's text, from standard input for ``-``, with its options. Raises ApiError."""
+    typed = TypedText(read_stdin(encoding).strip() if text == "-" else text, text == "-", **options)
+    if not typed.text.strip() and not typed.files:
+        raise usage_error(_("There is no text to publish."))
+    check_files(typed.files, typed.descriptions)
+    return typed
 
 
-async def publish_with_mentions(
-    session: Session,
-    client: "Client",
-    request: dict[str, JsonValue],
-    *,
-    is_piped: bool,
-    way: PostMethod = PUBLIC_POST,
-) -> JsonValue:
-    """Call a method that publishes ``request["text"]``, and return its result.
+async def publish_text(
+    session: Session, client: "Client", request: "Request[Result]", typed: TypedText
+) -> Result:
+    """Send a request with a text, its attachments and its mentions filled in.
 
     Asks the user who is meant by each ambiguous ``@Name``. Raises AmbiguousId if it cannot ask:
-    without a terminal, with ``--json``, or if the text ``is_piped``.
+    without a terminal, with ``--json``, or if the text was piped.
     """
-    if "@" not in str(request["text"]) or request.get("asWritten"):
-        return await client.call(way.method, request)
-    look = await client.call(way.method, {**request, "dryRun": True})
-    asked = [each for each in list_member(look, way.named) if member(each, "isOpen")]
-    if asked:
+    out, is_private = session.out, request.IS_PRIVATE
+    # In a private request and its result, "people" are the readers.
+    choices, named = ("mentions", "named") if is_private else ("people", "people")
+    chosen = await parse_mentions(client, typed.mentions)
+    attached = typed.text, typed.files, typed.descriptions
+    text = await attach_files(
+        out, client, *attached, is_private=is_private, is_dry_run=typed.is_dry_run
+    )
+    request = replace(request, **{"text": text, "dry_run": typed.is_dry_run, choices: chosen})
+    if "@" not in text or getattr(request, "as_written", False):
+        return await request.call(client)
+    look = await client.call(request.METHOD, *replace(request, dry_run=True).to_args())
+    if asked := [each for each in list_member(look, named) if member(each, "isOpen")]:
         names = Names(client)
         fitting = [one for each in asked for one in list_member(each, "candidates")]
         await names.learn(ref for one in fitting for ref in _ids(one))
-        if session.out.is_json or is_piped or not _has_terminal(session.out):
-            if session.out.is_json:
-                session.out.line_of_json(look)
+        if out.is_json:
+            out.line_of_json(look)
+        if out.is_json or typed.is_piped or not _has_terminal(out):
             raise _ambiguous_mentions(asked, names)
-        given = member(request, way.choices)
-        chosen = {text_member(each, "name"): _ask(each, names) for each in asked}
-        choices = {**(given if isinstance(given, dict) else {}), **chosen}
-        request = {**request, way.choices: choices}
-    answer = await client.call(way.method, request)
-    unknown = [f"@{safe_line(str(name), 40)}" for name in list_member(look, "unknown")]
-    if unknown:
+        chosen |= {text_member(each, "name"): _ask(each, names) for each in asked}
+    answer = await replace(request, **{choices: chosen}).call(client)
+    if unknown := [f"@{safe_line(str(name), 40)}" for name in list_member(look, "unknown")]:
         words = _("You know nobody called {names}: this stays plain text.")
-        session.out.info(words.format(names=", ".join(unknown)))
+        out.info(words.format(names=", ".join(unknown)))
     return answer
 
 

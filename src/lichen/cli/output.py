@@ -18,7 +18,7 @@ from collections import deque
 from collections.abc import Sequence
 
 import click
-from msgspec import Struct, json
+from msgspec import Struct
 
 from lichen.cli.exits import Exit
 from lichen.cli.terminal import escape_controls, safe_block, safe_line, text_width
@@ -190,7 +190,9 @@ class Output:
 def json_line(value: JsonValue | Struct) -> bytes:
     """Encode a value as one line of JSON, as JavaScript would, with all controls escaped."""
     if isinstance(value, Struct):
-        return json_line(json.decode(json.encode(value, enc_hook=str)))
+        from lichen.node.values import to_json  # noqa: PLC0415 (not needed for --help)
+
+        value = to_json(value)
     return (escape_controls(encode_compact(value)) + "\n").encode("utf-8", "replace")
 
 

@@ -1,8 +1,11 @@
-"""Options, standard input and output shared by the commands that publish."""
+"""Options, standard input, attachments and output of the commands that publish."""
 
+import os
 import sys
 from collections.abc import Sequence
+from itertools import zip_longest
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 import msgspec
@@ -16,6 +19,9 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
 
 dry_run_option = click.option(
     "--dry-run",
@@ -112,10 +118,8 @@ def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step:
 
     The result has ``message``, or ``already``, or after a dry run only ``content``.
     """
-    if isinstance(answer, msgspec.Struct):
-        report_published(out, msgspec.to_builtins(answer), next_step)
-        return
-    message = member(answer, "message")
+    result: JsonValue = msgspec.to_builtins(answer)
+    message = member(result, "message")
     if message is not None:
         out.value(answer, text_member(message, "key"))
         out.info(
@@ -125,12 +129,12 @@ def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step:
         )
         if next_step:
             out.info(next_step)
-    elif member(answer, "already"):
+    elif member(result, "already"):
         out.value(answer, _("Nothing to change; nothing was published."))
     else:
-        content = encode_compact(member(answer, "content"))
+        content = encode_compact(member(result, "content"))
         out.value(answer, content)
-        if member(answer, "content", "recps"):
+        if member(result, "content", "recps"):
             out.info(_("This would be encrypted. Nothing was published."))
             return
         out.info(
@@ -138,3 +142,61 @@ def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step:
                 count=WORDS.number(len(content.encode("utf-8", "replace")))
             )
         )
+
+
+async def attach_files(
+    out: Output,
+    client: "Client",
+    text: str,
+    files: Sequence[Path],
+    descriptions: Sequence[str],
+    *,
+    is_private: bool,
+    is_dry_run: bool,
+) -> str:
+    """Store files as blobs, and return the text with a link to each. Raises ApiError.
+
+    ``descriptions`` belong to the files in order. ``is_private`` encrypts the blobs. If a file
+    reveals where it was recorded, the user is warned and, on a terminal, asked to confirm.
+    """
+    from lichen.node.attachments.files import with_links  # noqa: PLC0415 (slow, rarely needed)
+
+    attached = []
+    for file, description in zip_longest(files, descriptions):
+        asked = {"path": str(file.absolute()), "private": is_private, "description": description}
+        attached.append(await client.call("blobs.attach", asked))
+        _warn_about(out, file, attached[-1])
+    has_location = any(member(each, "hasLocation") for each in attached)
+    if has_location and not is_dry_run and _is_declined(out):
+        raise ApiError(
+            Exit.REFUSED.slug,
+            _("You chose not to publish the location."),
+            _("Export the file without its location, and attach that."),
+        )
+    return with_links(text, [text_member(each, "markdown") for each in attached])
+
+
+def _warn_about(out: Output, file: Path, attached: JsonValue) -> None:
+    """Warn if an attached file has a location or was converted to PDF."""
+    name = text_member(attached, "name")
+    if member(attached, "hasLocation"):
+        words = _(
+            "{name} says where it was recorded. Whoever gets the file can read that location."
+        )
+        out.alert(words.format(name=name))
+    elif name.endswith(".pdf") and not file.name.endswith(".pdf"):
+        words = _("This scan has several pages. All of them are attached, as {name}.")
+        out.alert(words.format(name=name))
+
+
+def _is_declined(out: Output) -> bool:
+    """Return whether the user declines. Asks on the terminal even if input was piped."""
+    if out.is_json or not out.is_error_tty:
+        return False
+    yes = _("yes").casefold()
+    try:
+        with Path(os.ctermid()).open(encoding="utf-8", errors="replace") as terminal:
+            click.echo(_("Publish it with the location? [y/N]") + " ", nl=False, err=True)
+            return terminal.readline().strip().casefold() not in {"y", "yes", yes[0], yes}
+    except OSError:
+        return False

@@ -3,7 +3,7 @@
 import datetime as dt
 from collections.abc import Sequence
 from functools import cache
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 from lichen.cli.app import LineRenderer, NameLookup
 from lichen.cli.ids import Names
@@ -18,9 +18,12 @@ from lichen.node.logs import log
 from lichen.people.rules import believable_ms
 from lichen.text.markdown import blocks_of
 
+if TYPE_CHECKING:
+    from lichen.sdk.private_requests import DecryptedPost
+
 INDENT = "    "
 """The indentation of a message's body below its header."""
-FIRST_WORDS_CELLS = 60
+PREVIEW_CELLS = 60
 _MS_MAX = 253_402_300_799_000.0
 
 
@@ -114,14 +117,24 @@ def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> st
     )
 
 
+def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
+    """Return a post of a conversation or group: time, author and short id, then its text."""
+    head = (
+        out.style(local_time(believable_ms(post.timestamp, post.received)), "dim"),
+        out.style(names.name(post.author), "bold"),
+        out.style(short_id(post.key), "dim"),
+    )
+    return "  ".join(head) + "\n" + indented(safe_block(post.text).strip("\n")) + "\n"
+
+
 def indented(text: str) -> str:
     """Indent every line, so that untrusted text cannot pass for a header."""
     return "\n".join(INDENT + line for line in text.split("\n"))
 
 
-def first_words(text: str) -> str:
+def text_preview(text: str) -> str:
     """Return the start of a Markdown text on one line, without markup."""
-    return safe_line(" ".join(blocks_of(text)), FIRST_WORDS_CELLS)
+    return safe_line(" ".join(blocks_of(text)), PREVIEW_CELLS)
 
 
 def summarize_message(item: JsonValue, names: NameLookup) -> str:

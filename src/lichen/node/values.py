@@ -1,9 +1,8 @@
 """JSON values of structs and phrases, and work that outlives its caller."""
 
 import asyncio
-from collections.abc import (
-    Coroutine,
-)
+import json
+from collections.abc import Coroutine
 from typing import TypeVar
 
 import msgspec
@@ -17,7 +16,12 @@ Got = TypeVar("Got")
 
 def to_json(value: object) -> JsonValue:
     """Return a struct, or anything made of structs, as a plain JSON value."""
-    plain: JsonValue = msgspec.json.decode(msgspec.json.encode(value, enc_hook=_plain_text))
+    plain: JsonValue
+    try:
+        plain = msgspec.json.decode(msgspec.json.encode(value, enc_hook=_plain_text))
+    except UnicodeEncodeError:  # a message can have a lone surrogate, which msgspec refuses
+        text = json.dumps(msgspec.to_builtins(value, enc_hook=_plain_text))
+        plain = json.loads(text, parse_constant=lambda _not_finite: None)
     return plain
 
 
@@ -34,13 +38,13 @@ def phrase_json(text: str) -> JsonValue:
 async def finish(work: Coroutine[None, None, Got]) -> Got:
     """Await a coroutine, which runs to completion even if the caller is cancelled."""
     task = asyncio.get_running_loop().create_task(work)
-    task.add_done_callback(_take_note)
+    task.add_done_callback(_retrieve_exception)
     return await asyncio.shield(task)
 
 
-def _take_note(task: asyncio.Task[Got]) -> None:
+def _retrieve_exception(task: asyncio.Task[Got]) -> None:
     if not task.cancelled():
-        task.exception()  # mark the exception as retrieved
+        task.exception()
 
 
 def pause_json(pause: PublishPaused | None) -> JsonValue:

@@ -15,6 +15,7 @@ from lichen.node.peer import Status as Status
 from lichen.node.net.blobs import PeerBlobs as PeerBlobs
 from lichen.node.replication import Replication as Replication
 from lichen.store.drafts import Drafts as Drafts
+from lichen.store.errors import StoreError as StoreError
 
 # Messages and ids
 from lichen.feed.canonical import JsonValue as JsonValue
@@ -25,6 +26,7 @@ from lichen.feed.refs import is_blob_id as is_blob_id
 from lichen.feed.refs import is_feed_id as is_feed_id
 from lichen.feed.refs import is_msg_id as is_msg_id
 from lichen.node.hub import content_of as content_of
+from lichen.people.abouts import link_of as link_of
 from lichen.store.log import Log as Log
 from lichen.store.log import Stored as Stored
 
@@ -50,8 +52,12 @@ from lichen.node.app import source as source
 from lichen.node.errors import ApiError as ApiError
 from lichen.node.values import finish as finish
 from lichen.node.values import to_json as to_json
+from lichen.sdk.checks import check_limit as check_limit
+from lichen.sdk.checks import check_message_id as check_message_id
+from lichen.sdk.entries import message_json as message_json
 from lichen.sdk.methods import method_table as method_table
 from lichen.sdk.requests import Json as Json
+from lichen.sdk.requests import Published as Published
 from lichen.sdk.requests import Request as Request
 from lichen.sdk.requests import StreamRequest as StreamRequest
 

@@ -38,7 +38,7 @@ from lichen.cli.since import Since as Since
 from lichen.cli.since import since_option as since_option
 
 # Publishing
-from lichen.cli.attachments import attach_files as attach_files
+from lichen.cli.publishing import attach_files as attach_files
 from lichen.cli.publishing import check_files as check_files
 from lichen.cli.publishing import read_stdin as read_stdin
 from lichen.cli.publishing import report_published as report_published

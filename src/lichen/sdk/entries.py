@@ -4,14 +4,11 @@ Content comes from strangers: members of the wrong type count as absent, and lon
 no page can encode, become U+FFFD.
 """
 
-from typing import Self
-
 import msgspec
 
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import PostContent
-from lichen.feed.refs import is_msg_id, normalize_channel
+from lichen.feed.refs import normalize_channel
 from lichen.feed.threads import (
     Mention,
     ThreadMessage,
@@ -21,16 +18,15 @@ from lichen.feed.threads import (
     parse_place,
 )
 from lichen.node.errors import ApiError
-from lichen.node.net.runs import encode_key_value
+from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.people.rules import believable_ms
+from lichen.sdk.checks import check_message_id
 from lichen.store.log import Stored
 from lichen.store.log.values import Revised
 from lichen.store.views.revisions import RevisionsView
 from lichen.store.views.rows import decode_value
 from lichen.text.excerpts import first_line
-from lichen.text.excerpts import first_line as first_words
-from lichen.text.excerpts import first_words as excerpt_of
 from lichen.words import N_
 
 
@@ -107,7 +103,7 @@ def read_entry(stored: Stored, opened: dict[str, JsonValue] | None = None) -> En
 
 
 def title_of(entry: Entry) -> str:
-    """Return the title of an entry, or else the first words of its text.
+    """Return the title of an entry, or else the first line of its text.
 
     An entry with a content warning is titled by the warning alone.
     """
@@ -115,61 +111,20 @@ def title_of(entry: Entry) -> str:
     if isinstance(warning, str) and warning:
         return first_line(warning)
     title = entry.content.get("title")
-    return first_words(title if isinstance(title, str) and not entry.text else entry.text)
+    return first_line(title if isinstance(title, str) and not entry.text else entry.text)
 
 
 async def find_entry(peer: Peer, key: JsonValue) -> Entry:
     """Return the message with an id, with its edits applied. Raises ApiError if it is missing."""
     await peer.folded(RevisionsView.name)
-    stored = peer.log.get(message_id(key))
+    stored = peer.log.get(check_message_id(key))
     if stored is None:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=str(key)))
     return read_entry(stored)
 
 
-def message_id(given: JsonValue) -> MsgId:
-    """Return a value as a message id. Raises ApiError if it is not one."""
-    if not is_msg_id(given):
-        raise ApiError("usage", N_("{id} is not a message id.", id=repr(given)))
-    return given
-
-
-def published(stored: Stored | None) -> dict[str, JsonValue]:
-    """Return a method's result: ``{message}``, or ``{already: true}`` if nothing was published."""
-    if stored is None:
-        return {"already": True}
-    return {"message": parse_json(encode_key_value(stored))}
-
-
-class PrivatePost(msgspec.Struct, frozen=True):
-    """A decrypted post. ``said`` is its content, and ``claimed_ms`` its author's timestamp."""
-
-    stored: Stored
-    said: PostContent
-    claimed_ms: float
-
-    @classmethod
-    def of(cls, stored: Stored, said: PostContent) -> Self:
-        """Return the post for a stored message and its decrypted content."""
-        claimed_ms = decode_value(stored.data).get("timestamp")
-        return cls(stored, said, claimed_ms if isinstance(claimed_ms, int | float) else 0)
-
-    @property
-    def key(self) -> MsgId:
-        """Return the id of the message."""
-        return self.stored.key
-
-    @property
-    def feed(self) -> FeedId:
-        """Return the author."""
-        return self.stored.feed
-
-    @property
-    def shown_ms(self) -> float:
-        """Return the time to show: the claimed one, as far as it is plausible."""
-        return believable_ms(self.claimed_ms, self.stored.received_ms)
-
-    @property
-    def words(self) -> str:
-        """Return a one-line summary: the content warning, or else the first words."""
-        return excerpt_of(self.said.warning or self.said.text)
+def message_json(peer: Peer, stored: Stored) -> dict[str, JsonValue]:
+    """Return a stored message as ``{key, value, timestamp}``, for the result of a method."""
+    message = parse_json(encode_for_program(peer.log, stored))
+    assert isinstance(message, dict), "a message is an object"
+    return message

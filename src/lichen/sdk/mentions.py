@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Collection, Mapping
+from typing import Any
 
 import msgspec
 import orjson
@@ -13,6 +14,7 @@ from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.mentions import Choices, Named, Resolved, linked_in, name_key, resolve
+from lichen.sdk.requests import Request
 from lichen.text.pieces import readable_pieces, split_text
 from lichen.words import N_, Phrase
 
@@ -73,11 +75,9 @@ def choices_in(form: Mapping[str, str]) -> dict[str, FeedId | None]:
     }
 
 
-def describe_names(said: Resolved) -> dict[str, JsonValue]:
-    """Return ``named`` and ``unknown`` for a dry run of a private text; {} if it has no names."""
-    if not (said.named or said.unknown):
-        return {}
-    return {"named": [each.to_json() for each in said.named], "unknown": list(said.unknown)}
+def describe_names(said: Resolved) -> tuple[list[JsonValue], list[str]]:
+    """Return the names in a text for the result of a dry run: the known and the unknown ones."""
+    return [each.to_json() for each in said.named], list(said.unknown)
 
 
 def check_choices(choices: Choices, resolved: Resolved) -> None:
@@ -98,26 +98,23 @@ class LinkedText(msgspec.Struct, frozen=True):
     said: Resolved
     mentions: list[JsonValue]
 
-    def describe(self) -> dict[str, JsonValue]:
-        """Return the members ``people`` and ``unknown`` for the result of a dry run."""
-        people: list[JsonValue] = [each.to_json() for each in self.said.named]
-        return {"people": people, "unknown": list(self.said.unknown)}
-
     def share(self, peer: Peer) -> None:
         """Have peers fetch the attached files. Call it after publishing the text."""
         for piece in readable_pieces(self.said.text):
             share_files(peer.blobs, piece)
 
 
-async def link_text(peer: Peer, text: str, options: Options) -> LinkedText:
-    """Link the names in a public text of any length, with the options ``people`` and ``dryRun``.
+async def link_text(peer: Peer, text: str, options: Options | Request[Any]) -> LinkedText:
+    """Link the names in a public text of any length, and collect its mentions.
 
+    ``options`` is a request with the members ``people`` and ``dryRun``, or a mapping of these.
     Raises ``AmbiguousNamesError`` if a name matches several people, except in a dry run.
     """
-    choices = parse_choices(options.get("people"))
+    given: Options = options if isinstance(options, Mapping) else msgspec.to_builtins(options)
+    choices = parse_choices(given.get("people"))
     said = await resolve_names(peer, text, choices)
     check_choices(choices, said)
-    if said.open_names and not options.get("dryRun"):
+    if said.open_names and not given.get("dryRun"):
         raise AmbiguousNamesError(said.open_names)
     return LinkedText(said, await asyncio.to_thread(_mentions, peer, said.text))
 

@@ -7,7 +7,7 @@ from typing import Any, get_args, get_type_hints
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, Method, answer, source
+from lichen.node.app import Call, Encoded, Method, answer, source
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
 from lichen.sdk.requests import BaseRequest, StreamRequest, result_type
@@ -19,7 +19,8 @@ def method_table(*handlers: Handler) -> dict[str, Method]:
     """Return the ``methods`` of an app, one for each ``async def name(peer, request)``.
 
     The annotation of the second parameter is the class of the request. For a ``Request`` the
-    function returns the result, and for a ``StreamRequest`` it yields the results.
+    function returns the result, and for a ``StreamRequest`` it yields the results. A result
+    of a stream that is JSON text already can be yielded as ``Encoded``.
     """
     requests = [_request_of(handler) for handler in handlers]
     return {
@@ -37,7 +38,8 @@ def _request_of(handler: Handler) -> type[BaseRequest[Any]]:
     if "return" in hints:
         is_stream = issubclass(request, StreamRequest)
         returned = get_args(hints["return"])[0] if is_stream else hints["return"]
-        if returned != (result_type(request) or type(None)):
+        result = result_type(request) or type(None)
+        if returned not in (result, Encoded, Encoded | result):
             raise TypeError(f"{handler.__name__} does not return the result of {request.__name__}")
     return request
 
@@ -46,10 +48,10 @@ def _method(handler: Callable[..., Any], request: type[BaseRequest[Any]]) -> Met
     async def one(call: Call) -> JsonValue:
         return to_json(await handler(call.peer, request.parse(call.args)))
 
-    async def many(call: Call) -> AsyncGenerator[JsonValue, None]:
+    async def many(call: Call) -> AsyncGenerator[JsonValue | Encoded, None]:
         async with aclosing(handler(call.peer, request.parse(call.args))) as results:
             async for result in results:
-                yield to_json(result)
+                yield result if isinstance(result, Encoded) else to_json(result)
 
     if issubclass(request, StreamRequest):
         return source(many, reads=request.READS)

@@ -2,41 +2,30 @@
 
 import datetime as dt
 import time
-from collections.abc import Mapping
 
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
 from lichen.node.times import parse_day, span_s
-from lichen.people.mutes import (
-    REASON_CHARACTERS_MAX,
-    Mute,
-    encode_mute,
-    parse_mute,
-    reason_in,
-)
+from lichen.people.mutes import REASON_CHARACTERS_MAX, Mute, encode_mute, parse_mute, reason_in
 from lichen.words import N_
 
 LAST_DAY = dt.date(2999, 12, 31)
 """The latest end of a mute. Every earlier day can be formatted in every time zone."""
 
 
-def parse_reason(typed: Mapping[str, JsonValue]) -> str:
-    """Return the member ``reason`` of a form or request. Raises ApiError if it is too long."""
-    reason = typed.get("reason") or ""
-    if not isinstance(reason, str) or len(reason) > REASON_CHARACTERS_MAX:
-        raise ApiError(
-            "usage",
-            N_("A reason is a text of at most {most} characters.", most=REASON_CHARACTERS_MAX),
-        )
+def parse_reason(reason: str) -> str:
+    """Return the reason for a mute or block as one line. Raises ApiError if it is too long."""
+    if len(reason) > REASON_CHARACTERS_MAX:
+        words = N_("A reason is a text of at most {most} characters.", most=REASON_CHARACTERS_MAX)
+        raise ApiError("usage", words)
     return reason_in({"reason": reason})
 
 
-def parse_terms(typed: Mapping[str, JsonValue]) -> Mute:
-    """Parse ``reason`` and ``until`` (a last day, or a span such as ``7d``). Raises ApiError."""
-    until = str(typed.get("until") or "").strip()
-    return Mute(parse_reason(typed), _end_s(until) * 1000 if until else None)
+def parse_terms(reason: str, until: str | int) -> Mute:
+    """Parse a mute; ``until`` is its last day, or a span such as ``7d``. Raises ApiError."""
+    end = str(until or "").strip()
+    return Mute(parse_reason(reason), _end_s(end) * 1000 if end else None)
 
 
 def terms_of(mute: Mute | None) -> dict[str, str]:

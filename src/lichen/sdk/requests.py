@@ -49,6 +49,10 @@ class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults
     IS_PRIVATE: ClassVar[bool] = False
     """The method publishes nothing unencrypted, so it need not refuse ``recps``."""
 
+    def __repr__(self) -> str:
+        """Show no members: they may be private, and a ``repr`` ends up in logs."""
+        return f"{type(self).__name__}(...)"
+
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Return the request for the arguments of a call. Raises ApiError, naming the member."""
@@ -91,6 +95,23 @@ class StreamRequest(BaseRequest[Result]):
         """Send the request and yield its results. Raises ApiError."""
         async for item in client.source(self.METHOD, *self.to_args()):
             yield self._parse_result(item)
+
+
+class Published(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The result of a method that publishes."""
+
+    message: dict[str, Json] | None = None
+    """The new message as ``{key, value, timestamp}``; absent if nothing was published."""
+    already: bool = False
+    """The change was already in effect."""
+    content: dict[str, Json] | None = None
+    """The content, if it was not published."""
+    people: list[Json] | None = None
+    """In a dry run, the names in the text: ``{name, id, isOpen, candidates}``. A name with
+    ``isOpen`` needs a choice. A candidate is ``{id, name, image, known, by}``, where ``known`` is
+    ``named``, ``followed``, ``thread`` or ``nearby``."""
+    unknown: list[str] | None = None
+    """In a dry run, the names in the text that match nobody."""
 
 
 @cache

@@ -81,7 +81,7 @@ class TextForm(msgspec.Struct, frozen=True):
         ``back`` is the path to go to if the draft is discarded.
         """
         typed, act = self._submitted(), self.visit.form.get("act")
-        said = fault = None
+        said = failure = None
         try:
             if act != "discard":
                 written = await attach_files(self.visit, is_private=self.is_private)
@@ -94,15 +94,15 @@ class TextForm(msgspec.Struct, frozen=True):
                 people = {each.name: each.feed for each in said.named}
                 back = await publish({**typed.fields, "people": {**people}})
         except StoreError as error:
-            fault = from_store_error(error)
+            failure = from_store_error(error)
         except ApiError as error:
-            fault = error
+            failure = error
             with suppress(DraftRefused):  # the form is shown again with its text
                 self._save(typed.word, typed.fields)
         else:
             self.drop(typed.word)
             return Moved(back)
-        return msgspec.structs.replace(typed, said=said, fault=fault)
+        return msgspec.structs.replace(typed, said=said, fault=failure)
 
     async def shown(self, typed: FormState) -> dict[str, object]:
         """Return the data for the template."""

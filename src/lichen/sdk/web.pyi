@@ -21,12 +21,14 @@ from lichen.node.paths import message_of as message_of
 from lichen.node.paths import segment_of as segment_of
 from lichen.sdk.forms import feed_at as feed_at
 from lichen.sdk.forms import message_at as message_at
+from lichen.sdk.forms import number_in as number_in
 from lichen.sdk.forms import query_number as query_number
 
 # Messages on pages
 from lichen.sdk.entries import Entry as Entry
 from lichen.sdk.entries import find_entry as find_entry
 from lichen.sdk.entries import read_entry as read_entry
+from lichen.sdk.entries import title_of as title_of
 
 # Forms
 from lichen.node.attachments.files import attach_files as attach_files

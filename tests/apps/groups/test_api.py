@@ -53,7 +53,7 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 def test_no_repr_shows_private_text(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         client = OfflineClient(house.service)
-        create, write = api.CreateGroup(SECRET), api.WriteToGroup(SECRET, SECRET)
+        create, write = api.CreateGroup(SECRET), api.WriteToGroup(SECRET, text=SECRET)
         group, sent = await create.call(client), await write.call(client)
         threads = [each async for each in api.ListThreads(group.id).stream(client)]
         assert (group.name, threads[0].messages[0].text) == (SECRET, SECRET)

@@ -1,20 +1,11 @@
-"""Parsing the messages of groups, and the rules for order and names."""
+"""Parsing the messages of groups, and the rules for replies and names."""
 
 from typing import Any
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from lichen.apps.groups.content import encode_name, parse_added, parse_name
-from lichen.apps.groups.rules import (
-    BRANCH_MAX,
-    Claim,
-    Placed,
-    branch_of_answer,
-    choose_name,
-    in_order,
-)
+from lichen.apps.groups.rules import BRANCH_MAX, Claim, branch_of_answer, choose_name
 from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 
@@ -81,29 +72,10 @@ def test_an_addition_to_another_group_is_ignored() -> None:
     assert parse_added({**content, "recps": [GROUP, "x"]}, GROUP) == ()
 
 
-def test_a_reply_follows_its_parent_whatever_the_clocks_say() -> None:
-    root, answer = Placed(KEYS[0], (), 50), Placed(KEYS[1], (KEYS[0],), 10)
-    later, other = Placed(KEYS[2], (KEYS[1], KEYS[0]), 20), Placed(KEYS[3], (), 60)
-    assert in_order([later, other, answer, root]) == KEYS[:4]
-
-
-keys = st.sampled_from(KEYS[:8])
-
-
-@given(
-    st.lists(
-        st.builds(Placed, keys, st.lists(keys, max_size=3).map(tuple), st.integers(0, 9)),
-        unique_by=lambda each: each.key,
-    )
-)
-def test_no_message_is_lost_or_doubled_whatever_it_claims(messages: list[Placed]) -> None:
-    assert sorted(in_order(messages)) == sorted(each.key for each in messages)
-
-
 def test_a_reply_branches_from_the_heads_of_its_thread() -> None:
-    root, one = Placed(KEYS[0], (), 1), Placed(KEYS[1], (KEYS[0],), 2)
-    two, three = Placed(KEYS[2], (KEYS[0],), 3), Placed(KEYS[3], (KEYS[1], KEYS[0]), 4)
-    assert branch_of_answer(KEYS[0], [root, one, two, three]) == (KEYS[3], KEYS[2])
-    assert branch_of_answer(KEYS[0], []) == (KEYS[0],)
-    many = [root, *(Placed(key, (KEYS[0],), 2) for key in KEYS[1:])]
-    assert len(branch_of_answer(KEYS[0], many)) == BRANCH_MAX
+    root, one, two, three = KEYS[:4]
+    causes = {root: [], one: [root], two: [root], three: [one, root]}
+    assert branch_of_answer(root, causes) == (three, two)
+    assert branch_of_answer(root, {}) == (root,)
+    many = {root: [], **{key: [root] for key in KEYS[1:]}}
+    assert len(branch_of_answer(root, many)) == BRANCH_MAX

@@ -51,7 +51,7 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 
 def test_no_repr_shows_private_text(visit: Visit) -> None:
     async def scene(house: Any) -> None:
-        client, request = OfflineClient(house.service), api.WritePrivately([house.own], SECRET)
+        client, request = OfflineClient(house.service), api.WritePrivately([house.own], text=SECRET)
         sent, listed = await request.call(client), await api.ListConversations().call(client)
         assert listed[0].last is not None
         assert listed[0].last.text == SECRET

@@ -1,15 +1,11 @@
-"""The people of a conversation, the order of its messages, and the links of a reply."""
+"""The people of a conversation and the links of a reply."""
 
-from hypothesis import given
-from hypothesis import strategies as st
-
-from lichen.apps.private.content import parse_people
 from lichen.apps.private.rules import (
     BRANCH_MAX,
     Placed,
     conversation_id,
-    in_order,
     others_of,
+    parse_people,
     place_of_answer,
 )
 from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
@@ -53,26 +49,6 @@ def test_members_of_the_wrong_type_count_as_absent() -> None:
     odd = {"type": "post", "text": 7, "root": "x", "branch": [None, KEYS[0]], "contentWarning": []}
     assert parse_post_content(odd) == PostContent("", None, (KEYS[0],))
     assert parse_post_content({"type": "about", "text": "a"}) is None
-
-
-def test_a_reply_that_arrived_first_follows_its_parent() -> None:
-    first, answer = Placed(KEYS[0]), Placed(KEYS[1], KEYS[0], (KEYS[0],))
-    later = Placed(KEYS[2], KEYS[0], (KEYS[1],))
-    assert in_order([later, answer, first]) == [first.key, answer.key, later.key]
-    assert in_order([first, Placed(KEYS[3]), answer]) == [KEYS[0], KEYS[3], KEYS[1]]
-
-
-keys = st.sampled_from(KEYS[:8])
-
-
-@given(
-    st.lists(
-        st.builds(Placed, keys, st.none() | keys, st.lists(keys, max_size=3).map(tuple)),
-        unique_by=lambda each: each.key,
-    )
-)
-def test_no_message_is_lost_or_doubled_whatever_it_claims(messages: list[Placed]) -> None:
-    assert sorted(in_order(messages)) == sorted(each.key for each in messages)
 
 
 def test_a_reply_branches_from_the_heads_of_its_thread() -> None:

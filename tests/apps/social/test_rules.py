@@ -14,7 +14,6 @@ from lichen.apps.social.rules import (
     heads,
     message_links,
     plain_expression,
-    roots,
     sort_thread,
 )
 from lichen.feed.canonical import encode_compact
@@ -57,7 +56,6 @@ def test_order_heads_and_roots_are_those_of_ssb_sort(case: Any) -> None:
         random.Random(seed).shuffle(messages)
         assert [item.key for item in sort_thread(messages)] == case["sorted"]
         assert heads(messages) == case["heads"]
-        assert roots(messages) == case["roots"]
 
 
 def test_cause_comes_first_whatever_the_clocks_say() -> None:

@@ -1,12 +1,20 @@
 """The typed requests of the social app: wrong types, loose forms and ``recps``."""
 
+import json
 from typing import Any
 
 import pytest
 
-from lichen.apps.social.api import Home, Search, lossless_json
+from lichen.api.client import OfflineClient
+from lichen.apps.activity.api import ListActivity
+from lichen.apps.articles.api import ListArticles
+from lichen.apps.bookmarks.api import ListBookmarks, SetBookmark
+from lichen.apps.moderation.api import PreviewList
+from lichen.apps.social.api import History, Home, ListChannels, ListPeople, NamesOf, Search, Thread
+from lichen.cli.output import json_line
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.sdk import Request, StreamRequest
 
 FEED, KEY = feed_id_from_bytes(bytes(32)), msg_id_from_bytes(bytes(32))
 REFUSED = [
@@ -54,14 +62,48 @@ def test_loose_forms_are_accepted(visit: Any) -> None:
     visit(scene)
 
 
-def test_a_lone_surrogate_in_a_post_reaches_the_caller(visit: Any, writer: Any) -> None:
+def test_a_lone_surrogate_in_a_post_reaches_the_caller_and_the_json_output(
+    visit: Any, writer: Any
+) -> None:
     async def scene(house: Any) -> None:
         anna, text = writer(1), "heron \ud83d"
         anna.write(type="post", text=text)
         await house.call("social.follow", anna.id)
         await house.receive(anna)
         home, found = await Home().call(house), await Search("heron").call(house)
-        assert lossless_json(home)["threads"][0]["root"]["value"]["content"]["text"] == text
-        assert lossless_json(found)["found"][0]["message"]["value"]["content"]["text"] == text
+        assert json.loads(json_line(home))["threads"][0]["root"]["value"]["content"]["text"] == text
+        assert (
+            json.loads(json_line(found))["found"][0]["message"]["value"]["content"]["text"] == text
+        )
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("odd", [1e300, -(2.0**70), 1.5, True, None, "\ud83d", {"\udc00": [[]]}])
+def test_odd_values_of_a_stranger_fit_the_results(odd: Any, visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        members = "title summary contentWarning channel blog thumbnail name root mentions reason"
+        strange = dict.fromkeys(members.split(), odd)
+        post = anna.write(type="post", text="heron", **strange)
+        anna.write(type="post", text=odd, root=post, mentions=[{"link": house.own, "name": odd}])
+        anna.write(type="blog", **strange)
+        anna.write(type="about", about=house.own, name=odd)
+        anna.write(type="about", about=anna.id, name=odd, image=odd)
+        anna.write(type="contact", contact=FEED, blocking=True, reason=odd)
+        await house.call("social.follow", anna.id)
+        await house.receive(anna)
+        await SetBookmark(post).call(house)
+        calls: list[Request[Any]] = [Home(), Search("heron"), ListPeople(), NamesOf(anna.id)]
+        calls += [ListChannels(), ListActivity()]
+        streams: list[StreamRequest[Any]] = [Thread(post), History(post), ListArticles()]
+        streams += [ListBookmarks(), PreviewList(anna.id)]
+        client = OfflineClient(house.service)
+        results = [await each.call(client) for each in calls]
+        for stream in streams:
+            items = [item async for item in stream.stream(client)]
+            assert items, stream
+            results += items
+        assert all(json.loads(json_line(each)) for each in results)
 
     visit(scene)

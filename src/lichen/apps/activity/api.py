@@ -7,6 +7,9 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request
 from lichen.sdk.web import segment_of
 
+LIMIT_MAX = 200
+"""The most items in one answer."""
+
 
 class Item(msgspec.Struct, frozen=True, rename="camel"):
     """A public message that concerns the owner."""

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from itertools import islice
 
 import msgspec
-from msgspec.structs import replace
 
 from lichen.apps.activity import hook, queries, sentences, threads
 from lichen.apps.activity.inbox import inbox_of
@@ -24,6 +23,7 @@ from lichen.sdk.web import (
     Visit,
     Watch,
     message_at,
+    number_in,
     query_number,
     segment_of,
 )
@@ -78,7 +78,7 @@ async def show_activity(visit: Visit) -> Answer:
 async def mark_read(visit: Visit) -> Answer:
     """Mark events as read up to the newest one that the page showed."""
     kind = visit.form.get("kind", "")
-    newest = query_number(replace(visit, query=visit.form), "newest") or 0
+    newest = number_in(visit.form, "newest") or 0
     queries.mark_read(visit.peer, queries.parse_kinds(kind), newest)
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
@@ -127,8 +127,9 @@ async def show_choice(visit: Visit, error: ApiError | None = None) -> Answer:
 async def choose(visit: Visit) -> Answer:
     """Follow, mute or reset a thread."""
     thread = message_at(visit)
+    fields = (visit.form.get(name, "") for name in ("state", "reason", "until"))
     try:
-        await threads.choose(visit.peer, thread, visit.form.get("state", ""), visit.form)
+        await threads.choose(visit.peer, thread, *fields)
     except ApiError as error:
         return await show_choice(visit, error)
     return Moved(f"/activity/thread/{segment_of(thread)}?saved")

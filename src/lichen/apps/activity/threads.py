@@ -1,7 +1,6 @@
 """The threads that the owner follows or mutes. Each choice is a private fact."""
 
 import time
-from collections.abc import Mapping
 
 import msgspec
 
@@ -38,18 +37,15 @@ async def state_of(peer: Peer, thread: MsgId) -> str:
     return _parse_choice(peer.private.facts.get(FACT, thread)).state
 
 
-async def choose(peer: Peer, thread: MsgId, state: str, terms: Mapping[str, JsonValue]) -> bool:
-    """Set a thread's state; return whether it changed. Raises ApiError.
-
-    ``terms`` holds the ``reason`` and ``until`` of a mute.
-    """
+async def choose(peer: Peer, thread: MsgId, state: str, reason: str, until: str | int) -> bool:
+    """Set a thread's state and a mute's terms; return whether they changed. Raises ApiError."""
     if state not in STATES:
         raise ApiError("usage", N_("The state is one of: {states}.", states=", ".join(STATES)))
     stored = peer.log.get(thread)
     if state != DEFAULT and stored is not None and isinstance(content_of(stored), str):
         raise ApiError("usage", N_("This message is private. Activity lists public threads only."))
     if state == MUTED:
-        return await set_mute(peer, FACT, thread, parse_terms(terms))
+        return await set_mute(peer, FACT, thread, parse_terms(reason, until))
     async with peer.lock(FACT):
         if await state_of(peer, thread) == state:
             return False

@@ -5,7 +5,7 @@ from typing import Literal
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.sdk import Json, Request, StreamRequest
+from lichen.sdk import Json, Published, Request, StreamRequest
 
 State = Literal["here", "asked", "unasked", "large", "unreadable", "deleted"]
 """Whether the text can be shown, or why not."""
@@ -51,22 +51,14 @@ class ListArticles(StreamRequest[Article]):
     READS = "always"
 
 
-class Published(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The outcome of publishing an article."""
+class PublishedArticle(Published, frozen=True):
+    """The result of publishing an article. It is ``already`` if it equals the owner's last one."""
 
     id: MsgId | None = None
     """The id of the article; absent in a dry run."""
-    message: dict[str, Json] | None = None
-    """The new message."""
-    already: bool = False
-    """It equals the owner's last article, so nothing was published."""
-    content: dict[str, Json] | None = None
-    """In a dry run, the content; ``people`` and ``unknown`` are then as for ``social.post``."""
-    people: list[Json] | None = None
-    unknown: list[str] | None = None
 
 
-class PublishArticle(Request[Published]):
+class PublishArticle(Request[PublishedArticle]):
     """Publish a public article. Its text is stored as a blob."""
 
     METHOD = "articles.publish"

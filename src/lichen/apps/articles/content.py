@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
-from lichen.people.abouts import link_of
+from lichen.sdk import link_of
 from lichen.text.lines import clean_line
 
 TYPE = "blog"

@@ -4,17 +4,7 @@ import asyncio
 import hashlib
 from collections.abc import AsyncIterator
 
-import msgspec
-
-from lichen.apps.articles.api import (
-    Article,
-    ArticleText,
-    GetArticle,
-    ListArticles,
-    PublishArticle,
-    Published,
-    State,
-)
+from lichen.apps.articles import api
 from lichen.apps.articles.content import LINES, TEXT_BYTES_MAX, TYPE, blob_of, line_of
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats.classic import draft_units
@@ -31,11 +21,11 @@ from lichen.sdk import (
     Peer,
     SocialNetwork,
     link_text,
+    message_json,
     method_table,
     network_of,
 )
-from lichen.sdk.entries import published
-from lichen.sdk.mentions import Options
+from lichen.sdk.mentions import describe_names
 from lichen.sdk.web import Entry, find_entry, read_entry
 from lichen.text.excerpts import first_words
 from lichen.text.lines import clean_line
@@ -48,7 +38,7 @@ MENTIONS_MAX = 100
 """The most mentions tried in the message; fewer fit. The others remain links in the text."""
 
 
-async def find_article(peer: Peer, key: str | None) -> Article:
+async def find_article(peer: Peer, key: str | None) -> api.Article:
     """Return an article. Raises ApiError."""
     entry = await find_entry(peer, key)
     if entry.type != TYPE:
@@ -58,11 +48,11 @@ async def find_article(peer: Peer, key: str | None) -> Article:
 
 def list_articles(
     peer: Peer, before: int | None, *, shows_hidden: bool = False
-) -> tuple[list[Article], int | None]:
+) -> tuple[list[api.Article], int | None]:
     """Return a page of articles, last received first, and the cursor of the next page."""
     network = network_of(peer, peer.id)
     messages = peer.views.by_type(TYPE, LogPage(LOOKED_AT_MAX, before=before or EVERYTHING))
-    found: list[Article] = []
+    found: list[api.Article] = []
     for entry in map(read_entry, messages):
         is_shown = shows_hidden or not network.cause_of(entry.feed, entry.content)
         if is_shown and entry.change != "deleted":
@@ -72,13 +62,15 @@ def list_articles(
     return found, messages[-1].received_no if len(messages) == LOOKED_AT_MAX else None
 
 
-def cause_of(network: SocialNetwork, article: Article) -> Cause | None:
+def cause_of(network: SocialNetwork, article: api.Article) -> Cause | None:
     """Return why an article is hidden; None if it is not."""
     text = f"{article.title}\n{article.summary}\n{article.content_warning}"
     return network.cause_of(article.author, {"text": text})
 
 
-async def read_text(peer: Peer, article: Article, *, asks: bool = False) -> tuple[State, str]:
+async def read_text(
+    peer: Peer, article: api.Article, *, asks: bool = False
+) -> tuple[api.State, str]:
     """Return the text. A missing one is requested if its feed is replicated, or with ``asks``."""
     if article.blob is None:
         return "deleted" if article.is_deleted else "unreadable", ""
@@ -96,8 +88,8 @@ async def read_text(peer: Peer, article: Article, *, asks: bool = False) -> tupl
         return "unreadable", ""
 
 
-def _article(peer: Peer, entry: Entry) -> Article:
-    return Article(
+def _article(peer: Peer, entry: Entry) -> api.Article:
+    return api.Article(
         entry.key,
         entry.feed,
         entry.shown_ms,
@@ -111,10 +103,9 @@ def _article(peer: Peer, entry: Entry) -> Article:
     )
 
 
-async def publish_article(peer: Peer, request: PublishArticle) -> Published:
+async def publish_article(peer: Peer, request: api.PublishArticle) -> api.PublishedArticle:
     """Store the text durably, then publish its message, unless it equals the owner's last one."""
-    options: Options = {"people": {**request.people}, "dryRun": request.dry_run}
-    linked = await link_text(peer, _checked_text(request), options)
+    linked = await link_text(peer, _checked_text(request), request)
     data = _encode(linked.said.text)
     blob = blob_id_from_bytes(hashlib.sha256(data).digest())
     mentions = linked.mentions[:MENTIONS_MAX]
@@ -129,7 +120,8 @@ async def publish_article(peer: Peer, request: PublishArticle) -> Published:
         mentions.pop()
     has_key = peer.key_guard.check([content, linked.said.text])
     if request.dry_run:
-        return msgspec.convert({"content": content, **linked.describe()}, Published)
+        people, unknown = describe_names(linked.said)
+        return api.PublishedArticle(content=content, people=people, unknown=unknown)
     async with peer.lock("articles"):
         await peer.blobs.add(data, is_shared=False)
         await peer.folded("index")
@@ -141,7 +133,9 @@ async def publish_article(peer: Peer, request: PublishArticle) -> Published:
     _offer_files(peer, linked)
     if has_key:
         peer.key_guard.allow(False)
-    return msgspec.convert({"id": stored.key, **published(stored if is_new else None)}, Published)
+    return api.PublishedArticle(
+        message_json(peer, stored) if is_new else None, not is_new, id=stored.key
+    )
 
 
 def _offer_files(peer: Peer, linked: LinkedText) -> None:
@@ -152,7 +146,7 @@ def _offer_files(peer: Peer, linked: LinkedText) -> None:
             peer.blobs.set_mark(blob, ADDED)
 
 
-def _checked_text(request: PublishArticle) -> str:
+def _checked_text(request: api.PublishArticle) -> str:
     if request.recps:
         raise ApiError("usage", N_("An article is public; it has no recipients."))
     if not (clean_line(request.title, LINES["title"]) and request.text.strip()):
@@ -170,26 +164,18 @@ def _checked_text(request: PublishArticle) -> str:
 def _encode(text: str) -> bytes:
     data = text.encode("utf-8", "replace")
     if len(data) > TEXT_BYTES_MAX:
-        raise ApiError(
-            "limit",
-            N_(
-                "The text has {size} bytes; the limit is {most}.",
-                size=len(data),
-                most=TEXT_BYTES_MAX,
-            ),
-            N_("Shorten it, or publish it in several parts."),
-        )
+        most = TEXT_BYTES_MAX
+        words = N_("The text has {size} bytes; the limit is {most}.", size=len(data), most=most)
+        raise ApiError("limit", words, N_("Shorten it, or publish it in several parts."))
     return data
 
 
-async def get_article(peer: Peer, request: GetArticle) -> ArticleText:
-    """Return an article with its text."""
+async def _get_article(peer: Peer, request: api.GetArticle) -> api.ArticleText:
     article = await find_article(peer, request.id)
-    return ArticleText(article, *await read_text(peer, article, asks=True))
+    return api.ArticleText(article, *await read_text(peer, article, asks=True))
 
 
-async def stream_articles(peer: Peer, _request: ListArticles) -> AsyncIterator[Article]:
-    """Stream all articles without their texts."""
+async def _stream_articles(peer: Peer, _request: api.ListArticles) -> AsyncIterator[api.Article]:
     await peer.folded()
     before: int | None = 0
     while before is not None:
@@ -198,4 +184,4 @@ async def stream_articles(peer: Peer, _request: ListArticles) -> AsyncIterator[A
             yield article
 
 
-METHODS = method_table(publish_article, get_article, stream_articles)
+METHODS = method_table(publish_article, _get_article, _stream_articles)

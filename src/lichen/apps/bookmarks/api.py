@@ -5,7 +5,7 @@ from typing import Literal
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Json, Request, StreamRequest
+from lichen.sdk import Published, Request, StreamRequest
 from lichen.words import N_
 
 REASONS = {
@@ -59,13 +59,6 @@ class ListBookmarks(StreamRequest[Line]):
     """Stream the bookmarked messages, the last added first."""
 
     METHOD = "bookmarks.list"
-
-
-class Published(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The new message, or ``already`` if there was nothing to change."""
-
-    message: dict[str, Json] | None = None
-    already: bool = False
 
 
 class SetTag(Request[Published]):

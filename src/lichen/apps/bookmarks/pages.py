@@ -4,8 +4,8 @@ import asyncio
 
 from lichen.apps.bookmarks import tags
 from lichen.apps.bookmarks.api import REASONS, Line
-from lichen.apps.bookmarks.lines import PAGE_LINES, lines_of
 from lichen.apps.bookmarks.service import bookmarks_of, is_bookmarked, set_bookmark
+from lichen.apps.bookmarks.tags import PAGE_LINES, lines_of
 from lichen.sdk import Peer, Stored
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, message_at, query_number, segment_of
 

@@ -6,25 +6,19 @@ A bookmark is a private fact, named by the id of its message. Its value gives th
 import asyncio
 from collections.abc import AsyncIterator
 
-import msgspec
-
-from lichen.apps.bookmarks import tags
-from lichen.apps.bookmarks.api import (
-    BookmarkState,
-    Line,
-    ListBookmarks,
-    ListTagged,
-    ListTags,
-    Published,
-    SetBookmark,
-    SetTag,
-    Tag,
-)
-from lichen.apps.bookmarks.lines import lines_of
+from lichen.apps.bookmarks import api, tags
+from lichen.apps.bookmarks.tags import lines_of
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.sdk import ApiError, FactsView, Peer, method_table
-from lichen.sdk.entries import message_id, published
+from lichen.sdk import (
+    ApiError,
+    FactsView,
+    Peer,
+    Published,
+    check_message_id,
+    message_json,
+    method_table,
+)
 from lichen.words import N_
 
 KIND = "bookmark"
@@ -56,41 +50,36 @@ async def set_bookmark(peer: Peer, key: MsgId, *, is_set: bool) -> bool:
         return await peer.private.facts.set(KIND, key, order if is_set else None)
 
 
-async def bookmark(peer: Peer, request: SetBookmark) -> BookmarkState:
-    """Add or remove a bookmark."""
-    key, is_set = message_id(request.id), not request.remove
+async def _bookmark(peer: Peer, request: api.SetBookmark) -> api.BookmarkState:
+    key, is_set = check_message_id(request.id), not request.remove
     is_changed = await set_bookmark(peer, key, is_set=is_set)
-    return BookmarkState(key, is_set, already=not is_changed)
+    return api.BookmarkState(key, is_set, already=not is_changed)
 
 
-async def list_bookmarks(peer: Peer, _request: ListBookmarks) -> AsyncIterator[Line]:
-    """Stream the bookmarked messages."""
+async def _list_bookmarks(peer: Peer, _request: api.ListBookmarks) -> AsyncIterator[api.Line]:
     await peer.folded()
     for line in await asyncio.to_thread(lines_of, peer, await bookmarks_of(peer)):
         yield line
 
 
-async def tag(peer: Peer, request: SetTag) -> Published:
-    """Add a tag to a message, or remove it."""
+async def _tag(peer: Peer, request: api.SetTag) -> Published:
     stored = await tags.set_tag(
-        peer, message_id(request.id), request.tag, is_set=not request.remove
+        peer, check_message_id(request.id), request.tag, is_set=not request.remove
     )
-    return msgspec.convert(published(stored), Published)
+    return Published(message_json(peer, stored)) if stored else Published(already=True)
 
 
-async def list_tags(peer: Peer, request: ListTags) -> AsyncIterator[Tag]:
-    """Stream the known tags, or those of one message."""
+async def _list_tags(peer: Peer, request: api.ListTags) -> AsyncIterator[api.Tag]:
     await peer.folded()
     if request.id is None:
         found = await asyncio.to_thread(_known, peer)
     else:
-        found = await asyncio.to_thread(tags.tags_on, peer, message_id(request.id))
+        found = await asyncio.to_thread(tags.tags_on, peer, check_message_id(request.id))
     for each in found:
         yield each
 
 
-async def list_tagged(peer: Peer, request: ListTagged) -> AsyncIterator[Line]:
-    """Stream the messages with a tag."""
+async def _list_tagged(peer: Peer, request: api.ListTagged) -> AsyncIterator[api.Line]:
     await peer.folded()
     key = tags.find_tag(await asyncio.to_thread(_known, peer), request.tag)
     if key is None:
@@ -102,9 +91,9 @@ async def list_tagged(peer: Peer, request: ListTagged) -> AsyncIterator[Line]:
             yield line
 
 
-def _known(peer: Peer) -> list[Tag]:
+def _known(peer: Peer) -> list[api.Tag]:
     own = {each.id: each for each in tags.own_tags(peer) if each.count}
     return [*own.values(), *(each for each in tags.recent_tags(peer) if each.id not in own)]
 
 
-METHODS = method_table(bookmark, list_bookmarks, tag, list_tags, list_tagged)
+METHODS = method_table(_bookmark, _list_bookmarks, _tag, _list_tags, _list_tagged)

@@ -1,18 +1,20 @@
-"""Querying and publishing tags. Tags added by hidden people are ignored."""
+"""Querying and publishing tags, and one-line summaries of messages.
+
+Tags added by hidden people are ignored.
+"""
 
 import asyncio
 from collections.abc import Sequence
 from typing import cast
 
 from lichen.apps.bookmarks.api import Line, Tag
-from lichen.apps.bookmarks.lines import PAGE_LINES, lines_of
 from lichen.apps.bookmarks.view import TYPE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.people.abouts import encode_name
 from lichen.sdk import EVERYTHING, ApiError, Peer, SqlValue, Stored, feed_mark, names_of, network_of
-from lichen.sdk.web import find_entry
+from lichen.sdk.web import find_entry, read_entry, title_of
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -20,6 +22,7 @@ NAME_CHARACTERS_MAX = 40
 """The maximum length of a name, which has to fit on a phone."""
 USES_MAX = 200
 """The number of latest uses by other people from which a list is built."""
+PAGE_LINES = 50
 
 
 def own_tags(peer: Peer) -> list[Tag]:
@@ -131,3 +134,20 @@ def _named(peer: Peer, found: Sequence[tuple[SqlValue, ...]]) -> list[Tag]:
         for key, count, mine in rows
     ]
     return sorted(tags, key=lambda tag: (tag.name.casefold(), tag.id))
+
+
+def lines_of(peer: Peer, keys: Sequence[MsgId]) -> list[Line]:
+    """Return a line for each message."""
+    hidden = network_of(peer, peer.id).hidden
+    lines = {key: Line(key, "missing") for key in keys}
+    for key, stored in peer.log.with_keys(lines).items():
+        entry = read_entry(stored)
+        if entry.feed in hidden:
+            lines[key] = Line(key, "hidden")
+        elif entry.is_private or entry.change == "deleted":
+            lines[key] = Line(
+                key, "private" if entry.is_private else "deleted", entry.feed, entry.shown_ms
+            )
+        else:
+            lines[key] = Line(key, "shown", entry.feed, entry.shown_ms, entry.type, title_of(entry))
+    return list(lines.values())

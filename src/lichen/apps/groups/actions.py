@@ -3,35 +3,29 @@
 import asyncio
 from collections.abc import Collection
 
-import msgspec
-
 from lichen.apps.groups.content import encode_name
-from lichen.apps.groups.queries import Group, active_members, read_thread
+from lichen.apps.groups.queries import Group, active_members, causes_by_time, read_thread
 from lichen.apps.groups.rules import branch_of_answer
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.boxes.curves import KEY_BYTES
 from lichen.feed.boxes.envelope import box2
 from lichen.feed.boxes.groups import Group as KeyedGroup
 from lichen.feed.boxes.groups import Tips, encode_for_group
-from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
-from lichen.feed.canonical import JsonValue
-from lichen.feed.formats.publishable import check_publishable, group_of
-from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
+from lichen.feed.formats.publishable import check_publishable
+from lichen.feed.message import FeedId
 from lichen.node.private.groups import INVITED_MAX
-from lichen.people.mentions import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import AmbiguousNamesError, ApiError, Peer, Stored, file_mentions, share_files
-from lichen.sdk.size_limits import check_encrypted_size
+from lichen.sdk import ApiError, Peer, Stored, check_message_id
+from lichen.sdk.checks import check_encrypted_size
+from lichen.sdk.private_posts import Prepared, compose
+from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
 NO_KEY = bytes(KEY_BYTES)
 """A dummy key for measuring the size of a box. Such a box never leaves this module."""
 NO_ENTROPY = bytes([1]) * KEY_BYTES
-DUPLICATE_SEARCH_MAX = 100
-"""How many of the owner's newest messages are searched for one that was already sent."""
 
 
 async def folded(peer: Peer) -> None:
@@ -110,90 +104,26 @@ def invitation_text(name: str, text: str) -> str:
     return "\n\n".join(filter(None, (name, words)))
 
 
-class Prepared(Hidden, frozen=True):
-    """A checked message that is ready to encrypt. ``said`` has its resolved mentions."""
-
-    content: dict[str, JsonValue]
-    said: Resolved
-
-
-async def prepare(
-    peer: Peer,
-    group: Group,
-    text: str,
-    thread: MsgId | None = None,
-    choices: Choices | None = None,
-    *,
-    is_as_written: bool = False,
-    warning: str = "",
-) -> Prepared:
-    """Build a reply in ``thread``, or the root of a new thread. Raises ApiError.
-
-    ``choices`` says who is meant by the names in the text.
-    """
-    if not text.strip():
-        raise ApiError("usage", N_("A message needs a text."))
+async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prepared:
+    """Build a reply or the root of a new thread, and check its size. Raises ApiError."""
+    thread, place = None if request.root is None else check_message_id(request.root), None
     if group.info.is_left:
         raise ApiError("refused", N_("You have left this group, so you cannot write to it."))
-    members = set(group.info.members) - {peer.id}
-    named = (
-        Resolved(text)
-        if is_as_written
-        else await asyncio.to_thread(resolve, peer, peer.id, text, choices, members)
-    )
-    files = await asyncio.to_thread(file_mentions, peer.blobs, named.text)
-    said = PostContent(named.text, warning=warning, mentions=(*linked_in(named.text), *files))
     if thread is not None:
         await folded(peer)
         found = await asyncio.to_thread(read_thread, peer, group, thread)
         if not found.count:
             raise ApiError("not-found", N_("The message {id} is not in this group.", id=thread))
-        branch = branch_of_answer(thread, [each.placed for each in found.messages])
-        said = msgspec.structs.replace(said, root=thread, branch=branch)
-    content = encode_post_content(said)
-    check_content(peer, group, content)
-    return Prepared(content, named)
-
-
-async def send(peer: Peer, group: Group, prepared: Prepared) -> Stored:
-    """Encrypt and publish a message, and return it once it is durable.
-
-    Only then are its files shared. Raises ApiError, also if a name matches several people.
-    """
-    if prepared.said.open_names:
-        hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
-        raise AmbiguousNamesError(prepared.said.open_names, hint)
-    stored = await peer.groups.publish(prepared.content, group.info.id)
-    share_files(peer.blobs, prepared.said.text)
-    return stored
-
-
-def find_sent(
-    peer: Peer, group: Group, thread: MsgId | None, text: str, since: int
-) -> MsgId | None:
-    """Return the owner's message with this text in this thread after sequence ``since``.
-
-    This detects a form that is submitted again after a lost response, even across a restart.
-    """
-    last = peer.log.received(peer.id)
-    for sequence in range(last, max(since, last - DUPLICATE_SEARCH_MAX), -1):
-        stored = peer.log.at(peer.id, sequence)
-        opened = None if stored is None else peer.private.get(stored.key)
-        if opened is not None and group_of(opened.content) == group.info.id:
-            said = parse_post_content(opened.content)
-            if said and said.root == thread and was_typed_as(peer, peer.id, said.text, text):
-                return opened.stored.key
-    return None
-
-
-def check_content(peer: Peer, group: Group, content: dict[str, JsonValue]) -> None:
-    """Raise ApiError if the content could not be published in the group, e.g. for its size."""
+        place = thread, branch_of_answer(thread, causes_by_time(found.messages))
+    members = [each for each in group.info.members if each != peer.id]
+    prepared = await compose(peer, request, members, place, group.info.id)
 
     def seal() -> bytes:
-        check_publishable({**content, "recps": [group.info.id]}, peer.id)
+        check_publishable({**prepared.content, "recps": [group.info.id]}, peer.id)
         keyed = KeyedGroup(group.info.id, NO_KEY, group.info.root)
-        plain = encode_for_group(content, keyed, Tips(()))
+        plain = encode_for_group(prepared.content, keyed, Tips(()))
         box = box2(plain, peer.id, None, [keyed.recipient], message_key=NO_ENTROPY)
         return encode_boxed(Boxed(BoxKind.BOX2, box))
 
     check_encrypted_size(peer, seal)
+    return prepared

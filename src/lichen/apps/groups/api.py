@@ -4,26 +4,11 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
+from lichen.apps.groups.commands.group import LIMIT_DEFAULT
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request, StreamRequest
-
-LIMIT_DEFAULT = 30
-LIMIT_MAX = 200
-"""The most threads or messages that one call returns."""
-
-
-class GroupMessage(Hidden, frozen=True):
-    """A decrypted message of a group."""
-
-    key: MsgId
-    author: FeedId
-    timestamp: float
-    """The time that its author claims, in milliseconds, as far as that is plausible."""
-    received: float
-    text: str
-    root: MsgId | None
-    """The first message of its thread; null if it is that message."""
+from lichen.sdk.private_requests import DecryptedPost, PrivatePostRequest
 
 
 class GroupThread(Struct, frozen=True):
@@ -32,7 +17,7 @@ class GroupThread(Struct, frozen=True):
     root: MsgId
     count: int
     """How many of its messages are stored here."""
-    messages: list[GroupMessage]
+    messages: list[DecryptedPost]
     """The first message and the newest replies."""
 
 
@@ -49,7 +34,7 @@ class GroupSummary(Hidden, frozen=True, rename="camel"):
     invited_by: FeedId | None
     left: bool
     unread: int
-    last: GroupMessage | None
+    last: DecryptedPost | None
     """The newest message; only ``groups.list`` fills in this and ``unread``."""
 
 
@@ -83,31 +68,6 @@ class Unsettled(Hidden, frozen=True):
     """Its template and values, for translating it."""
 
 
-class GroupMessageSent(Hidden, frozen=True, kw_only=True, omit_defaults=True):
-    """A message that was published in a group, or would be."""
-
-    message: Json = None
-    """The published message; absent in a dry run."""
-    content: Json = None
-    """What a dry run would have encrypted."""
-    group: str
-    people: list[FeedId]
-    """Who can read it besides the owner."""
-    named: Json = None
-    """In a dry run of a text with names: ``{name, id, isOpen, candidates}`` for each of them."""
-    unknown: Json = None
-    """With ``named``: the names that match nobody."""
-
-
-class Confidential:
-    """A mixin for requests that carry private text: it keeps their members out of logs."""
-
-    __slots__ = ()
-
-    def __repr__(self) -> str:
-        return f"{type(self).__name__}(...)"
-
-
 class ListGroups(Request[list[GroupSummary]]):
     """List the owner's groups: those with unread messages first, and those that were left last."""
 
@@ -124,7 +84,7 @@ class ListInvitations(Request[list[GroupInvitation]]):
     """Also list the declined ones, after the open ones."""
 
 
-class ListMembers(Confidential, Request[list[GroupMember]]):
+class ListMembers(Request[list[GroupMember]]):
     """List the members of a group, including those who were invited and have not answered."""
 
     METHOD = "groups.members"
@@ -133,7 +93,7 @@ class ListMembers(Confidential, Request[list[GroupMember]]):
     """Its id, its root, or its name if no other group has the same."""
 
 
-class ListThreads(Confidential, StreamRequest[GroupThread]):
+class ListThreads(StreamRequest[GroupThread]):
     """Stream the threads of a group, the most recently active first."""
 
     METHOD = "groups.threads"
@@ -144,7 +104,7 @@ class ListThreads(Confidential, StreamRequest[GroupThread]):
     """From 1 to 200."""
 
 
-class ReadGroupThread(Confidential, StreamRequest[GroupMessage]):
+class ReadGroupThread(StreamRequest[DecryptedPost]):
     """Stream the first message of a thread and its newest replies, in order."""
 
     METHOD = "groups.messages"
@@ -157,7 +117,7 @@ class ReadGroupThread(Confidential, StreamRequest[GroupMessage]):
     """From 1 to 200."""
 
 
-class CreateGroup(Confidential, Request[GroupSummary]):
+class CreateGroup(Request[GroupSummary]):
     """Create a group, and invite up to 15 people.
 
     If one of them cannot be invited, nobody is. The error then says that the group was created.
@@ -172,7 +132,7 @@ class CreateGroup(Confidential, Request[GroupSummary]):
     """A note for the invited people."""
 
 
-class InviteToGroup(Confidential, Request[list[GroupMember]]):
+class InviteToGroup(Request[list[GroupMember]]):
     """Give up to 15 people the key of a group, and return its members.
 
     They can then read all of it, from the beginning. Refuses active and former members, blocked
@@ -206,7 +166,7 @@ class DeclineInvitation(Request[GroupInvitation]):
     """The ``id`` or ``root`` of the invitation."""
 
 
-class ListUnsettled(Confidential, Request[list[Unsettled]]):
+class ListUnsettled(Request[list[Unsettled]]):
     """List what the owner should settle before leaving a group, such as a debt."""
 
     METHOD = "groups.unsettled"
@@ -215,7 +175,7 @@ class ListUnsettled(Confidential, Request[list[Unsettled]]):
     """Its id, its root, or its name if no other group has the same."""
 
 
-class LeaveGroup(Confidential, Request[GroupSummary]):
+class LeaveGroup(Request[GroupSummary]):
     """Leave a group. This is final: nobody can invite the owner again."""
 
     METHOD = "groups.leave"
@@ -226,23 +186,12 @@ class LeaveGroup(Confidential, Request[GroupSummary]):
     """Leave even if ``groups.unsettled`` lists something."""
 
 
-class WriteToGroup(Confidential, Request[GroupMessageSent]):
-    """Encrypt a post for a group, and publish it.
+class WriteToGroup(PrivatePostRequest):
+    """Encrypt a post for a group, and publish it. Without ``root``, it starts a thread.
 
     Refuses an empty text, a name in it that matches several people, and a group that was left.
     """
 
     METHOD = "groups.write"
-    IS_PRIVATE = True
     group: str
     """Its id, its root, or its name if no other group has the same."""
-    text: str = ""
-    root: MsgId | None = None
-    """The thread to reply in; by default the post starts a new one."""
-    content_warning: str = ""
-    mentions: dict[str, Json] | None = None
-    """Who is meant by each ``@Name`` in the text: a feed id, or null for nobody."""
-    as_written: bool = False
-    """Leave the text as it is, so that no name mentions anybody."""
-    dry_run: bool = False
-    """Publish nothing, and return the content."""

@@ -12,6 +12,6 @@ APP = App(
     methods=later("lichen.apps.groups.service:METHODS"),
     pages=later("lichen.apps.groups.pages:PAGES"),
     watches=later("lichen.apps.groups.pages:WATCHES"),
-    ties=later("lichen.apps.groups.ties:ties_with"),
+    ties=later("lichen.apps.groups.pages.paths:ties_with"),
     places=(NavItem("/groups", N_("Groups"), "groups:groups", 16, watch="groups.unread"),),
 )

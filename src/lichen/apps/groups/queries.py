@@ -6,17 +6,18 @@ Messages by blocked people are left out and counted.
 import hashlib
 from collections import Counter
 from collections.abc import Iterable
+from operator import attrgetter
 
 import msgspec
 import orjson
 
-from lichen.apps.groups.rules import Claim, Placed, choose_name, in_order
+from lichen.apps.groups.rules import Claim, choose_name
 from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.sdk import GroupInfo, Peer, Stored, as_marks, feed_mark, network_of
-from lichen.sdk.entries import PrivatePost
+from lichen.sdk import EVERYTHING, GroupInfo, Peer, Stored, as_marks, feed_mark, network_of
+from lichen.sdk.private_posts import PrivatePost, causal_order
 
 UNREAD_SEARCH_MAX = 1_000
 """How many of the most recently active threads are searched for unread messages."""
@@ -28,12 +29,10 @@ FIRST_MEMBERS = 4
 """Three avatars are shown, and the owner's is skipped."""
 MESSAGES_MAX = 100
 """Messages per page of a thread."""
-NUMBER_MAX = 2**62
-"""Greater than any ``received_no``."""
 
 Cursor = tuple[int, int]
 """A position in a group's threads: the time and ``received_no`` of a thread's last message."""
-FIRST: Cursor = (NUMBER_MAX, NUMBER_MAX)
+FIRST: Cursor = (EVERYTHING, EVERYTHING)
 
 
 class Group(msgspec.Struct, frozen=True):
@@ -53,23 +52,13 @@ class Group(msgspec.Struct, frozen=True):
         return self.info.members[:FIRST_MEMBERS]
 
 
-class Message(PrivatePost, frozen=True):
-    """A message of a group."""
-
-    @property
-    def placed(self) -> Placed:
-        """Return its position in its thread."""
-        causes = [*self.said.branch, *([self.said.root] if self.said.root else [])]
-        return Placed(self.key, tuple(causes), self.shown_ms)
-
-
 class Summary(msgspec.Struct, frozen=True):
     """A group in a list, with its unread count and its last message."""
 
     group: Group
     unread: int = 0
     last_ms: int = 0
-    last: Message | None = None
+    last: PrivatePost | None = None
 
 
 class Thread(msgspec.Struct, frozen=True):
@@ -80,8 +69,8 @@ class Thread(msgspec.Struct, frozen=True):
     """
 
     key: MsgId
-    root: Message | None
-    replies: tuple[Message, ...]
+    root: PrivatePost | None
+    replies: tuple[PrivatePost, ...]
     count: int
     hidden_count: int = 0
     read_to_no: int = 0
@@ -89,7 +78,7 @@ class Thread(msgspec.Struct, frozen=True):
     earlier_before: int | None = None
 
     @property
-    def messages(self) -> tuple[Message, ...]:
+    def messages(self) -> tuple[PrivatePost, ...]:
         """Return the visible messages in order."""
         return self.replies if self.root is None else (self.root, *self.replies)
 
@@ -194,14 +183,14 @@ def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
     return Counter({_bytes(mark): _number(count) for mark, count in rows})
 
 
-def open_message(peer: Peer, stored: Stored) -> Message | None:
+def open_message(peer: Peer, stored: Stored) -> PrivatePost | None:
     """Decrypt a message from a group's tables; return None if that is not possible any more.
 
     The tables record which key decrypted it. The group named in its content is only a claim.
     """
     opened = peer.private.get(stored.key)
     said = None if opened is None else parse_post_content(opened.content)
-    return None if said is None else Message.of(stored, said)
+    return None if said is None else PrivatePost.of(stored, said)
 
 
 def read_threads(peer: Peer, group: Group, before: Cursor | None = None) -> Threads:
@@ -247,7 +236,7 @@ def read_thread(
             "SELECT received_no FROM groups_said"
             " WHERE group_id = ? AND thread = ? AND received_no < ? AND received_no != ?"
             " ORDER BY received_no DESC LIMIT ?",
-            (*place, before or NUMBER_MAX, root_no, limit + 1),
+            (*place, before or EVERYTHING, root_no, limit + 1),
         )
     ]
     shown = numbers[:limit]
@@ -259,7 +248,7 @@ def read_thread(
     return Thread(
         thread,
         None if is_root_hidden else root,
-        tuple(seen[key] for key in in_order(each.placed for each in seen.values())),
+        tuple(seen[key] for key in causal_order(causes_by_time(seen.values()))),
         _number(count),
         len(found) - len(seen) + is_root_hidden,
         _read_to(peer, group, thread),
@@ -268,25 +257,29 @@ def read_thread(
     )
 
 
+def causes_by_time(posts: Iterable[PrivatePost]) -> dict[MsgId, tuple[MsgId, ...]]:
+    """Map posts, ordered by time, to those that they reply to.
+
+    The order of receipt is useless here, because members' feeds may arrive one after another.
+    """
+    return {post.key: post.causes for post in sorted(posts, key=attrgetter("shown_ms", "key"))}
+
+
 def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = None) -> int:
     """Count the messages of others in a group or thread after a ``received_no``."""
-    threads = (
-        [thread]
-        if thread
-        else [
-            msg_id_from_bytes(_bytes(each))
-            for (each,) in peer.private.views.read(
-                "SELECT thread FROM groups_threads WHERE newest_no > ? AND group_id = ?"
-                " ORDER BY newest_no DESC LIMIT ?",
-                (after, group.mark, UNREAD_SEARCH_MAX),
-            )
-        ]
-    )
+    threads = [msg_key_bytes(thread)] if thread else []
+    if not thread:
+        rows = peer.private.views.read(
+            "SELECT thread FROM groups_threads WHERE newest_no > ? AND group_id = ?"
+            " ORDER BY newest_no DESC LIMIT ?",
+            (after, group.mark, UNREAD_SEARCH_MAX),
+        )
+        threads = [_bytes(each) for (each,) in rows]
     ((count,),) = peer.private.views.read(
         "SELECT count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = ? AND thread = unhex(t.value) AND received_no > ?"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))",
-        (_listed(map(msg_key_bytes, threads)), group.mark, after, _never_unread(peer)),
+        (_listed(threads), group.mark, after, _never_unread(peer)),
     )
     return _number(count)
 

@@ -6,15 +6,13 @@ from collections.abc import AsyncIterator, Sequence
 from msgspec.structs import replace
 
 from lichen.apps.groups import actions, api, queries
-from lichen.apps.groups.queries import Group, Message, Summary
-from lichen.feed.canonical import parse_json
-from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.net.runs import encode_for_program
+from lichen.apps.groups.queries import Group, Summary
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
 from lichen.node.values import phrase_json
-from lichen.sdk import ApiError, Invitation, Peer, method_table
-from lichen.sdk.mentions import check_choices, describe_names, parse_choices
-from lichen.sdk.size_limits import parse_warning
+from lichen.sdk import ApiError, Invitation, Peer, check_limit, check_message_id, method_table
+from lichen.sdk.private_posts import PrivatePost
+from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.words import N_
 
 
@@ -37,7 +35,7 @@ async def _members(peer: Peer, request: api.ListMembers) -> list[api.GroupMember
 
 async def _threads(peer: Peer, request: api.ListThreads) -> AsyncIterator[api.GroupThread]:
     group = await _group(peer, request.group)
-    before, left = None, _check_limit(request.limit)
+    before, left = None, check_limit(request.limit, LIMIT_MAX)
     while left:
         found = await asyncio.to_thread(queries.read_threads, peer, group, before)
         for thread in found.threads[:left]:
@@ -47,11 +45,11 @@ async def _threads(peer: Peer, request: api.ListThreads) -> AsyncIterator[api.Gr
             return
 
 
-async def _messages(peer: Peer, request: api.ReadGroupThread) -> AsyncIterator[api.GroupMessage]:
+async def _messages(peer: Peer, request: api.ReadGroupThread) -> AsyncIterator[DecryptedPost]:
     group = await _group(peer, request.group)
-    limit, root = _check_limit(request.limit), _check_root(request.root)
-    if root is None:
+    if request.root is None:
         raise ApiError("usage", N_("root is the id of the message that began the thread."))
+    limit, root = check_limit(request.limit, LIMIT_MAX), check_message_id(request.root)
     found = await asyncio.to_thread(queries.read_thread, peer, group, root, limit=limit)
     for each in found.messages:
         yield _message(each)
@@ -95,28 +93,9 @@ async def _leave(peer: Peer, request: api.LeaveGroup) -> api.GroupSummary:
     return _summary(Summary(await _group(peer, group.info.id)))
 
 
-async def _write(peer: Peer, request: api.WriteToGroup) -> api.GroupMessageSent:
-    group, choices = await _group(peer, request.group), parse_choices(request.mentions)
-    prepared = await actions.prepare(
-        peer,
-        group,
-        request.text,
-        _check_root(request.root),
-        choices,
-        is_as_written=request.as_written,
-        warning=parse_warning(request.content_warning),
-    )
-    check_choices(choices, prepared.said)
-    key, others = group.info.id, [each for each in group.info.members if each != peer.id]
-    if request.dry_run:
-        return api.GroupMessageSent(
-            content={**prepared.content, "recps": [key]},
-            group=key,
-            people=others,
-            **describe_names(prepared.said),
-        )
-    message = parse_json(encode_for_program(peer.log, await actions.send(peer, group, prepared)))
-    return api.GroupMessageSent(message=message, group=key, people=others)
+async def _write(peer: Peer, request: api.WriteToGroup) -> PublishedPrivately:
+    prepared = await actions.prepare(peer, await _group(peer, request.group), request)
+    return await prepared.answer(peer, request)
 
 
 async def _group(peer: Peer, text: str) -> Group:
@@ -157,19 +136,6 @@ def _check_people(people: Sequence[FeedId]) -> Sequence[FeedId]:
     return people
 
 
-def _check_root(root: MsgId | None) -> MsgId | None:
-    if root is not None and not is_msg_id(root):
-        hint = N_("Expected format: %…=.sha256")
-        raise ApiError("usage", N_("{id} is not a message id.", id=repr(root)), hint)
-    return root
-
-
-def _check_limit(limit: int) -> int:
-    if not 1 <= limit <= api.LIMIT_MAX:
-        raise ApiError("usage", N_("limit is a whole number up to {most}.", most=api.LIMIT_MAX))
-    return limit
-
-
 def _summary(found: Summary) -> api.GroupSummary:
     info = found.group.info
     return api.GroupSummary(
@@ -185,15 +151,14 @@ def _summary(found: Summary) -> api.GroupSummary:
     )
 
 
+def _message(post: PrivatePost) -> DecryptedPost:
+    return post.as_result(post.shown_ms)
+
+
 def _invitation(it: Invitation) -> api.GroupInvitation:
     return api.GroupInvitation(
         it.id, it.root, it.creator, it.invited_by, it.text, it.message, it.is_declined
     )
-
-
-def _message(post: Message) -> api.GroupMessage:
-    times = post.shown_ms, post.stored.received_ms
-    return api.GroupMessage(post.key, post.feed, *times, post.said.text, post.said.root)
 
 
 METHODS = method_table(

@@ -6,7 +6,7 @@ The two that remove a feed are in ``service.py``, because their results are type
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Cause, Json, Request, StreamRequest
+from lichen.sdk import Cause, Published, Request, StreamRequest
 
 
 class Person(msgspec.Struct, frozen=True, rename="camel"):
@@ -81,14 +81,6 @@ class PreviewList(StreamRequest[Listed]):
 
     METHOD = "moderation.preview"
     id: str
-
-
-class Published(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The new ``message``; ``already`` if nothing changed; or in a dry run the ``content``."""
-
-    message: Json = None
-    already: bool = False
-    content: Json = None
 
 
 class Block(Request[Published]):

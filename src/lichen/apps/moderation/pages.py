@@ -8,7 +8,7 @@ from lichen.apps.moderation import api, queries, service
 from lichen.people.mutes import threshold
 from lichen.sdk import ApiError, Peer, finish
 from lichen.sdk.mutes import terms_of
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at, query_number
 from lichen.words import N_
 
 PAGE_PEOPLE = 40
@@ -154,8 +154,7 @@ def _shown(
 
 
 def _part(visit: Visit) -> slice:
-    text = visit.query.get("after", "")[:9]
-    first = int(text) if text.isdecimal() else 0
+    first = query_number(visit, "after") or 0
     return slice(first, first + PAGE_PEOPLE)
 
 

@@ -4,14 +4,23 @@ import asyncio
 from collections.abc import AsyncIterator
 
 from lichen.apps.moderation import api, queries
-from lichen.feed.canonical import parse_json
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.net.runs import encode_for_program
 from lichen.node.storage import Removal, Space
 from lichen.people import mutes
 from lichen.people.mutes import plain_words, threshold
-from lichen.sdk import BLOCKS, ApiError, Peer, Request, blocks, content_of, finish, method_table
+from lichen.sdk import (
+    BLOCKS,
+    ApiError,
+    Peer,
+    Published,
+    Request,
+    blocks,
+    content_of,
+    finish,
+    message_json,
+    method_table,
+)
 from lichen.sdk.mutes import parse_reason, parse_terms, set_mute
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -39,8 +48,7 @@ class Remove(Request[Space]):
     """Refused; call ``moderation.previewRemoval`` instead."""
 
 
-async def settings(peer: Peer, _request: api.GetSettings) -> api.Settings:
-    """Return the owner's choices, apart from blocked and muted people."""
+async def _settings(peer: Peer, _request: api.GetSettings) -> api.Settings:
     network = await queries.own_network(peer)
     chosen = network.choices
     threads = await asyncio.to_thread(queries.muted_threads, peer, network)
@@ -53,16 +61,14 @@ async def settings(peer: Peer, _request: api.GetSettings) -> api.Settings:
     )
 
 
-async def hidden(peer: Peer, request: api.ListHidden) -> AsyncIterator[api.Person]:
-    """Stream the hidden people."""
+async def _hidden(peer: Peer, request: api.ListHidden) -> AsyncIterator[api.Person]:
     network = await queries.own_network(peer)
     causes = [each for each in queries.causes_in(network) if request.id in {None, each.feed}]
     for person in await asyncio.to_thread(queries.explain, peer, network, causes):
         yield person
 
 
-async def preview(peer: Peer, request: api.PreviewList) -> AsyncIterator[api.Listed]:
-    """Stream somebody's block list."""
+async def _preview(peer: Peer, request: api.PreviewList) -> AsyncIterator[api.Listed]:
     owner = _other_feed(peer, request.id)
     network = await queries.own_network(peer)
     effects = await asyncio.to_thread(queries.effects_of, peer, network, owner)
@@ -73,7 +79,7 @@ async def preview(peer: Peer, request: api.PreviewList) -> AsyncIterator[api.Lis
 async def mute(peer: Peer, request: api.Mute) -> api.Changed:
     """Mute a person, a thread or a word."""
     kind, name = await _subject(peer, request)
-    terms = parse_terms({"reason": request.reason, "until": request.until})
+    terms = parse_terms(request.reason, request.until)
     return api.Changed(await set_mute(peer, kind, name, terms))
 
 
@@ -82,17 +88,17 @@ async def unmute(peer: Peer, request: api.Unmute) -> api.Changed:
     return api.Changed(await set_mute(peer, *await _subject(peer, request), None))
 
 
-async def block(peer: Peer, request: api.Block) -> api.Published:
+async def block(peer: Peer, request: api.Block) -> Published:
     """Block somebody."""
-    feed, reason = _other_feed(peer, request.id), parse_reason({"reason": request.reason})
+    feed, reason = _other_feed(peer, request.id), parse_reason(request.reason)
     async with peer.lock(blocks.LOCK):
         contents = await blocks.block_contents(peer, feed, reason, is_private=request.private)
         if not contents:
-            return api.Published(already=True)
+            return Published(already=True)
         if request.dry_run:
-            return api.Published(content=contents[-1])
+            return Published(content=contents[-1])
         *_, stored = await peer.publish(contents)
-    return api.Published(parse_json(encode_for_program(peer.log, stored)))
+    return Published(message_json(peer, stored))
 
 
 async def unblock(peer: Peer, request: api.Unblock) -> api.Changed:
@@ -102,8 +108,7 @@ async def unblock(peer: Peer, request: api.Unblock) -> api.Changed:
         return api.Changed(bool(contents and await peer.publish(contents)))
 
 
-async def preview_removal(peer: Peer, request: PreviewRemoval) -> Removal:
-    """Return what removing a feed would delete."""
+async def _preview_removal(peer: Peer, request: PreviewRemoval) -> Removal:
     return await peer.storage.preview(_other_feed(peer, request.id))
 
 
@@ -166,14 +171,14 @@ async def _subject(peer: Peer, request: api.MuteRequest) -> tuple[str, str]:
 
 
 METHODS = method_table(
-    settings,
-    hidden,
-    preview,
+    _settings,
+    _hidden,
+    _preview,
     mute,
     unmute,
     block,
     unblock,
-    preview_removal,
+    _preview_removal,
     remove,
     set_list,
     set_shown,

@@ -14,6 +14,6 @@ APP = App(
     pages=later("lichen.apps.private.pages:PAGES"),
     watches=later("lichen.apps.private.pages:WATCHES"),
     work=record_first_use,
-    ties=later("lichen.apps.private.ties:ties_with"),
+    ties=later("lichen.apps.private.pages.paths:ties_with"),
     places=(NavItem("/private", N_("Private"), "private", 15, watch="private.unread"),),
 )

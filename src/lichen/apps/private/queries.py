@@ -10,21 +10,20 @@ from weakref import WeakKeyDictionary
 import msgspec
 import orjson
 
-from lichen.apps.private.content import parse_people
 from lichen.apps.private.cutoff import old_until
 from lichen.apps.private.rules import (
     NETWORK_BEGAN_MS,
     Placed,
     conversation_ids,
-    in_order,
     others_of,
+    parse_people,
     place_of_answer,
 )
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
-from lichen.sdk import Peer, SocialNetwork, as_marks, network_of
-from lichen.sdk.entries import PrivatePost
+from lichen.sdk import EVERYTHING, N_, ApiError, Peer, SocialNetwork, as_marks, network_of
+from lichen.sdk.private_posts import PrivatePost, causal_order
 
 CONVERSATIONS_MAX = 2_000
 """How many of the newest conversations are searched for unread ones."""
@@ -32,9 +31,6 @@ LISTED_MAX = 30
 """Conversations per page."""
 MESSAGES_MAX = 50
 """Messages per page."""
-
-NUMBER_MAX = 2**62
-"""Greater than any ``received_no``."""
 
 
 class Message(PrivatePost, frozen=True):
@@ -118,8 +114,8 @@ def count_unread(peer: Peer) -> int:
     """Return the number of unread conversations. Every page needs it, so it is cached."""
     changes = peer.private.views.changes(ConversationsView.name)
     basis = (changes, network_of(peer, peer.id).blocks, old_until(peer)[0])
-    kept_basis, marks = _counted.get(peer, (None, {}))
-    if kept_basis != basis or any(peer.read_to(mark) != no for mark, no in marks.items()):
+    cached_basis, marks = _counted.get(peer, (None, {}))
+    if cached_basis != basis or any(peer.read_to(mark) != no for mark, no in marks.items()):
         marks = {}
         for each in summaries(peer):
             if each.unread:
@@ -186,7 +182,7 @@ def read_conversation(
         for (number,) in peer.private.views.read(
             "SELECT received_no FROM private_said"
             " WHERE conversation IN (?, ?) AND received_no < ? ORDER BY received_no DESC LIMIT ?",
-            (ids[0], ids[-1], before or NUMBER_MAX, limit + 1),
+            (ids[0], ids[-1], before or EVERYTHING, limit + 1),
         )
     ]
     shown = sorted(numbers[:limit])
@@ -194,7 +190,7 @@ def read_conversation(
     blocks = network_of(peer, peer.id).blocks
     found = {each.key: each for each in opened if each is not None}
     seen = {key: each for key, each in found.items() if each.feed not in blocks}
-    order = in_order([each.placed for each in seen.values()])
+    order = causal_order({key: each.causes for key, each in seen.items()})
     return Conversation(
         others_of(people, peer.id),
         tuple(seen[key] for key in order),
@@ -220,14 +216,18 @@ def place_in(
 ) -> tuple[MsgId, tuple[MsgId, ...]] | None:
     """Return the root and branch of the next message, or None if it starts the conversation.
 
-    Raises LookupError if ``answers`` is not in this conversation.
+    Raises ApiError if ``answers`` is not in this conversation.
     """
     found = [each.placed for each in read_conversation(peer, others).messages]
     if answers is None:
         return place_of_answer(found, found[-1]) if found else None
     answered = read_message(peer, answers, frozenset({peer.id, *others}))
     if answered is None:
-        raise LookupError(answers)
+        raise ApiError(
+            "not-found",
+            N_("The message {id} is not in this conversation.", id=answers),
+            N_("Reply to it in its own conversation."),
+        )
     return place_of_answer(found, answered.placed)
 
 
@@ -247,3 +247,9 @@ def mark_read(peer: Peer, found: Conversation) -> None:
     if found.newest_no > found.read_to_no:
         conversation, *_ = conversation_ids(found.others, peer.id)
         peer.mark_read(peer.private.mark_of(conversation), found.newest_no)
+
+
+async def folded(peer: Peer) -> None:
+    """Wait until the views of conversations and names have caught up with the log."""
+    await peer.folded("contacts", "abouts")
+    await peer.private.folded(ConversationsView.name)

@@ -1,15 +1,17 @@
-"""Pure rules for conversations: their ids, the order of messages, and the links of a reply.
+"""Pure rules for conversations: their people, their ids, and the links of a reply.
 
 A conversation is a set of people: whoever can read one of its messages can read all of them. Other
 clients show a private message in the thread of its ``root``, so a reply continues a thread.
 """
 
 import hashlib
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import msgspec
 
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_cloaked_id, is_feed_id
 from lichen.words import SSB_BEGAN_S
 
 OTHERS_MAX = 6
@@ -18,6 +20,7 @@ BRANCH_MAX = 20
 """The most messages that a reply lists in ``branch``."""
 NETWORK_BEGAN_MS = 1000 * SSB_BEGAN_S
 """An earlier timestamp means that the author's clock was not set."""
+_GROUP_URI = "ssb:identity/group/"
 
 
 class Placed(msgspec.Struct, frozen=True):
@@ -53,26 +56,6 @@ def others_of(people: Collection[FeedId], own: FeedId) -> tuple[FeedId, ...]:
     return tuple(sorted({*people} - {own})) or (own,)
 
 
-def in_order(messages: Sequence[Placed]) -> list[MsgId]:
-    """Sort messages by order of receipt, but each after those that it replies to."""
-    by_key = {message.key: message for message in messages}
-    placed: dict[MsgId, None] = {}
-    for message in messages:
-        waiting, seen = [message], {message.key}
-        while waiting:
-            causes = [
-                by_key[link]
-                for link in (waiting[-1].thread, *waiting[-1].branch)
-                if link in by_key and link not in placed and link not in seen
-            ]
-            if causes:
-                waiting.append(causes[0])
-                seen.add(causes[0].key)
-            else:
-                placed.setdefault(waiting.pop().key)
-    return list(placed)
-
-
 def place_of_answer(
     messages: Sequence[Placed], answered: Placed
 ) -> tuple[MsgId, tuple[MsgId, ...]]:
@@ -84,3 +67,18 @@ def place_of_answer(
     continued = {link for message in thread for link in (message.root, *message.branch)}
     heads = [message.key for message in thread if message.key not in continued]
     return answered.thread, tuple(dict.fromkeys([answered.key, *heads]))[:BRANCH_MAX]
+
+
+def parse_people(content: Mapping[str, JsonValue], author: FeedId) -> frozenset[FeedId] | None:
+    """Return the author and the recipients of a message, or None if it is for a group.
+
+    ``recps`` names feeds either by id or as ``{link: id}``; anything else in it is ignored.
+    """
+    recps = content.get("recps")
+    named = [
+        each.get("link") if isinstance(each, dict) else each
+        for each in (recps if isinstance(recps, list) else ())
+    ]
+    if any(is_cloaked_id(each) or str(each).startswith(_GROUP_URI) for each in named):
+        return None
+    return frozenset({author, *(FeedId(each) for each in named if is_feed_id(each))})

@@ -3,22 +3,28 @@
 import asyncio
 from collections.abc import AsyncIterator
 
-from lichen.apps.private import actions, api, queries
-from lichen.feed.canonical import parse_json
+from lichen.apps.private import api, queries
+from lichen.apps.private.queries import folded, place_in
+from lichen.apps.private.rules import OTHERS_MAX
+from lichen.feed.canonical import encode_compact
+from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId
-from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.net.runs import encode_for_program
-from lichen.sdk import ApiError, Peer, method_table
-from lichen.sdk.mentions import check_choices, describe_names, parse_choices
-from lichen.sdk.size_limits import parse_warning
+from lichen.feed.refs import is_feed_id
+from lichen.sdk import ApiError, JsonValue, Peer, check_limit, check_message_id, method_table
+from lichen.sdk.checks import check_encrypted_size
+from lichen.sdk.private_posts import Prepared, compose
+from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.words import N_
+
+NO_ENTROPY = bytes(SEAL_BYTES)
+"""Dummy entropy for measuring the size of a box. Such a box never leaves this module."""
 
 
 async def _conversations(
     peer: Peer, request: api.ListConversations
 ) -> list[api.ConversationSummary]:
-    limit = _check_limit(request.limit)
-    await actions.folded(peer)
+    limit = check_limit(request.limit, LIMIT_MAX)
+    await queries.folded(peer)
     found = await asyncio.to_thread(queries.summaries, peer)
     return [
         api.ConversationSummary(
@@ -28,45 +34,40 @@ async def _conversations(
     ]
 
 
-async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[api.PrivateMessage]:
-    people, limit = _check_people(request.people), _check_limit(request.limit)
-    await actions.folded(peer)
+async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[DecryptedPost]:
+    people, limit = _check_people(request.people), check_limit(request.limit, LIMIT_MAX)
+    await queries.folded(peer)
     found = await asyncio.to_thread(queries.read_conversation, peer, people, limit=limit)
     for each in found.messages:
         yield _message(each)
 
 
-async def _write(peer: Peer, request: api.WritePrivately) -> api.PrivateMessageSent:
-    if request.root is not None and not is_msg_id(request.root):
+async def _write(peer: Peer, request: api.WritePrivately) -> PublishedPrivately:
+    _check_people(request.people)
+    return await (await prepare(peer, request)).answer(peer, request)
+
+
+async def prepare(peer: Peer, request: api.WritePrivately) -> Prepared:
+    """Build the next message of a conversation, and check its size. Raises ApiError."""
+    others = sorted({*request.people})
+    answers = None if request.root is None else check_message_id(request.root)
+    if len({*others} - {peer.id}) > OTHERS_MAX:
         raise ApiError(
             "usage",
-            N_("{id} is not a message id.", id=repr(request.root)),
-            N_("Expected format: %…=.sha256"),
+            N_("A private message can be for at most {most} other people.", most=OTHERS_MAX),
+            N_("For more people, create a group."),
         )
-    choices = parse_choices(request.mentions)
-    prepared = await actions.prepare(
-        peer,
-        _check_people(request.people),
-        request.text,
-        request.root,
-        choices=choices,
-        is_as_written=request.as_written,
-        warning=parse_warning(request.content_warning),
-    )
-    check_choices(choices, prepared.said)
-    others = [each for each in prepared.recps if each != peer.id]
-    if request.dry_run:
-        return api.PrivateMessageSent(
-            content={**prepared.content, "recps": [*prepared.recps]},
-            people=others,
-            **describe_names(prepared.said),
-        )
-    message = parse_json(encode_for_program(peer.log, await actions.send(peer, prepared)))
-    return api.PrivateMessageSent(message=message, people=others)
+    await folded(peer)
+    place = await asyncio.to_thread(place_in, peer, others, answers)
+    prepared = await compose(peer, request, others, place)
+    content: JsonValue = {**prepared.content, "recps": [*prepared.recps(peer.id)]}
+    text = encode_compact(content).encode("utf-8", "surrogatepass")
+    check_encrypted_size(peer, lambda: seal_content(text, peer.id, NO_ENTROPY))
+    return prepared
 
 
 async def _mark_read(peer: Peer, request: api.MarkRead) -> None:
-    await actions.folded(peer)
+    await queries.folded(peer)
     if request.people is None:
         await asyncio.to_thread(queries.mark_all_read, peer, peer.log.last_no)
     else:
@@ -75,21 +76,14 @@ async def _mark_read(peer: Peer, request: api.MarkRead) -> None:
         queries.mark_read(peer, found)
 
 
+def _message(post: queries.Message) -> DecryptedPost:
+    return post.as_result(post.claimed_ms)
+
+
 def _check_people(people: list[FeedId]) -> list[FeedId]:
     if not people or not all(map(is_feed_id, people)):
         raise ApiError("usage", N_("people is a list of the ids of feeds, at least one."))
     return people
-
-
-def _check_limit(limit: int) -> int:
-    if not 1 <= limit <= api.LIMIT_MAX:
-        raise ApiError("usage", N_("limit is a whole number up to {most}.", most=api.LIMIT_MAX))
-    return limit
-
-
-def _message(post: queries.Message) -> api.PrivateMessage:
-    times = post.claimed_ms, post.stored.received_ms
-    return api.PrivateMessage(post.key, post.feed, *times, post.said.text, post.said.root)
 
 
 METHODS = method_table(_conversations, _messages, _write, _mark_read)

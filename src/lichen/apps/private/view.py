@@ -10,8 +10,7 @@ from collections.abc import Sequence
 import apsw
 import orjson
 
-from lichen.apps.private.content import parse_people
-from lichen.apps.private.rules import conversation_id
+from lichen.apps.private.rules import conversation_id, parse_people
 from lichen.feed.posts import TYPE
 from lichen.sdk import FoldRow, feed_mark
 from lichen.words import N_

@@ -3,15 +3,13 @@
 A stored message appears in results as ``{key, value, timestamp}``.
 """
 
-import json
 from typing import Literal, get_args
 
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Cause, Json, Request, StreamRequest
+from lichen.sdk import Cause, Json, Published, Request, StreamRequest
 from lichen.words import Words
 
 ALL, FOLLOWING, NEARBY, CHANNELS = "all", "following", "nearby", "channels"
@@ -29,29 +27,6 @@ PeopleKind = Literal[
     "introducers",
 ]
 PEOPLE_KINDS: dict[str, PeopleKind] = {kind: kind for kind in get_args(PeopleKind)}
-
-
-def lossless_json(result: msgspec.Struct) -> JsonValue:
-    """Return a result as JSON. Stored messages may have lone surrogates, which msgspec refuses."""
-    value: JsonValue = json.loads(json.dumps(msgspec.to_builtins(result, enc_hook=str)))
-    return value
-
-
-class Published(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The outcome of a method that publishes."""
-
-    message: dict[str, Json] | None = None
-    """The new message; absent if nothing was published."""
-    already: bool = False
-    """The change was already in effect."""
-    content: dict[str, Json] | None = None
-    """The content, if it was not published."""
-    people: list[Json] | None = None
-    """In a dry run, the names in the text: ``{name, id, isOpen, candidates}``. A name with
-    ``isOpen`` needs a choice. A candidate is ``{id, name, image, known, by}``, where ``known`` is
-    ``named``, ``followed``, ``thread`` or ``nearby``."""
-    unknown: list[str] | None = None
-    """In a dry run, the names in the text that match nobody."""
 
 
 class PublishRequest(Request[Published], kw_only=True):

@@ -24,7 +24,7 @@ APP = App(
     views=(ThreadsView(), ChannelsView(), VotesView(), SearchView()),
     private_views=(PrivateSearchView(),),
     private_pages=("/search", "/message/{message}"),
-    newest_posts=later("lichen.apps.social.queries.atom:newest_posts"),
+    newest_posts=later("lichen.apps.social.queries.timeline:newest_posts"),
     work=hold_posts,
     methods=ChainMap(
         later("lichen.apps.social.service:METHODS"),

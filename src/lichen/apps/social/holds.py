@@ -11,8 +11,7 @@ from contextlib import asynccontextmanager
 from weakref import WeakKeyDictionary
 
 from lichen.node.errors import from_store_error
-from lichen.sdk import ApiError, Peer, Stored, log
-from lichen.store.errors import StoreError
+from lichen.sdk import ApiError, Peer, Stored, StoreError, log
 from lichen.words import N_
 
 WAIT_NOTE = "undo_s"
@@ -31,18 +30,6 @@ class Hold:
     Forms with the same post have the same ``fingerprint``. ``due_s`` is wall-clock time, for
     display. ``text`` is what will be signed; the draft has the text as typed.
     """
-
-    __slots__ = (
-        "_sign",
-        "_signing",
-        "_timer",
-        "due_s",
-        "error",
-        "fingerprint",
-        "is_pending",
-        "stored",
-        "text",
-    )
 
     def __init__(
         self, fingerprint: str, wait_s: float, sign: Callable[[], Awaitable[Stored]], text: str = ""

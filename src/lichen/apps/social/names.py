@@ -4,30 +4,17 @@ import asyncio
 
 from msgspec import UNSET
 
-from lichen.apps.social.api import (
-    FeedsByName,
-    GetName,
-    GetNames,
-    Named,
-    NamesOf,
-    Published,
-    SetName,
-    SetPrivateName,
-    SetProfile,
-    SubjectNames,
-    ThingsByName,
-    UsedName,
-)
-from lichen.apps.social.publish import check_id, folded, message_json, publish
+from lichen.apps.social import api
+from lichen.apps.social.publish import check_id, folded, publish
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_blob_id, is_feed_id, is_link
 from lichen.people import names as known_names
-from lichen.people.abouts import encode_name, encode_profile, link_of
+from lichen.people.abouts import encode_name, encode_profile
 from lichen.people.faces import lookalikes
 from lichen.people.names import ranked_names
 from lichen.people.rules import NAME_CHARACTERS_MAX, Name
 from lichen.people.view import NamesView, PrivateNamesView
-from lichen.sdk import ApiError, Peer, network_of
+from lichen.sdk import ApiError, Peer, Published, check_limit, link_of, message_json, network_of
 from lichen.words import N_
 
 NAMES_ASKED_MAX = 1000
@@ -47,14 +34,14 @@ async def all_names(peer: Peer, subject: str) -> list[Name]:
     return found[subject][:NAMES_MAX]
 
 
-async def get_name(peer: Peer, request: GetName) -> str | None:
+async def get_name(peer: Peer, request: api.GetName) -> str | None:
     """Return the name of one subject."""
     subject = parse_subject(request.id)
     await folded(peer)
     return known_names.names_of(peer, peer.id, [subject]).get(subject)
 
 
-async def get_names(peer: Peer, request: GetNames) -> dict[str, str]:
+async def get_names(peer: Peer, request: api.GetNames) -> dict[str, str]:
     """Return the names of several subjects."""
     if len(request.ids) > NAMES_ASKED_MAX:
         message = N_(
@@ -66,38 +53,36 @@ async def get_names(peer: Peer, request: GetNames) -> dict[str, str]:
     return dict(known_names.names_of(peer, peer.id, wanted))
 
 
-async def list_names(peer: Peer, request: NamesOf) -> SubjectNames:
+async def list_names(peer: Peer, request: api.NamesOf) -> api.SubjectNames:
     """Return who uses which name for a subject."""
     subject = parse_subject(request.id)
     names = [
-        UsedName(name.text, name.source, len(name.by), [*name.by[:USERS_MAX]])
+        api.UsedName(name.text, name.source, len(name.by), [*name.by[:USERS_MAX]])
         for name in await all_names(peer, subject)
     ]
     twins = (
         await asyncio.to_thread(lookalikes, peer, peer.id, subject) if is_feed_id(subject) else []
     )
-    return SubjectNames(subject, names, [twin.feed for twin in twins])
+    return api.SubjectNames(subject, names, [twin.feed for twin in twins])
 
 
-async def feeds_by_name(peer: Peer, request: FeedsByName) -> list[Named]:
+async def feeds_by_name(peer: Peer, request: api.FeedsByName) -> list[api.Named]:
     """Return the feeds known by a name."""
     most = known_names.NAMESAKES_MAX
-    limit = most if request.limit is None else request.limit
-    if not 1 <= limit <= most:
-        raise ApiError("usage", N_("limit must be a whole number up to {most}.", most=most))
+    limit = most if request.limit is None else check_limit(request.limit, most)
     await folded(peer)
     found = known_names.feeds_named(peer, peer.id, request.name, after=request.after, limit=limit)
-    return [Named(*each) for each in found.items()]
+    return [api.Named(*each) for each in found.items()]
 
 
-async def things_by_name(peer: Peer, request: ThingsByName) -> list[Named]:
+async def things_by_name(peer: Peer, request: api.ThingsByName) -> list[api.Named]:
     """Return the messages and blobs known by a name."""
     await peer.folded(NamesView.name)
     found = await asyncio.to_thread(known_names.things_named, peer, peer.id, request.name)
-    return [Named(*each) for each in found.items()]
+    return [api.Named(*each) for each in found.items()]
 
 
-async def set_name(peer: Peer, request: SetName) -> Published:
+async def set_name(peer: Peer, request: api.SetName) -> Published:
     """Publish a name for a subject. Raises ApiError."""
     subject, name = parse_subject(request.id), _name(request.name)
     await folded(peer)
@@ -105,7 +90,7 @@ async def set_name(peer: Peer, request: SetName) -> Published:
     return await publish(peer, encode_name(subject, name), request, is_already=is_already)
 
 
-async def set_profile(peer: Peer, request: SetProfile) -> Published:
+async def set_profile(peer: Peer, request: api.SetProfile) -> Published:
     """Publish the fields of a profile that have changed. Raises ApiError."""
     subject = peer.id if request.id is UNSET else parse_subject(request.id)
     wanted = _profile_fields(request)
@@ -120,7 +105,7 @@ async def set_profile(peer: Peer, request: SetProfile) -> Published:
     return await publish(peer, content, request, is_already=not changed)
 
 
-async def set_private_name(peer: Peer, request: SetPrivateName) -> Published:
+async def set_private_name(peer: Peer, request: api.SetPrivateName) -> Published:
     """Set or remove a private name. Raises ApiError."""
     subject = parse_subject(request.id)
     if subject == peer.id:
@@ -141,7 +126,7 @@ def parse_subject(given: str | None) -> str:
     return check_id(given, is_link, N_("feed or message"))
 
 
-def _profile_fields(request: SetProfile) -> dict[str, JsonValue]:
+def _profile_fields(request: api.SetProfile) -> dict[str, JsonValue]:
     """Return the fields that a request sets, None for those it removes. Raises ApiError.
 
     This is stricter than parsing, so that every client can read what is published.
@@ -159,13 +144,9 @@ def _name(given: str) -> str:
     """Return a name with normalized white space. Raises ApiError."""
     name = " ".join(given.split())
     if not name.isprintable() or not 0 < len(name) <= NAME_CHARACTERS_MAX:
-        raise ApiError(
-            "usage",
-            N_(
-                "A name must have 1 to {most} characters, all of them visible.",
-                most=NAME_CHARACTERS_MAX,
-            ),
-        )
+        most = NAME_CHARACTERS_MAX
+        words = N_("A name must have 1 to {most} characters, all of them visible.", most=most)
+        raise ApiError("usage", words)
     return name
 
 

@@ -3,28 +3,20 @@
 import asyncio
 
 from lichen.apps.social.api import PEOPLE_KINDS, ListedPerson, ListPeople, PeopleKind, PeoplePage
-from lichen.apps.social.queries.people import (
-    KINDS_OF_OTHERS,
-    PEOPLE_PAGE_MAX,
-    Person,
-    people,
-)
+from lichen.apps.social.publish import check_id
+from lichen.apps.social.queries.people import KINDS_OF_OTHERS, PEOPLE_PAGE_MAX, Person, people
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.people.view import NamesView
-from lichen.sdk import EVERYTHING, ApiError, Peer, method_table
+from lichen.sdk import EVERYTHING, ApiError, Peer, check_limit, method_table
 from lichen.words import N_
 
 
-async def list_people(peer: Peer, request: ListPeople) -> PeoplePage:
-    """Return a page of a list of people."""
+async def _list_people(peer: Peer, request: ListPeople) -> PeoplePage:
     kind, limit, before = PEOPLE_KINDS.get(request.kind), request.limit, request.before
     if kind is None:
         raise ApiError("usage", N_("kind must be one of: {names}.", names=", ".join(PEOPLE_KINDS)))
-    if not 1 <= limit <= PEOPLE_PAGE_MAX:
-        raise ApiError(
-            "usage", N_("limit must be a whole number up to {most}.", most=PEOPLE_PAGE_MAX)
-        )
+    check_limit(limit, PEOPLE_PAGE_MAX)
     if before is not None and not 0 <= before < EVERYTHING:
         raise ApiError(
             "usage",
@@ -45,12 +37,11 @@ def _whose(kind: PeopleKind, of: str | None) -> FeedId | None:
         if kind in {"mutual", "introducers"}:
             raise ApiError("usage", N_("The list {kind} needs a person: use --of.", kind=kind))
         return None
-    if not is_feed_id(of):
-        raise ApiError("usage", N_("{id} is not the id of a {kind}.", id=repr(of), kind=N_("feed")))
+    check_id(of, is_feed_id, N_("feed"))
     if kind not in KINDS_OF_OTHERS:
         names = ", ".join(KINDS_OF_OTHERS)
         raise ApiError("usage", N_("Other people have only these lists: {names}.", names=names))
-    return of
+    return FeedId(of)
 
 
 def _listed(person: Person) -> ListedPerson:
@@ -67,4 +58,4 @@ def _listed(person: Person) -> ListedPerson:
     )
 
 
-METHODS = method_table(list_people)
+METHODS = method_table(_list_people)

@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 import msgspec
 
 from lichen.apps.social import content as social
-from lichen.apps.social.api import Post, Published
+from lichen.apps.social.api import Post
 from lichen.apps.social.publish import folded, publish
 from lichen.apps.social.queries import threads
 from lichen.feed.canonical import JsonValue
@@ -15,15 +15,21 @@ from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
 from lichen.people.mentions import Choices, Resolved, resolve
 from lichen.people.network import as_hex, feeds_marked
-from lichen.sdk import AmbiguousNamesError, ApiError, Peer, file_mentions, share_files
-from lichen.sdk.mentions import check_choices, parse_choices
-from lichen.sdk.size_limits import parse_warning
+from lichen.sdk import (
+    AmbiguousNamesError,
+    ApiError,
+    Peer,
+    Published,
+    check_message_id,
+    file_mentions,
+    share_files,
+)
+from lichen.sdk.checks import parse_warning
+from lichen.sdk.mentions import check_choices, describe_names, parse_choices
 from lichen.store.log import message_mark
 from lichen.store.records import Records
 from lichen.words import N_
 
-BRANCH_MAX = 20
-"""The most messages in the ``branch`` of a post."""
 WRITERS_MAX = 500
 """The most authors of a thread who can be mentioned because they wrote in it."""
 
@@ -55,8 +61,8 @@ async def post(peer: Peer, request: Post) -> Published:
 
 def with_names(result: Published, resolved: Resolved) -> Published:
     """Return the result of a dry run with the names that were found in its text."""
-    people = [each.to_json() for each in resolved.named]
-    return msgspec.structs.replace(result, people=people, unknown=list(resolved.unknown))
+    people, unknown = describe_names(resolved)
+    return msgspec.structs.replace(result, people=people, unknown=unknown)
 
 
 def post_content(
@@ -114,15 +120,10 @@ async def _place(peer: Peer, request: Post) -> ThreadPosition:
                 "usage", N_("Only a reply has a branch or a fork."), N_("Give root as well.")
             )
         return social.NOWHERE
-    for ref in (root, request.answers):
-        if ref is not None and not is_msg_id(ref):
-            raise ApiError(
-                "usage",
-                N_("{id} is not a message id.", id=repr(ref)),
-                N_("Expected format: %…=.sha256"),
-            )
+    if request.answers is not None:
+        check_message_id(request.answers)
     await folded(peer)
-    place = _reply_place(peer, MsgId(root), request)
+    place = _reply_place(peer, check_message_id(root), request)
     for key in (root, request.answers, *place.branch):
         if is_msg_id(key):
             _refuse_public_reply(peer, key)
@@ -149,9 +150,10 @@ def _refuse_public_reply(peer: Peer, key: MsgId) -> None:
 def _reply_place(store: Records, root: MsgId, request: Post) -> ThreadPosition:
     """Return the place of a reply, given ``branch``, ``answers`` and ``fork``."""
     chosen = request.branch if isinstance(request.branch, list) else [request.branch]
-    if len(chosen) > BRANCH_MAX or not all(is_msg_id(key) for key in chosen):
+    if len(chosen) > threads.BRANCH_MAX or not all(is_msg_id(key) for key in chosen):
         raise ApiError(
-            "usage", N_("branch must be a list of at most {most} message ids.", most=BRANCH_MAX)
+            "usage",
+            N_("branch must be a list of at most {most} message ids.", most=threads.BRANCH_MAX),
         )
     branch, is_fork, answers = [*map(MsgId, chosen)], request.fork, request.answers
     if not branch and is_msg_id(answers):

@@ -3,12 +3,11 @@
 import asyncio
 from collections.abc import AsyncIterator
 
-from lichen.apps.social.api import Delete, Edit, History, Published, Version
+from lichen.apps.social.api import Delete, Edit, History, Version
 from lichen.apps.social.posts import with_names
 from lichen.apps.social.publish import publish
 from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
-from lichen.sdk import EVERYTHING, ApiError, Peer, link_text
-from lichen.sdk.mentions import Options
+from lichen.sdk import EVERYTHING, ApiError, Peer, Published, link_text
 from lichen.sdk.web import Entry, find_entry, read_entry
 from lichen.words import N_
 
@@ -38,8 +37,7 @@ async def edit(peer: Peer, request: Edit) -> Published:
     async with peer.lock("social.revision"):
         entry = await find_entry(peer, request.id)
         check_revisable(peer, entry, EDIT)
-        options: Options = {"people": {**request.people}, "dryRun": request.dry_run}
-        linked = await link_text(peer, request.text, options)
+        linked = await link_text(peer, request.text, request)
         content: Content = {"type": EDIT, "original": entry.key, "text": linked.said.text}
         if linked.mentions:
             content["mentions"] = linked.mentions

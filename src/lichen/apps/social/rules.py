@@ -72,16 +72,6 @@ def heads(messages: Collection[ThreadMessage]) -> list[MsgId]:
     return sorted({message.key for message in messages} - linked)
 
 
-def roots(messages: Collection[ThreadMessage]) -> list[MsgId]:
-    """Return the messages that link to no other of the thread, in reading order."""
-    keys = {message.key for message in messages}
-    return [
-        message.key
-        for message in sort_thread(messages)
-        if not (message.links - {message.key}) & keys
-    ]
-
-
 def clean_expression(text: str) -> str:
     """Return a vote's expression as one short line.
 

@@ -4,45 +4,45 @@ import math
 from collections.abc import AsyncIterator, Mapping
 from itertools import islice
 
+from lichen.apps.social import api, holds, names, revisions
 from lichen.apps.social import content as social
-from lichen.apps.social import holds, names, revisions
-from lichen.apps.social.api import (
-    Block,
-    ContactRequest,
-    Follow,
-    Published,
-    Thread,
-    Timeline,
-    UndoSetting,
-    UndoTime,
-    Unfollow,
-    Vote,
-)
 from lichen.apps.social.posts import post
-from lichen.apps.social.publish import check_id, folded, lossless_method, message_json, publish
+from lichen.apps.social.publish import check_id, folded, publish
 from lichen.apps.social.queries import threads
 from lichen.apps.social.queries.entries import Gap, later_title
 from lichen.apps.social.queries.reactions import own_vote
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
 from lichen.feed.canonical import JsonValue, encode_compact
-from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
 from lichen.node.app import Encoded
 from lichen.node.net.runs import encode_for_program
 from lichen.people import abouts
 from lichen.people.faces import faces
-from lichen.sdk import BLOCKS, FOLLOWS, ApiError, Peer, method_table, network_of, to_json
+from lichen.sdk import (
+    BLOCKS,
+    FOLLOWS,
+    ApiError,
+    Json,
+    Peer,
+    Published,
+    check_limit,
+    check_message_id,
+    message_json,
+    method_table,
+    network_of,
+    to_json,
+)
 from lichen.sdk.blocks import unblock_contents
 from lichen.words import N_, Phrase
 
 TIMELINE_MAX = 1000
 
 
-async def thread(peer: Peer, request: Thread) -> AsyncIterator[JsonValue | Encoded]:
-    """Stream a thread in reading order."""
-    key = check_id(request.id, is_msg_id, N_("message"))
+async def _thread(peer: Peer, request: api.Thread) -> AsyncIterator[dict[str, Json] | Encoded]:
+    key = check_message_id(request.id)
     await folded(peer)
-    root = threads.thread_root(peer, MsgId(key))
+    root = threads.thread_root(peer, key)
     entries = threads.read_thread(peer, root)
     if not entries:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
@@ -65,10 +65,8 @@ def _with_members(data: bytes, members: Mapping[str, JsonValue]) -> Encoded:
     return Encoded(data[:-1] + "".join(added).encode() + b"}")
 
 
-async def timeline(peer: Peer, request: Timeline) -> AsyncIterator[Encoded]:
-    """Stream the newest posts that start a thread."""
-    if not 0 <= request.limit <= TIMELINE_MAX:
-        raise ApiError("usage", N_("limit must be a whole number up to {most}.", most=TIMELINE_MAX))
+async def _timeline(peer: Peer, request: api.Timeline) -> AsyncIterator[Encoded]:
+    check_limit(request.limit, TIMELINE_MAX, least=0)
     await folded(peer)
     last_no = peer.log.last_no
     if request.lt is not None:
@@ -79,41 +77,39 @@ async def timeline(peer: Peer, request: Timeline) -> AsyncIterator[Encoded]:
         yield Encoded(encode_for_program(peer.log, stored))
 
 
-async def vote(peer: Peer, request: Vote) -> Published:
+async def vote(peer: Peer, request: api.Vote) -> Published:
     """Like a message, or withdraw the like."""
-    key = check_id(request.id, is_msg_id, N_("message"))
+    key = check_message_id(request.id)
     value, expression = request.value, request.expression
     if value not in {0, 1}:
         raise ApiError("usage", N_("The value of a vote must be 1, or 0 to withdraw it."))
     if clean_expression(expression) != expression:
-        raise ApiError(
-            "usage",
-            N_(
-                "An expression must be a word or a symbol of at most {most} characters.",
-                most=EXPRESSION_CHARACTERS_MAX,
-            ),
+        most = EXPRESSION_CHARACTERS_MAX
+        words = N_(
+            "An expression must be a word or a symbol of at most {most} characters.", most=most
         )
-    if value and peer.private.get(MsgId(key)) is not None:
+        raise ApiError("usage", words)
+    if value and peer.private.get(key) is not None:
         raise ApiError(
             "usage", N_("The message {id} is private, and this reaction would be public.", id=key)
         )
     wanted = (1, expression) if value else (0, "")
     await folded(peer)
-    current = own_vote(peer, peer.id, MsgId(key))
+    current = own_vote(peer, peer.id, key)
     content = social.encode_vote(social.Vote(key, *wanted))
     # Without a vote, or after a withdrawal, there is nothing to withdraw.
     is_already = current == wanted or (value == 0 and (current is None or current[0] == 0))
     return await publish(peer, content, request, is_already=is_already)
 
 
-async def follow(peer: Peer, request: Follow) -> Published:
+async def follow(peer: Peer, request: api.Follow) -> Published:
     """Follow a feed."""
     feed = _other_feed(peer, request, N_("You cannot follow yourself."))
     is_already = peer.relation(feed) == FOLLOWS
     return await publish(peer, abouts.encode_follow(feed), request, is_already=is_already)
 
 
-async def unfollow(peer: Peer, request: Unfollow) -> Published:
+async def unfollow(peer: Peer, request: api.Unfollow) -> Published:
     """Stop following or blocking a feed."""
     feed = _other_feed(peer, request, N_("You cannot unfollow yourself."))
     if (end := await unblock_contents(peer, feed)) and "recps" in end[0]:  # it was a private block
@@ -124,21 +120,20 @@ async def unfollow(peer: Peer, request: Unfollow) -> Published:
     return await publish(peer, abouts.encode_unfollow(feed), request, is_already=is_already)
 
 
-async def block(peer: Peer, request: Block) -> Published:
+async def block(peer: Peer, request: api.Block) -> Published:
     """Block a feed."""
     feed = _other_feed(peer, request, N_("You cannot block yourself."))
     is_already = peer.relation(feed) == BLOCKS
     return await publish(peer, abouts.encode_block(feed), request, is_already=is_already)
 
 
-async def undo_time(peer: Peer, request: UndoTime) -> UndoSetting:
-    """Return or set the time to undo a post."""
+async def _undo_time(peer: Peer, request: api.UndoTime) -> api.UndoSetting:
     if request.seconds is not None:
         holds.set_wait(peer, request.seconds)
-    return UndoSetting(holds.wait_of(peer))
+    return api.UndoSetting(holds.wait_of(peer))
 
 
-def _other_feed(peer: Peer, request: ContactRequest, refusal: Phrase) -> FeedId:
+def _other_feed(peer: Peer, request: api.ContactRequest, refusal: Phrase) -> FeedId:
     feed = check_id(request.id, is_feed_id, N_("feed"))
     if feed == peer.id:
         raise ApiError("usage", refusal, N_("Give the id of somebody else."))
@@ -146,9 +141,7 @@ def _other_feed(peer: Peer, request: ContactRequest, refusal: Phrase) -> FeedId:
 
 
 METHODS = {
-    **lossless_method(Thread, thread),
-    **lossless_method(Timeline, timeline),
-    **method_table(post, vote, follow, unfollow, block, undo_time),
+    **method_table(_thread, _timeline, post, vote, follow, unfollow, block, _undo_time),
     **method_table(revisions.edit, revisions.delete, revisions.history),
     **method_table(names.get_name, names.get_names, names.list_names),
     **method_table(names.feeds_by_name, names.things_by_name),

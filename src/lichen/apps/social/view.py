@@ -28,7 +28,7 @@ from lichen.store.log import message_mark
 from lichen.text.references import channel_meant
 from lichen.words import N_
 
-BEGINS, ANSWERS, BESIDE = 0, 1, 2
+BEGINS, ANSWERS, IN_SIDE_THREAD = 0, 1, 2
 """A message's role in a thread: its root, a reply by ``root``, or a message in a side thread."""
 CHANNELS_OF_POST_MAX = 20
 """The most channels of one post: more than is ever meant, and a bound on its rows."""
@@ -232,6 +232,6 @@ def _places(row: FoldRow, content: dict[str, JsonValue]) -> Iterator[tuple[MsgId
     if place.root is not None:
         yield place.root, ANSWERS
     if place.fork is not None and place.fork != place.root:
-        yield place.fork, BESIDE
+        yield place.fork, IN_SIDE_THREAD
     if place.root is None and place.fork is None and row.type == "post":
         yield row.key, BEGINS

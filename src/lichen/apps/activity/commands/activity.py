@@ -5,19 +5,8 @@ from typing import TYPE_CHECKING
 import click
 from msgspec.structs import replace
 
-from lichen.apps.activity import sentences
-from lichen.apps.activity.api import (
-    ActivityPage,
-    ChosenThread,
-    Item,
-    ListActivity,
-    ListThreads,
-    MarkRead,
-    SetThread,
-    ThreadState,
-)
+from lichen.apps.activity import api, sentences
 from lichen.apps.activity.rules import DEFAULT, FOLLOWED, KINDS, MUTED
-from lichen.cli.command import PAGE_MAX
 from lichen.sdk.cli import (
     DATA_EXITS,
     MESSAGE,
@@ -98,17 +87,17 @@ async def activity_command(
         if chosen:
             ((state, text),) = chosen
             key = await resolve_id(client, text, MESSAGE)
-            answer = await SetThread(key, state).call(client)
+            answer = await api.SetThread(key, state).call(client)
             session.out.value(answer, _thread_line(answer))
         elif lists_threads:
             await _show_threads(session.out, client)
         else:
-            request = ListActivity(kind, unread, limit, before)
+            request = api.ListActivity(kind, unread, limit, before)
             await _show_items(session.out, client, request, since, is_marking=is_marking)
 
 
 async def _show_items(
-    out: Output, client: "Client", request: ListActivity, since: Since, *, is_marking: bool
+    out: Output, client: "Client", request: api.ListActivity, since: Since, *, is_marking: bool
 ) -> None:
     page, names = await _read_since(client, request, since), Names(client)
     items = page.items
@@ -121,20 +110,22 @@ async def _show_items(
     elif len(items) == request.limit:
         out.info(_("For older items add: --before {n}").format(n=items[-1].received_no))
     if is_marking:
-        await MarkRead(request.kind, page.up_to).call(client)
+        await api.MarkRead(request.kind, page.up_to).call(client)
     elif any(page.unread.values()):
         out.info(_("Unread: {summary}").format(summary=sentences.summary(WORDS, page.unread)))
         out.info(_("Next: lichen activity --mark-read"))
     await warn_if_incomplete(out, client)
 
 
-async def _read_since(client: "Client", request: ListActivity, since: Since) -> ActivityPage:
+async def _read_since(
+    client: "Client", request: api.ListActivity, since: Since
+) -> api.ActivityPage:
     """Return a page of recent items. An old item does not end it: it may have arrived late."""
     if since.ms is None:
         return await request.call(client)
-    paged = replace(request, limit=PAGE_MAX)
+    paged = replace(request, limit=api.LIMIT_MAX)
     first = page = await paged.call(client)
-    items: list[Item] = []
+    items: list[api.Item] = []
     while page.items:
         items += [each for each in page.items if since.includes(each.shown_ms)]
         if len(items) >= request.limit:
@@ -144,14 +135,14 @@ async def _read_since(client: "Client", request: ListActivity, since: Since) -> 
 
 
 async def _show_threads(out: Output, client: "Client") -> None:
-    threads = await ListThreads().call(client)
+    threads = await api.ListThreads().call(client)
     for each in threads:
         out.value(each, _with_text(_thread_line(each), each.text))
     if not threads:
         out.info(_("You have not followed or muted a thread."))
 
 
-def _item_lines(item: Item, names: Names, out: Output) -> str:
+def _item_lines(item: api.Item, names: Names, out: Output) -> str:
     detail = safe_line(item.detail)
     name = out.style(names.name(item.author), "bold")
     head = [
@@ -166,7 +157,7 @@ def _item_lines(item: Item, names: Names, out: Output) -> str:
     return _with_text("  ".join(head), item.text)
 
 
-def _thread_line(thread: ChosenThread | ThreadState) -> str:
+def _thread_line(thread: api.ChosenThread | api.ThreadState) -> str:
     return f"{short_id(thread.thread)}  {sentences.state_words(WORDS, thread.state)}"
 
 

@@ -1,12 +1,11 @@
 """``article list``, ``show`` and ``publish``."""
 
-from pathlib import Path
+from typing import Any
 
 import click
-import msgspec
 
 from lichen.apps.articles.api import Article, GetArticle, ListArticles, PublishArticle
-from lichen.cli.mentions import PostMethod, publish_with_mentions
+from lichen.cli.mentions import TypedText, publish_text
 from lichen.sdk import ApiError
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -16,7 +15,6 @@ from lichen.sdk.cli import (
     Session,
     Since,
     _,
-    attach_files,
     attach_option,
     check_files,
     command,
@@ -26,7 +24,6 @@ from lichen.sdk.cli import (
     encoding_option,
     local_time,
     mention_option,
-    parse_mentions,
     read_stdin,
     report_published,
     resolve_id,
@@ -95,27 +92,14 @@ async def show_command(session: Session, message: str) -> None:
 @encoding_option
 @dry_run_option
 async def publish_command(
-    session: Session,
-    title: str,
-    summary: str | None,
-    mentions: tuple[str, ...],
-    files: tuple[Path, ...],
-    descriptions: tuple[str, ...],
-    encoding: str | None,
-    is_dry_run: bool,
+    session: Session, title: str, summary: str | None, encoding: str | None, **options: Any
 ) -> None:
     """Publish the Markdown on standard input as an article, for everybody."""
-    text = read_stdin(encoding)
-    check_files(files, descriptions)
+    typed = TypedText(read_stdin(encoding), is_piped=True, **options)
+    check_files(typed.files, typed.descriptions)
     async with session.client() as client:
-        text = await attach_files(
-            session.out, client, text, files, descriptions, is_private=False, is_dry_run=is_dry_run
-        )
-        request = PublishArticle(title, text, summary or "", dry_run=is_dry_run)
-        members = msgspec.to_builtins(request) | {"people": await parse_mentions(client, mentions)}
-        answer = await publish_with_mentions(
-            session, client, members, is_piped=True, way=PostMethod(request.METHOD)
-        )
+        request = PublishArticle(title, typed.text, summary or "")
+        answer = await publish_text(session, client, request, typed)
     report_published(session.out, answer, _("Manyverse may not show articles."))
 
 

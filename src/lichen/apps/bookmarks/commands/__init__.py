@@ -6,7 +6,7 @@ COMMANDS = Commands(
     {
         _("Write"): {
             "bookmark": ("bookmark", _("Private bookmarks: list, add and remove them.")),
-            "tag": ("tag", _("Public tags: list, add and remove them.")),
+            "tag": ("bookmark", _("Public tags: list, add and remove them.")),
         }
     },
     lines={"tag": "lines"},

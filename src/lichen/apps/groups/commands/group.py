@@ -1,15 +1,15 @@
 """The ``group`` command and its subcommands."""
 
 from collections.abc import Iterable
-from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 import msgspec
 
 from lichen.apps.groups import api
-from lichen.cli.private_groups import find_group, find_invitation, group_label, write_to_group
-from lichen.cli.rendering import first_words
+from lichen.cli.mentions import read_text
+from lichen.cli.private_groups import find_group, find_invitation, group_label
+from lichen.cli.rendering import render_post, text_preview
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -22,7 +22,6 @@ from lichen.sdk.cli import (
     Since,
     _,
     attach_option,
-    check_files,
     command,
     command_group,
     describe_option,
@@ -32,10 +31,7 @@ from lichen.sdk.cli import (
     limit_option,
     local_time,
     mention_option,
-    offer_retry,
-    read_stdin,
     resolve_id,
-    safe_block,
     safe_line,
     short_id,
     since_option,
@@ -220,7 +216,7 @@ def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
     head = _("{name} invites you to the group {id}").format(name=name, id=ref)
     if invitation.declined:
         head += "  " + _("declined")
-    lines = [first_words(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
+    lines = [text_preview(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
     return "\n".join([head, *(indented(line) for line in lines if line), ""])
 
 
@@ -233,7 +229,7 @@ def _summary(group: api.GroupSummary, names: Names) -> str:
         head += "  " + _("left")
     elif group.unread:
         head += "  " + _("{count} new").format(count=WORDS.number(group.unread))
-    return f"{head}\n{indented(first_words(last.text if last else ''))}\n"
+    return f"{head}\n{indented(text_preview(last.text if last else ''))}\n"
 
 
 @command(
@@ -272,7 +268,7 @@ async def show_command(
                 is_empty = False
                 await names.learn([message.author])
                 if since.includes(message.timestamp):
-                    session.out.value(message, _message(message, names, session))
+                    session.out.value(message, render_post(message, names, session.out))
         if is_empty:
             session.out.info(_("Nothing is written there yet."))
         await warn_if_incomplete(session.out, client)
@@ -305,7 +301,7 @@ async def _show_threads(
             continue
         await names.learn(each.author for each in messages)
         left_out = thread.count - len(messages)
-        parts = [_message(each, names, session) for each in messages]
+        parts = [render_post(each, names, session.out) for each in messages]
         if left_out > 0:
             words = WORDS.ngettext("{n} more message", "{n} more messages", left_out)
             ref = short_id(thread.root)
@@ -313,16 +309,6 @@ async def _show_threads(
         first, *others = parts or [""]
         session.out.value(thread, "\n".join([first, *map(indented, others)]))
     return is_empty
-
-
-def _message(message: api.GroupMessage, names: Names, session: Session) -> str:
-    head = (
-        session.out.style(local_time(message.timestamp), "dim"),
-        session.out.style(names.name(message.author), "bold"),
-        session.out.style(short_id(message.key), "dim"),
-    )
-    text = indented(safe_block(message.text).strip("\n"))
-    return f"{'  '.join(head)}\n{text}\n"
 
 
 @command(
@@ -343,17 +329,7 @@ def _message(message: api.GroupMessage, names: Names, session: Session) -> str:
 @describe_option
 @encoding_option
 @dry_run_option
-async def write_command(
-    session: Session,
-    group: str,
-    text: str,
-    root: str | None,
-    mentions: tuple[str, ...],
-    files: tuple[Path, ...],
-    descriptions: tuple[str, ...],
-    encoding: str | None,
-    is_dry_run: bool,
-) -> None:
+async def write_command(session: Session, group: str, root: str | None, **options: Any) -> None:
     """Write to a private group.
 
     The text is in Markdown; - reads it from standard input. All members can read it, also those who
@@ -365,29 +341,12 @@ async def write_command(
     With --attach, the text ends with the files, encrypted like it. Pictures are made small, and
     location and camera data are removed; other files stay as they are, up to 5 MB.
     """
-    is_piped = text == "-"
-    body = read_stdin(encoding).strip() if is_piped else text
-    if not body.strip() and not files:
-        raise usage_error(_("There is no text to publish."))
-    check_files(files, descriptions)
-    words = ["write", group, *(["--root", root] if root is not None else [])]
-    words += [word for each in mentions for word in ("--mention", each)]
-    words += [word for each in files for word in ("--attach", str(each))]
-    words += [word for each in descriptions for word in ("--describe", each)]
-    words += ["-"] if is_piped else ["--", body] if body.startswith("-") else [body]
-    piped = body if is_piped else None
-    with offer_retry(session, "group", *words, piped=piped, is_dry_run=is_dry_run):
-        await write_to_group(
-            session,
-            group,
-            body,
-            root=root,
-            mentions=mentions,
-            files=files,
-            descriptions=descriptions,
-            is_piped=is_piped,
-            is_dry_run=is_dry_run,
-        )
+    from lichen.cli.private_posts import write_to_group  # noqa: PLC0415 (only needed here)
+
+    typed = read_text(**options)
+    words = [group, *(["--root", root] if root is not None else [])]
+    with typed.offer_retry(session, "group", "write", *words):
+        await write_to_group(session, group, typed, root=root)
 
 
 group_command = command_group(

@@ -4,14 +4,14 @@ import asyncio
 from collections.abc import Iterable, Mapping
 
 from lichen.apps.groups import actions, queries
-from lichen.apps.groups.pages.paths import group_at, invitation_at, message_at, path_of
+from lichen.apps.groups.pages.paths import group_at, invitation_at, path_of
 from lichen.apps.groups.queries import Group
 from lichen.feed.message import FeedId
 from lichen.node.private.groups import INVITED_MAX
 from lichen.people.suggestions import people_called
 from lichen.sdk import ApiError, Peer
 from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
-from lichen.sdk.web import Answer, Moved, Shown, Visit
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at
 from lichen.words import Phrase
 
 

@@ -1,4 +1,4 @@
-"""The paths of group pages, and the lookup of what a path names.
+"""The paths of group pages, links to them, and the lookup of what a path names.
 
 A group appears in a path as its root message. Names, members and texts are sent in form bodies
 only, so that no URL contains them.
@@ -7,11 +7,12 @@ only, so that no URL contains them.
 import asyncio
 
 from lichen.apps.groups.actions import folded
-from lichen.apps.groups.queries import Group, find_group, read_thread
-from lichen.feed.message import MsgId
+from lichen.apps.groups.queries import Group, find_group, groups_of, read_thread
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
-from lichen.sdk import ApiError, Invitation, Opened, Peer
-from lichen.sdk.web import Visit, message_of, segment_of
+from lichen.sdk import ApiError, Invitation, Opened, Peer, Tie
+from lichen.sdk.web import Visit, message_at, segment_of
+from lichen.words import N_
 
 
 def path_of(root: MsgId, thread: MsgId | None = None) -> str:
@@ -34,16 +35,6 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     return f"{path_of(info.root, thread.key)}{page}#m-{segment_of(key)}"
 
 
-def message_at(visit: Visit, name: str) -> MsgId:
-    """Return the message id in a path parameter. Raises ApiError."""
-    try:
-        return message_of(visit.path[name])
-    except ValueError as error:
-        raise ApiError(
-            "not-found", visit.words.gettext("This address is incomplete or mistyped.")
-        ) from error
-
-
 async def group_at(visit: Visit) -> Group:
     """Return the group in the path. Raises ApiError if the owner never joined it."""
     root = message_at(visit, "group")
@@ -64,3 +55,19 @@ async def invitation_at(visit: Visit) -> Invitation | None:
     await folded(visit.peer)
     found = await asyncio.to_thread(visit.peer.groups.invitations, with_declined=True)
     return next((each for each in found if each.root == root), None)
+
+
+def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
+    """Return the groups that a feed is in or has created, even if the owner has left them."""
+    shared = [info for info in peer.groups.all() if feed in (info.creator, *info.members)]
+    return [
+        Tie(
+            "group",
+            N_("Group"),
+            group.name,
+            path_of(group.info.root),
+            group.first_members,
+            is_exempt=not group.info.is_left,
+        )
+        for group in groups_of(peer, shared)
+    ]

@@ -1,35 +1,36 @@
-"""The pages for reading and writing: all groups, the threads of a group, and one thread.
-
-Typed text is saved as a draft until it is sent. Submitting a form twice publishes it once.
-"""
+"""The pages for reading and writing: all groups, the threads of a group, and one thread."""
 
 import asyncio
 from collections.abc import Iterable
 from contextlib import suppress
+from functools import partial
 
 import msgspec
 
 from lichen.apps.groups import actions, queries
-from lichen.apps.groups.pages.paths import group_at, invitation_at, message_at, path_of
+from lichen.apps.groups.pages.paths import group_at, invitation_at, path_of
 from lichen.apps.groups.queries import Cursor, Group, Thread
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
+from lichen.feed.formats.publishable import group_of
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.threads import parse_place
 from lichen.people.mentions import Resolved
-from lichen.sdk import ApiError, Peer
-from lichen.sdk.forms import FORM_ID_CHARACTERS_MAX, FormDraft, FormDrafts, new_form_id, number_in
+from lichen.sdk import ApiError, Opened, Peer, StoreError
+from lichen.sdk.private_posts import FormDraft, PrivateForm, new_form_id, new_messages_notice
+from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.sdk.web import (
     Answer,
     Moved,
-    Sent,
     Shown,
     Visit,
     attach_files,
     choices_in,
+    message_at,
     message_of,
+    number_in,
     segment_of,
 )
-from lichen.store.errors import StoreError
 from lichen.text.excerpts import first_words
 
 
@@ -82,14 +83,12 @@ async def _show_group(visit: Visit, group: Group, typed: Form | None = None) -> 
     shown = {
         **await _common_data(visit, group, found.threads, typed),
         "threads": found.threads,
-        "older": "" if found.older_before is None else _encode_cursor(found.older_before),
+        "older": "-".join(map(str, found.older_before or ())),
         "is_first": before is None,
         "is_writing": bool(typed.draft.text or typed.fault) or "write" in visit.query,
         "newest_no": found.newest_no,
         "unread": unread[group.mark],
         "path": path_of(group.info.root),
-        "typed": typed,
-        "new_word": new_form_id(),
     }
     return Shown("groups/group.html", shown, 400 if typed.fault else 200)
 
@@ -113,8 +112,6 @@ async def _show_thread(visit: Visit, group: Group, key: MsgId, typed: Form | Non
         "thread": found,
         "is_first": before is None,
         "path": path_of(group.info.root, key),
-        "typed": typed,
-        "new_word": new_form_id(),
     }
     with suppress(StoreError):
         queries.mark_thread_read(peer, group, found)
@@ -133,6 +130,8 @@ async def _common_data(
         "group": group,
         "group_path": path_of(group.info.root),
         "path_of": path_of,
+        "typed": typed,
+        "new_word": new_form_id(),
         "faces": await visit.peer.faces(people),
     }
 
@@ -158,77 +157,45 @@ async def write_in_thread(visit: Visit) -> Answer:
     return written
 
 
+def _form(visit: Visit, group: Group, thread: MsgId | None) -> PrivateForm:
+    def is_here(opened: Opened) -> bool:
+        content = opened.content
+        return group_of(content) == group.info.id and parse_place(content).root == thread
+
+    return PrivateForm(visit, "group", {"group": group.info.id, "thread": thread}, is_here)
+
+
 async def _initial_form(visit: Visit, group: Group, thread: MsgId | None = None) -> Form:
-    """Return the form with the saved draft, or an empty form."""
-    peer = visit.peer
-    draft = await asyncio.to_thread(_drafts(peer).at, {"group": group.info.id, "thread": thread})
-    if draft is not None:
-        # The peer may have stopped between sending a message and deleting its draft.
-        if not await _find_sent(visit, group, thread, draft):
-            return Form(draft)
-        with suppress(StoreError):
-            _drafts(peer).drop(draft.word, {})
-    return Form(FormDraft("", "", since=peer.log.received(peer.id)))
+    form = _form(visit, group, thread)
+    return Form(await form.resume(lambda draft: draft.place == form.place))
 
 
 async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Moved | Form:
     """Publish the form unless it was published before, or return it to be shown again."""
-    draft = _draft_in(visit, group, thread)
+    form = _form(visit, group, thread)
+    draft, choices = form.submitted(), choices_in(visit.form)
     try:
         written = await attach_files(visit, is_private=True)
         draft = msgspec.structs.replace(draft, text=written.text)
-        with suppress(StoreError):  # too long, or disk full: the response still has the text
-            _drafts(visit.peer).keep(draft, visit.form, visit.now * 1000)
-        is_preview = visit.form.get("act") == "preview" or written.has_new
-        if is_preview and not draft.text.strip():
-            return Form(draft)
-        key = None
-        if not is_preview and "since" in visit.form:
-            key = await _find_sent(visit, group, thread, draft)
-        if key is None:
-            choices = choices_in(visit.form)
-            prepared = await actions.prepare(visit.peer, group, draft.text, thread, choices)
-            if is_preview or prepared.said.open_names:
-                return Form(draft, prepared.said, is_preview, is_asked=not is_preview)
-            key = (await actions.send(visit.peer, group, prepared)).key
+        form.try_save(draft)
+        request = PrivatePostRequest(text=draft.text, root=thread, mentions={**choices})
+        prepare = partial(actions.prepare, visit.peer, group, request)
+        if visit.form.get("act") == "preview" or written.has_new:
+            is_blank = not draft.text.strip()
+            return Form(draft) if is_blank else Form(draft, (await prepare()).said, is_preview=True)
+        sent = await form.send(draft, prepare)
     except ApiError as error:
         return Form(draft, fault=error)
-    # The message is sent. An error here must not make the user send it again.
-    with suppress(StoreError):
-        _drafts(visit.peer).drop(draft.word, visit.form)
-    return Moved(f"{path_of(group.info.root, thread)}#m-{segment_of(key)}")
-
-
-def _drafts(peer: Peer) -> FormDrafts:
-    return FormDrafts(peer.private.drafts, "group")
-
-
-def _draft_in(visit: Visit, group: Group, thread: MsgId | None) -> FormDraft:
-    """Return the draft in the submitted form."""
-    form = visit.form
-    word, since = form.get("draft", "")[:FORM_ID_CHARACTERS_MAX], number_in(form, "since")
-    return FormDraft(
-        word, form.get("text", ""), {"group": group.info.id, "thread": thread}, since or 0
-    )
-
-
-async def _find_sent(
-    visit: Visit, group: Group, thread: MsgId | None, draft: FormDraft
-) -> MsgId | None:
-    find = actions.find_sent
-    return await asyncio.to_thread(find, visit.peer, group, thread, draft.text, draft.since)
+    if isinstance(sent, Resolved):
+        return Form(draft, sent, is_asked=True)
+    return Moved(f"{path_of(group.info.root, thread)}#m-{segment_of(sent)}")
 
 
 async def save_draft(visit: Visit) -> Answer:
     """Save the draft, or delete it if it has been sent meanwhile. Raises StoreError."""
     group = await group_at(visit)
     thread = message_at(visit, "thread") if "thread" in visit.path else None
-    draft = _draft_in(visit, group, thread)
-    if await _find_sent(visit, group, thread, draft) is None:
-        _drafts(visit.peer).keep(draft, visit.form, visit.now * 1000)
-    else:
-        _drafts(visit.peer).drop(draft.word, visit.form)
-    return Sent(b"", "text/plain")
+    return await _form(visit, group, thread).autosave()
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
@@ -256,8 +223,7 @@ async def watch_new(visit: Visit) -> JsonValue:
     if group is None:
         return None
     count = await asyncio.to_thread(queries.count_after, visit.peer, group, after, thread)
-    words = visit.words.ngettext("{n} new message", "{n} new messages", count)
-    return {"text": words.format(n=visit.words.number(count))} if count else None
+    return new_messages_notice(visit.words, count)
 
 
 def _parse_cursor(text: str) -> Cursor | None:
@@ -266,7 +232,3 @@ def _parse_cursor(text: str) -> Cursor | None:
     parts = {"ms": at_ms, "no": number}
     found = (number_in(parts, "ms"), number_in(parts, "no"))
     return None if found[0] is None or found[1] is None else (found[0], found[1])
-
-
-def _encode_cursor(cursor: Cursor) -> str:
-    return f"{cursor[0]}-{cursor[1]}"

@@ -8,6 +8,7 @@ import msgspec
 
 from lichen.apps.moderation import api
 from lichen.people.mutes import BLOCK, NAMED_MAX
+from lichen.sdk import to_json
 from lichen.sdk.cli import (
     ANY,
     DATA_EXITS,
@@ -173,7 +174,7 @@ async def _show_hidden(session: Session, client: "Client", feed: str | None) -> 
         await names.learn([*settings.lists, *settings.shown])
         lines += _setting_lines(settings, names)
         value |= msgspec.structs.asdict(settings)
-    session.out.value(msgspec.json.decode(msgspec.json.encode(value)), "\n".join(lines))
+    session.out.value(to_json(value), "\n".join(lines))
 
 
 def _person_lines(person: api.Person, names: Names) -> Iterator[str]:

@@ -5,8 +5,7 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.apps.private import api
-from lichen.cli.command import PAGE_MAX
-from lichen.cli.rendering import first_words
+from lichen.cli.rendering import render_post, text_preview
 from lichen.feed.message import FeedId
 from lichen.sdk import believable_ms
 from lichen.sdk.cli import (
@@ -23,11 +22,10 @@ from lichen.sdk.cli import (
     limit_option,
     local_time,
     resolve_id,
-    safe_block,
-    short_id,
     since_option,
     warn_if_incomplete,
 )
+from lichen.sdk.private_requests import LIMIT_DEFAULT, LIMIT_MAX, DecryptedPost
 
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
@@ -45,7 +43,7 @@ if TYPE_CHECKING:
     exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("people", metavar="[NAME]...", nargs=-1)
-@limit_option(api.LIMIT_DEFAULT)
+@limit_option(LIMIT_DEFAULT)
 @click.option(
     "--mark-read",
     "is_marking",
@@ -78,7 +76,7 @@ async def private_command(
 
 
 async def _show_all(session: Session, client: "Client", limit: int, since: Since) -> bool:
-    most = limit if since.ms is None else max(limit, PAGE_MAX)  # old unread ones come first
+    most = limit if since.ms is None else max(limit, LIMIT_MAX)  # old unread ones come first
     listed = await api.ListConversations(most).call(client)
     listed = [each for each in listed if since.includes(_written_ms(each.last))][:limit]
     names = Names(client)
@@ -100,13 +98,7 @@ async def _show_one(
         if not since.includes(_written_ms(message)):
             continue
         await names.learn([message.author])
-        head = (
-            out.style(local_time(_written_ms(message)), "dim"),
-            out.style(names.name(message.author), "bold"),
-            out.style(short_id(message.key), "dim"),
-        )
-        text = indented(safe_block(message.text).strip("\n"))
-        out.value(message, f"{'  '.join(head)}\n{text}\n")
+        out.value(message, render_post(message, names, out))
     if is_empty:
         out.info(_("This conversation has no messages."))
     return not is_empty
@@ -118,8 +110,8 @@ def _summary(conversation: api.ConversationSummary, names: Names) -> str:
     head = f"{local_time(_written_ms(last))}  {people}" if last else people
     if conversation.unread:
         head += "  " + _("{count} new").format(count=WORDS.number(conversation.unread))
-    return f"{head}\n{indented(first_words(last.text if last else ''))}\n"
+    return f"{head}\n{indented(text_preview(last.text if last else ''))}\n"
 
 
-def _written_ms(message: api.PrivateMessage | None) -> float:
+def _written_ms(message: DecryptedPost | None) -> float:
     return believable_ms(message.timestamp, message.received) if message else 0

@@ -1,25 +1,32 @@
-"""The page of one conversation, with its compose form.
-
-Typed text is saved as a draft until it is sent. Submitting a form twice publishes it once, even
-across a restart.
-"""
+"""The page of one conversation, with its compose form and drafts."""
 
 import asyncio
+from collections.abc import Iterable
 from contextlib import suppress
+from functools import partial
+from typing import Self
 
 import msgspec
+from msgspec.structs import replace
 
-from lichen.apps.private import actions, drafts, queries
-from lichen.apps.private.drafts import Draft
+from lichen.apps.private import api, queries
 from lichen.apps.private.pages.paths import path_of, people_at, people_in
 from lichen.apps.private.rules import OTHERS_MAX
+from lichen.apps.private.service import prepare
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id
+from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.people.mentions import Resolved, resolve
-from lichen.sdk import ApiError
-from lichen.sdk.forms import FORM_ID_CHARACTERS_MAX, new_form_id, number_in
+from lichen.sdk import ApiError, Opened, Peer, StoreError
+from lichen.sdk.forms import message_in
+from lichen.sdk.private_posts import (
+    FormDraft,
+    PrivateForm,
+    new_form_id,
+    new_messages_notice,
+    saved_drafts,
+)
 from lichen.sdk.web import (
     Answer,
     Moved,
@@ -28,46 +35,79 @@ from lichen.sdk.web import (
     Visit,
     attach_files,
     choices_in,
-    message_of,
+    digest_of,
+    number_in,
+    query_number,
     segment_of,
 )
-from lichen.store.errors import StoreError
+from lichen.text.excerpts import first_words
+
+
+class Draft(msgspec.Struct, frozen=True):
+    """An unsent text. ``since`` is the owner's last sequence when its form was first shown."""
+
+    word: str
+    others: tuple[FeedId, ...]
+    text: str
+    answers: MsgId | None = None
+    since: int = 0
+    saved_ms: float = 0.0
+
+    @classmethod
+    def of(cls, typed: FormDraft, others: Iterable[FeedId]) -> Self:
+        """Return the draft of a form for these people."""
+        given = typed.place.get("answers")
+        answers = given if is_msg_id(given) else None
+        return cls(typed.word, (*others,), typed.text, answers, typed.since, typed.saved_ms)
+
+    @property
+    def was(self) -> str:
+        """Return the digest that identifies the text a page was shown with."""
+        return digest_of(self.text)
+
+    @property
+    def words(self) -> str:
+        """Return its first words, for a list."""
+        return first_words(self.text)
+
+
+def drafts_of(peer: Peer) -> list[Draft]:
+    """Return all drafts, the most recently saved first."""
+    found = (Draft.of(each, _people_of(each)) for each in saved_drafts(peer, "private"))
+    return [each for each in found if each.others]
+
+
+def _people_of(typed: FormDraft) -> list[FeedId]:
+    people = typed.place.get("people")
+    return [each for each in people if is_feed_id(each)] if isinstance(people, list) else []
+
+
+def _form(visit: Visit) -> PrivateForm:
+    """Return the form of the conversation in the path. Raises ApiError for a malformed path."""
+    peer, others, given = visit.peer, people_at(visit), visit.form.get("answers")
+    answers = given if is_msg_id(given) and visit.form.get("act") != "unanswer" else None
+
+    def is_here(opened: Opened) -> bool:
+        return bool(queries.read_message(peer, opened.stored.key, frozenset({peer.id, *others})))
+
+    return PrivateForm(visit, "private", {"people": [*others], "answers": answers}, is_here)
 
 
 async def show_one(visit: Visit) -> Answer:
-    """Show a conversation, which may be empty, and its compose form."""
-    others = people_at(visit)
-    await actions.folded(visit.peer)
-    draft = await asyncio.to_thread(_initial_draft, visit, others)
-    asked = visit.query.get("answer")
-    if asked is not None:
-        draft = msgspec.structs.replace(draft, answers=_message_in(asked))
-    return await _show(visit, draft)
-
-
-def _initial_draft(visit: Visit, others: tuple[FeedId, ...]) -> Draft:
-    """Return the draft in the query, else the latest for these people, else an empty one."""
-    named = visit.query.get("draft")
-    for draft in drafts.drafts_of(visit.peer, others):
-        if named in {None, draft.word}:
-            # The peer may have stopped between sending a message and deleting its draft.
-            if not actions.find_sent(visit.peer, others, draft.text, draft.since):
-                return draft
-            with suppress(StoreError):
-                drafts.drop(visit.peer, draft.word, {})
-    return Draft("", others, "", since=visit.peer.log.received(visit.peer.id))
-
-
-def _message_in(segment: str) -> MsgId | None:
-    try:
-        return message_of(segment)
-    except ValueError:
-        return None
+    """Show a conversation, which may be empty, with the draft in the query or else its latest."""
+    others, named = {*people_at(visit)}, visit.query.get("draft")
+    await queries.folded(visit.peer)
+    typed = await _form(visit).resume(
+        lambda each: {*_people_of(each)} == others and named in {None, each.word}
+    )
+    if "answer" in visit.query:
+        typed = replace(typed, place={"answers": message_in(visit.query["answer"])})
+    return await _show(visit, typed)
 
 
 async def _show(
     visit: Visit,
-    draft: Draft,
+    typed: FormDraft,
     said: Resolved | None = None,
     *,
     is_preview: bool = False,
@@ -75,15 +115,12 @@ async def _show(
     has_new_files: bool = False,
     error: ApiError | None = None,
 ) -> Answer:
-    peer, others, before = visit.peer, draft.others, number_in(visit.query, "before")
+    peer, others, before = visit.peer, people_at(visit), query_number(visit, "before")
     found = await asyncio.to_thread(queries.read_conversation, peer, others, before=before)
-    people = frozenset({peer.id, *others})
-    answered = (
-        None
-        if draft.answers is None
-        else await asyncio.to_thread(queries.read_message, peer, draft.answers, people)
-    )
-    other_drafts = [each for each in drafts.drafts_of(peer, others) if each.word != draft.word]
+    draft, people = Draft.of(typed, others), frozenset({peer.id, *others})
+    read = partial(queries.read_message, peer, people=people)
+    answered = await asyncio.to_thread(read, draft.answers) if draft.answers else None
+    drafts = [each for each in drafts_of(peer) if {*each.others} == {*others}]
     said = said or Resolved(draft.text)
     named = {each.feed for each in said.named if each.feed is not None}
     candidates = {feed for each in said.named for fit in each.fits for feed in fit.feeds}
@@ -96,7 +133,7 @@ async def _show(
             "others_max": OTHERS_MAX,
             "draft": draft,
             "new_word": new_form_id(),
-            "begun": other_drafts,
+            "begun": [each for each in drafts if each.word != draft.word],
             "answered": answered,
             "said": said,
             "readers": people,
@@ -118,75 +155,35 @@ async def write(visit: Visit) -> Answer:
 
     The form is shown again if a name matches several people, or if files were just attached.
     """
-    peer, act = visit.peer, visit.form.get("act")
-    await actions.folded(peer)
+    peer, act, form, others = visit.peer, visit.form.get("act"), _form(visit), people_at(visit)
+    await queries.folded(peer)
+    typed, choices = form.submitted(), choices_in(visit.form)
     try:
         written = await attach_files(visit, is_private=True)
     except ApiError as error:
-        return await _show(visit, _try_save(visit, _draft_in(visit)), error=error)
-    visit = msgspec.structs.replace(visit, form={**visit.form, "text": written.text})
-    draft = _draft_in(visit)
+        form.try_save(typed)
+        return await _show(visit, typed, error=error)
+    typed = replace(typed, text=written.text)
+    form.try_save(typed)
     if act == "unanswer":
-        draft = msgspec.structs.replace(draft, answers=None)
-    draft = _try_save(visit, draft)
-    if act == "unanswer":
-        return await _show(visit, draft)
-    choices = choices_in(visit.form)
+        return await _show(visit, typed)
     if act == "preview" or written.has_new:
-        said = await asyncio.to_thread(resolve, peer, peer.id, draft.text, choices, draft.others)
-        return await _show(visit, draft, said, is_preview=True, has_new_files=written.has_new)
-    key = await _find_sent(visit, draft)
-    if key is None:
-        try:
-            prepared = await actions.prepare(
-                peer, draft.others, draft.text, draft.answers, choices=choices
-            )
-            if prepared.said.open_names:
-                return await _show(visit, draft, prepared.said, is_asked=True)
-            key = (await actions.send(peer, prepared)).key
-        except ApiError as error:
-            return await _show(visit, draft, error=error)
-    # The message is sent. An error here must not make the user send it again.
-    with suppress(StoreError):
-        drafts.drop(peer, draft.word, visit.form)
-    return Moved(f"{path_of(draft.others)}#m-{segment_of(key)}")
-
-
-def _try_save(visit: Visit, draft: Draft) -> Draft:
-    """Save a draft. If it is too long or the disk is full, the response still has the text."""
-    with suppress(StoreError):
-        drafts.save(visit.peer, draft, visit.form, visit.now * 1000)
-    return draft
-
-
-def _draft_in(visit: Visit) -> Draft:
-    """Return the draft in the submitted form. Raises ApiError for a malformed path."""
-    form, answers = visit.form, visit.form.get("answers", "")
-    return Draft(
-        form.get("draft", "")[:FORM_ID_CHARACTERS_MAX],
-        people_at(visit),
-        form.get("text", ""),
-        MsgId(answers) if is_msg_id(answers) else None,
-        number_in(form, "since") or 0,
-    )
-
-
-async def _find_sent(visit: Visit, draft: Draft) -> MsgId | None:
-    """Return the message that this form already published, if its response was lost."""
-    if number_in(visit.form, "since") is None:
-        return None
-    find = actions.find_sent
-    return await asyncio.to_thread(find, visit.peer, draft.others, draft.text, draft.since)
+        said = await asyncio.to_thread(resolve, peer, peer.id, typed.text, choices, others)
+        return await _show(visit, typed, said, is_preview=True, has_new_files=written.has_new)
+    answers = Draft.of(typed, others).answers
+    request = api.WritePrivately([*others], text=typed.text, root=answers, mentions={**choices})
+    try:
+        sent = await form.send(typed, lambda: prepare(peer, request))
+    except ApiError as error:
+        return await _show(visit, typed, error=error)
+    if isinstance(sent, Resolved):
+        return await _show(visit, typed, sent, is_asked=True)
+    return Moved(f"{path_of(others)}#m-{segment_of(sent)}")
 
 
 async def save_draft(visit: Visit) -> Answer:
     """Save the draft, or delete it if it has been sent meanwhile. Raises StoreError."""
-    draft = _draft_in(visit)
-    if await _find_sent(visit, draft) is None:
-        drafts.save(visit.peer, draft, visit.form, visit.now * 1000)
-    else:
-        drafts.drop(visit.peer, draft.word, visit.form)
-    return Sent(b"", "text/plain")
+    return await _form(visit).autosave()
 
 
 async def send_browser_key(visit: Visit) -> Answer:
@@ -207,5 +204,4 @@ async def watch_conversation(visit: Visit) -> JsonValue:
         return None
     await visit.peer.private.folded(ConversationsView.name)
     count = await asyncio.to_thread(queries.count_after, visit.peer, people, after)
-    words = visit.words.ngettext("{n} new message", "{n} new messages", count)
-    return {"text": words.format(n=visit.words.number(count))} if count else None
+    return new_messages_notice(visit.words, count)

@@ -2,23 +2,23 @@
 
 import asyncio
 
-from lichen.apps.private import actions, queries
-from lichen.apps.private.drafts import drafts_of
+from lichen.apps.private import queries
+from lichen.apps.private.pages.conversation import drafts_of
 from lichen.apps.private.pages.paths import path_of
 from lichen.apps.private.queries import partners
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.people.suggestions import people_called
-from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in, number_in
-from lichen.sdk.web import Answer, Moved, Shown, Visit
+from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
+from lichen.sdk.web import Answer, Moved, Shown, Visit, number_in
 
 DRAFTS_LISTED_MAX = 20
 
 
 async def show_all(visit: Visit) -> Answer:
     """Show all conversations, unread ones first."""
-    await actions.folded(visit.peer)
+    await queries.folded(visit.peer)
     first = number_in(visit.query, "after") or 0
     found = await asyncio.to_thread(queries.summaries, visit.peer)
     shown = found[first : first + queries.LISTED_MAX]
@@ -57,7 +57,7 @@ async def watch_unread(visit: Visit) -> JsonValue:
 
 async def choose(visit: Visit) -> Answer:
     """Show the form for selecting people, or redirect to the conversation with them."""
-    await actions.folded(visit.peer)
+    await queries.folded(visit.peer)
     query = visit.query
     name = query.get("name", "").strip()[:NAME_TYPED_MAX]
     chosen = [feed for feed in chosen_in(query) if feed != visit.peer.id]

@@ -1,15 +1,23 @@
-"""The paths of conversations, which list their people."""
+"""The paths of conversations, which list their people, and links to them."""
 
 from collections.abc import Iterable
+
+import orjson
 
 from lichen.apps.private.queries import read_conversation, read_message
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
-from lichen.sdk import ApiError, Opened, Peer
+from lichen.sdk import Opened, Peer, Tie
+from lichen.sdk.forms import parse_part
 from lichen.sdk.web import Visit, feed_of, segment_of
+from lichen.words import N_
 
 SEPARATOR = "."
 """Separates the people in the path of a conversation."""
+_WITH = """
+SELECT people FROM private_conversations WHERE last_no > 0 AND instr(people, ?)
+ORDER BY last_no DESC
+"""
 
 
 def path_of(people: Iterable[FeedId]) -> str:
@@ -34,9 +42,11 @@ def people_in(segment: str) -> frozenset[FeedId]:
 
 def people_at(visit: Visit) -> tuple[FeedId, ...]:
     """Return the other people of the conversation in the path. Raises ApiError."""
-    try:
-        return others_of(people_in(visit.path["people"]), visit.peer.id)
-    except ValueError as error:
-        raise ApiError(
-            "not-found", visit.words.gettext("This address is incomplete or mistyped.")
-        ) from error
+    return others_of(parse_part(visit, "people", people_in), visit.peer.id)
+
+
+def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
+    """Return the conversations with a feed, newest first, even if it is blocked."""
+    rows = peer.private.views.read(_WITH, (feed,))
+    found = dict.fromkeys(others_of(orjson.loads(str(people)), peer.id) for (people,) in rows)
+    return [Tie("conversation", N_("Conversation"), "", path_of(each), each) for each in found]

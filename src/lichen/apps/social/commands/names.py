@@ -4,21 +4,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.apps.social.api import (
-    NamesOf,
-    Published,
-    SetName,
-    SetPrivateName,
-    SetProfile,
-    ThingsByName,
-    UsedName,
-)
+from lichen.apps.social import api
 from lichen.cli.ids import CANDIDATES_SHOWN_MAX
 from lichen.cli.output import AmbiguousId
 from lichen.feed.canonical import encode_compact
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id
-from lichen.sdk import ApiError, Request
+from lichen.sdk import ApiError, Published, Request
 from lichen.sdk.cli import (
     ANY,
     DATA_EXITS,
@@ -75,11 +67,11 @@ async def name_command(
             subject = await _subject(client, who)
             request: Request[Published]
             if is_private:
-                request = SetPrivateName(subject, name, is_dry_run)
+                request = api.SetPrivateName(subject, name, is_dry_run)
             elif name is None:
-                request = SetProfile(subject, None, dry_run=is_dry_run)
+                request = api.SetProfile(subject, None, dry_run=is_dry_run)
             else:
-                request = SetName(subject, name, dry_run=is_dry_run)
+                request = api.SetName(subject, name, dry_run=is_dry_run)
             answer = await request.call(client)
     if is_private and is_dry_run and not answer.already:
         session.out.value(answer, encode_compact(answer.content))
@@ -100,7 +92,7 @@ async def names_command(session: Session, who: str) -> int:
     With --json, the output is one object, as returned by social.namesOf. Exit code 4: no name.
     """
     async with session.client() as client:
-        answer = await NamesOf(await _subject(client, who)).call(client)
+        answer = await api.NamesOf(await _subject(client, who)).call(client)
         found, names = answer.names, Names(client)
         await names.learn([*answer.lookalikes, *(feed for each in found for feed in each.by)])
     if session.out.is_json:
@@ -116,7 +108,7 @@ async def names_command(session: Session, who: str) -> int:
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
-def _users(name: UsedName, names: Names) -> str:
+def _users(name: api.UsedName, names: Names) -> str:
     if name.source == "private":
         return _("Only you can see this name.")
     users = [*map(names.name, name.by)]
@@ -135,7 +127,7 @@ async def _subject(client: "Client", text: str) -> str:
     except ApiError as error:
         if error.slug != Exit.NOT_FOUND.slug:
             raise
-        things = await ThingsByName(typed).call(client)
+        things = await api.ThingsByName(typed).call(client)
         ids = [each.id for each in things[:CANDIDATES_SHOWN_MAX]]
         if not ids:
             raise

@@ -2,15 +2,7 @@
 
 import click
 
-from lichen.apps.social.api import (
-    PEOPLE_KINDS,
-    Block,
-    ContactRequest,
-    Follow,
-    ListedPerson,
-    ListPeople,
-    Unfollow,
-)
+from lichen.apps.social import api
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
 from lichen.cli.removal import block_and_remove
 from lichen.feed.canonical import JsonValue
@@ -43,7 +35,7 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 
     Everybody can see whom you follow. If you already follow the feed, nothing is published.
     """
-    await _relate(session, Follow, who, is_dry_run, _("Next: lichen peers, lichen log"))
+    await _relate(session, api.Follow, who, is_dry_run, _("Next: lichen peers, lichen log"))
 
 
 @command("unfollow", examples=("lichen unfollow @anna",), exits=EXITS)
@@ -51,7 +43,7 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 @dry_run_option
 async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None:
     """Unfollow or unblock a feed. Messages already fetched are kept."""
-    await _relate(session, Unfollow, who, is_dry_run, "")
+    await _relate(session, api.Unfollow, who, is_dry_run, "")
 
 
 @command(
@@ -84,11 +76,11 @@ async def block_command(
             asked = {**more, "id": await resolve_id(client, who, FEED), "dryRun": is_dry_run}
             report_published(session.out, await client.call("moderation.block", {**asked}), "")
         return
-    await _relate(session, Block, who, is_dry_run, _("Undo: lichen unfollow ID"))
+    await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unfollow ID"))
 
 
 async def _relate(
-    session: Session, request: type[ContactRequest], who: str, is_dry_run: bool, next_step: str
+    session: Session, request: type[api.ContactRequest], who: str, is_dry_run: bool, next_step: str
 ) -> None:
     with offer_retry(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
         async with session.client() as client:
@@ -109,7 +101,9 @@ async def _relate(
     ),
     exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
-@click.argument("kind", type=click.Choice(tuple(PEOPLE_KINDS)), default="follows", metavar="[LIST]")
+@click.argument(
+    "kind", type=click.Choice(tuple(api.PEOPLE_KINDS)), default="follows", metavar="[LIST]"
+)
 @click.option("--of", metavar="ID", help=_("Show the list of this person instead of yours."))
 @click.option(
     "--name", metavar="TEXT", help=_("Only people with a word in their name that begins like this.")
@@ -134,7 +128,7 @@ async def people_command(
     """
     async with session.client() as client:
         feed = None if of is None else await resolve_id(client, of, FEED)
-        page = await ListPeople(kind, feed, name or "", limit, before).call(client)
+        page = await api.ListPeople(kind, feed, name or "", limit, before).call(client)
         if session.out.is_json:
             session.out.line_of_json(page)
         else:
@@ -150,7 +144,7 @@ async def people_command(
     return Exit.DONE if page.people else Exit.NOT_FOUND
 
 
-def _render(person: ListedPerson, names: Names) -> str:
+def _render(person: api.ListedPerson, names: Names) -> str:
     line = names.name(person.id)
     if person.looks_like:
         line = f"{line} ({_('look-alike')})"

@@ -1,28 +1,19 @@
 """``post``, ``edit``, ``delete`` and ``history``."""
 
-from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Any
 
 import click
-import msgspec
 
 from lichen.apps.social.api import Delete, Edit, History, Post
-from lichen.cli.mentions import PRIVATE_POST, PostMethod, publish_with_mentions
-from lichen.cli.private_groups import write_to_group
-from lichen.cli.session import member, number_member, text_member
-from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.cli.mentions import publish_text, read_text
 from lichen.sdk.cli import (
     DATA_EXITS,
-    FEED,
     MESSAGE,
     Exit,
-    Names,
     Session,
     Since,
     _,
-    attach_files,
     attach_option,
-    check_files,
     command,
     describe_option,
     dry_run_option,
@@ -30,9 +21,6 @@ from lichen.sdk.cli import (
     indented,
     local_time,
     mention_option,
-    offer_retry,
-    parse_mentions,
-    read_stdin,
     report_published,
     resolve_id,
     safe_block,
@@ -42,8 +30,6 @@ from lichen.sdk.cli import (
     warn_if_incomplete,
 )
 
-if TYPE_CHECKING:
-    from lichen.sdk.cli import Client
 REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 
 
@@ -98,19 +84,14 @@ REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 @dry_run_option
 async def post_command(
     session: Session,
-    text: str,
     root: str | None,
     is_fork: bool,
     warning: str | None,
     channel: str | None,
-    mentions: tuple[str, ...],
     is_as_written: bool,
     people: tuple[str, ...],
     group: str | None,
-    files: tuple[Path, ...],
-    descriptions: tuple[str, ...],
-    encoding: str | None,
-    is_dry_run: bool,
+    **options: Any,
 ) -> None:
     """Publish a text in Markdown, for everybody; - reads it from standard input.
 
@@ -132,11 +113,7 @@ async def post_command(
     With --attach, the text ends with the files. Pictures are made small, and location and camera
     data are removed; other files stay as they are, up to 5 MB.
     """
-    is_piped = text == "-"
-    body = read_stdin(encoding).strip() if is_piped else text
-    if not body.strip() and not files:
-        raise usage_error(_("There is no text to publish."))
-    check_files(files, descriptions)
+    typed = read_text(**options)
     if (people or group is not None) and channel is not None:
         raise usage_error(_("A private message has no --channel."))
     if group is not None and people:
@@ -148,86 +125,25 @@ async def post_command(
         *(["--fork"] if is_fork else []),
         *(["--warning", warning] if warning else []),
         *(["--channel", channel] if channel is not None else []),
-        *(word for each in mentions for word in ("--mention", each)),
         *(["--as-written"] if is_as_written else []),
         *(word for each in people for word in ("--to", each)),
         *(["--group", group] if group is not None else []),
-        *(word for each in files for word in ("--attach", str(each))),
-        *(word for each in descriptions for word in ("--describe", each)),
-        *(["-"] if is_piped else ["--", body] if body.startswith("-") else [body]),
     ]
-    piped = body if is_piped else None
-    with offer_retry(session, "post", *words, piped=piped, is_dry_run=is_dry_run):
-        if group is not None:
-            await write_to_group(
-                session,
-                group,
-                body,
-                root=root,
-                mentions=mentions,
-                files=files,
-                descriptions=descriptions,
-                is_piped=is_piped,
-                is_dry_run=is_dry_run,
-                is_as_written=is_as_written,
-                warning=warning,
-            )
+    members: dict[str, Any] = {"content_warning": warning or "", "as_written": is_as_written}
+    with typed.offer_retry(session, "post", *words):
+        if people or group is not None:
+            from lichen.cli import private_posts  # noqa: PLC0415 (a public post does not need it)
+
+            if group is None:
+                await private_posts.write_to_people(session, people, typed, root, **members)
+            else:
+                await private_posts.write_to_group(session, group, typed, root, **members)
             return
         async with session.client() as client:
-            text = await attach_files(
-                session.out,
-                client,
-                body,
-                files,
-                descriptions,
-                is_private=bool(people),
-                is_dry_run=is_dry_run,
-            )
-            request = Post(
-                text,
-                root=None if root is None else await resolve_id(client, root, MESSAGE),
-                fork=is_fork,
-                channel=channel,
-                content_warning=warning or "",
-                as_written=is_as_written,
-                dry_run=is_dry_run,
-            )
-            members: dict[str, JsonValue] = msgspec.to_builtins(request)
-            if people:
-                # Apart from these two, private.write has the members of a post.
-                members["people"] = [await resolve_id(client, who, FEED) for who in people]
-                members["mentions"] = await parse_mentions(client, mentions)
-                sent = await publish_with_mentions(
-                    session, client, members, is_piped=is_piped, way=PRIVATE_POST
-                )
-                await _report_private(session, client, sent)
-                return
-            if mentions:
-                members["people"] = await parse_mentions(client, mentions)
-            answer = await publish_with_mentions(session, client, members, is_piped=is_piped)
+            key = None if root is None else await resolve_id(client, root, MESSAGE)
+            request = Post(typed.text, key, fork=is_fork, channel=channel, **members)
+            answer = await publish_text(session, client, request, typed)
         report_published(session.out, answer, _("Next: lichen log --follow"))
-
-
-async def _report_private(session: Session, client: "Client", answer: JsonValue) -> None:
-    """Print the outcome of a private post, and who can read it."""
-    people, names = member(answer, "people"), Names(client)
-    readers = [str(each) for each in people] if isinstance(people, list) else []
-    await names.learn(readers)
-    message = member(answer, "message")
-    if message is None:
-        session.out.value(answer, encode_compact(member(answer, "content")))
-    else:
-        session.out.value(answer, text_member(message, "key"))
-        sequence = int(number_member(message, "value", "sequence"))
-        words = _("Encrypted and published as message {sequence} of your feed.")
-        session.out.info(words.format(sequence=sequence))
-    if readers:
-        called = ", ".join(map(names.name, readers))
-        session.out.info(_("Readable by you and: {people}").format(people=called))
-    else:
-        session.out.info(_("Readable by you alone."))
-    if message is None:
-        session.out.info(_("Nothing was published."))
 
 
 @command(
@@ -240,25 +156,15 @@ async def _report_private(session: Session, client: "Client", answer: JsonValue)
 @mention_option
 @encoding_option
 @dry_run_option
-async def edit_command(
-    session: Session,
-    message: str,
-    text: str,
-    mentions: tuple[str, ...],
-    encoding: str | None,
-    is_dry_run: bool,
-) -> None:
+async def edit_command(session: Session, message: str, **options: Any) -> None:
     """Replace the text of one of your public posts; - reads it from standard input.
 
     Everybody can read the earlier texts with lichen history.
     """
-    body = read_stdin(encoding).strip() if text == "-" else text
+    typed = read_text(**options)
     async with session.client() as client:
-        request = Edit(await resolve_id(client, message, MESSAGE), body, dry_run=is_dry_run)
-        members = msgspec.to_builtins(request) | {"people": await parse_mentions(client, mentions)}
-        answer = await publish_with_mentions(
-            session, client, members, is_piped=text == "-", way=PostMethod(Edit.METHOD)
-        )
+        request = Edit(await resolve_id(client, message, MESSAGE), typed.text)
+        answer = await publish_text(session, client, request, typed)
     report_published(session.out, answer, _("Other apps may still show the original."))
 
 

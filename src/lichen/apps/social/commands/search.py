@@ -4,7 +4,7 @@ import datetime as dt
 
 import click
 
-from lichen.apps.social.api import Search, SearchHit, SearchPage, lossless_json
+from lichen.apps.social.api import Search, SearchHit, SearchPage
 from lichen.cli.rendering import INDENT, feeds_to_name, render_header
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -61,7 +61,7 @@ async def search_command(
     async with session.client() as client:
         page = await Search(question, limit, after or "").call(client)
         if session.out.is_json:
-            session.out.line_of_json(lossless_json(page))
+            session.out.line_of_json(page)
         else:
             names = Names(client)
             await names.learn(ref for hit in page.found for ref in feeds_to_name(hit.message))

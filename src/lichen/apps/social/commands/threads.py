@@ -3,16 +3,7 @@
 import click
 import msgspec
 
-from lichen.apps.social.api import (
-    ALL,
-    FILTERS,
-    Home,
-    HomeThread,
-    ListChannels,
-    Subscribe,
-    Thread,
-    lossless_json,
-)
+from lichen.apps.social.api import ALL, FILTERS, Home, HomeThread, ListChannels, Subscribe, Thread
 from lichen.cli.rendering import INDENT, show_messages, written_ms
 from lichen.cli.session import member, text_member
 from lichen.sdk import Cause
@@ -65,7 +56,7 @@ async def home_command(
         page, names = await request.call(client), Names(client)
         own = text_member(await client.call("whoami"), "id")
         for each in page.threads:
-            out.value(lossless_json(each), out.style(await _reason_line(each, names, own), "dim"))
+            out.value(each, out.style(await _reason_line(each, names, own), "dim"))
             if not out.is_json and each.root:
                 await show_messages(out, names, [each.root])
         _end(out, page.older_before, is_empty=not page.threads)

@@ -13,7 +13,7 @@ from lichen.apps.social import content as social
 from lichen.apps.social.api import Post
 from lichen.apps.social.holds import wait_of
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.duplicates import find_held, find_published
+from lichen.apps.social.pages.drafts import find_held, find_published
 from lichen.apps.social.pages.undo import Held, held_posts, hold_post, path_of_post
 from lichen.apps.social.posts import post, post_content, resolve_post
 from lichen.apps.social.queries import threads
@@ -22,7 +22,8 @@ from lichen.feed.refs import is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
 from lichen.node.attachments.files import form_text
 from lichen.people.mentions import Choices, Resolved
-from lichen.sdk import ApiError, Peer, file_mentions
+from lichen.sdk import ApiError, Peer, StoreError, file_mentions
+from lichen.sdk.forms import message_in
 from lichen.sdk.web import (
     Answer,
     Entry,
@@ -33,11 +34,9 @@ from lichen.sdk.web import (
     attach_files,
     choices_in,
     digest_of,
-    message_of,
     read_entry,
     segment_of,
 )
-from lichen.store.errors import StoreError
 from lichen.store.records import Records
 
 
@@ -87,7 +86,7 @@ def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
     place = drafts.new_place(purpose) if draft is None else draft.place
     fields = {} if draft is None else draft.fields
     asked = visit.query.get("answer")
-    answers = fields.get(drafts.ANSWERS) if asked is None else _message_in(asked)
+    answers = fields.get(drafts.ANSWERS) if asked is None else message_in(asked)
     return _refreshed(
         visit,
         Composer(
@@ -102,13 +101,6 @@ def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
             is_undone=draft is not None and "undone" in visit.query,
         ),
     )
-
-
-def _message_in(segment: str) -> str | None:
-    try:
-        return message_of(segment)
-    except ValueError:
-        return None
 
 
 def _refreshed(visit: Visit, composer: Composer) -> Composer:
@@ -206,8 +198,8 @@ async def _show_composer(
     composer = await asyncio.to_thread(_measured, visit.peer, visit.peer.id, composer)
     mentions = social.mentions_in(composer.said.text)
     people = [FeedId(each.link) for each in mentions if each.link.startswith("@")]
-    begun = [draft for draft in drafts.drafts(visit) if draft.place != composer.place]
-    shown = {*people, *(FeedId(each.purpose) for each in begun if each.purpose.startswith("@"))}
+    others = [draft for draft in drafts.drafts(visit) if draft.place != composer.place]
+    shown = {*people, *(FeedId(each.purpose) for each in others if each.purpose.startswith("@"))}
     if composer.answered is not None:
         shown.add(composer.answered.feed)
     shown |= {feed for each in composer.said.named for fit in each.fits for feed in fit.feeds}
@@ -220,7 +212,7 @@ async def _show_composer(
             "has_new_files": has_new_files,
             "fault": error,
             "named": people,
-            "begun": begun,
+            "begun": others,
             "faces": await visit.peer.faces(shown),
         },
         400 if error else 200,

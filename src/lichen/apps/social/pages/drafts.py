@@ -4,6 +4,8 @@ A draft's key, its ``place``, consists of a purpose (``new`` for a post, the roo
 person) and a random token, its ``word``, so that two windows never overwrite each other. The text
 is stored at the place itself, and every other field at ``PLACE FIELD``. A program that needs only
 one draft for each purpose omits the token.
+
+A form that is submitted twice is detected by its post being in the log already, or being held.
 """
 
 import re
@@ -13,8 +15,11 @@ from collections.abc import Mapping
 import msgspec
 
 from lichen.apps.social.holds import holds_of
+from lichen.apps.social.posts import resolve_post
+from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
-from lichen.sdk.web import Visit, digest_of, segment_of
+from lichen.sdk.web import Visit, choices_in, digest_of, number_in, read_entry, segment_of
+from lichen.text.names import unlink_names
 
 NEW = "new"
 """The purpose of a post that is not a reply."""
@@ -30,6 +35,8 @@ TYPED = frozenset(FIELDS) - {ANSWERS, HELD}
 _match_key = re.compile(
     rf"((\S+)(?: [\w-]{{16}})?)(?: ({'|'.join(FIELDS[1:])}))?", re.ASCII
 ).fullmatch
+OWN_POSTS_SEARCHED_MAX = 100
+"""The number of the owner's latest messages that are searched for a duplicate."""
 
 
 class Draft(msgspec.Struct, frozen=True):
@@ -149,3 +156,50 @@ def drop(visit: Visit, place: str) -> None:
 
 def _key(place: str, field: str) -> str:
     return place if field == TEXT else f"{place} {field}"
+
+
+def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
+    """Return the post that a form has already published, or None.
+
+    A post counts if it has the same text and place and is newer than the form. This happens when
+    the response to the first submission was lost.
+    """
+    form, log, own = visit.form, visit.peer.log, visit.peer.id
+    since, last = number_in(visit.form, "since"), log.received(own)
+    if since is None or since >= last:
+        return None
+    answers = tuple(filter(None, [form.get(ANSWERS)]))
+    # A mention may have been published under another name than was typed.
+    named = resolve_post(visit.peer, own, form.get(TEXT, ""), choices_in(form)).text
+    typed = (_typed(form, root), _typed({**form, TEXT: named}, root))
+    for sequence in range(last, max(since, last - OWN_POSTS_SEARCHED_MAX), -1):
+        stored = log.at(own, sequence)
+        entry = None if stored is None else read_entry(stored)
+        if entry is not None and entry.type == "post":
+            warning = entry.content.get("contentWarning", "")
+            text = unlink_names(entry.text).rstrip()
+            published = text, entry.place.root, entry.channel, warning
+            if published in typed and entry.place.branch[: len(answers)] == answers:
+                return entry.key
+    return None
+
+
+def find_held(visit: Visit, root: MsgId | None) -> str | None:
+    """Return the token of the hold that is holding a form's post, or has since signed it."""
+    fingerprint, since = fingerprint_of(visit.form, root), number_in(visit.form, "since")
+    for word, hold in holds_of(visit.peer).items():
+        is_later = hold.stored is not None and since is not None and hold.stored.sequence > since
+        if hold.fingerprint == fingerprint and (hold.is_pending or is_later):
+            return word
+    return None
+
+
+def fingerprint_of(form: Mapping[str, str], root: MsgId | None) -> str:
+    """Return a digest that is equal for forms with the same text and place."""
+    return digest_of((_typed(form, root), form.get(ANSWERS, "")))
+
+
+def _typed(form: Mapping[str, str], root: MsgId | None) -> tuple[str | None, ...]:
+    channel = normalize_channel(form.get("channel", ""))
+    warning = " ".join(form.get(WARNING, "").split())
+    return unlink_names(form.get(TEXT, "")).rstrip(), root, channel, warning

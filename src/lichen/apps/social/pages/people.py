@@ -8,19 +8,11 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.apps.social.api import (
-    PEOPLE_KINDS,
-    Block,
-    ContactRequest,
-    Follow,
-    Published,
-    SetProfile,
-    Unfollow,
-)
+from lichen.apps.social.api import PEOPLE_KINDS, Block, ContactRequest, Follow, SetProfile, Unfollow
 from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.reactions import reactions_on
-from lichen.apps.social.queries import cards, people, profiles, storage, timeline
+from lichen.apps.social.queries import cards, people, profiles, timeline
 from lichen.apps.social.queries.reactions import reactions
 from lichen.apps.social.service import block, follow, unfollow
 from lichen.feed.message import FeedId
@@ -28,9 +20,8 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.pictures import prepare_face
 from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import ApiError, Peer, SocialNetwork, network_of
+from lichen.sdk import ApiError, Peer, Published, SocialNetwork, StoreError, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, query_number, segment_of
-from lichen.store.errors import StoreError
 
 RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {
     "follow": lambda peer, feed: follow(peer, Follow(feed)),
@@ -47,7 +38,7 @@ _may_go_back_to = re.compile(
 async def show_people(visit: Visit) -> Answer:
     """Show a list of people: the owner's, or that of the person in the path."""
     store, own = visit.peer, visit.peer.id
-    await visit.peer.folded()
+    await store.folded()
     kind = PEOPLE_KINDS.get(visit.query.get("kind") or visit.query.get("show", ""), "follows")
     of = feed_at(visit) if "feed" in visit.path else own
     before = query_number(visit, "before")
@@ -81,8 +72,8 @@ async def show_profile(visit: Visit) -> Answer:
     named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)
     named.update([feed], profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
-    is_measured = "measure" in visit.query or storage.is_quick(store, feed)
-    used = await asyncio.to_thread(storage.storage_of, store, feed) if is_measured else None
+    is_measured = "measure" in visit.query or profiles.is_quick(store, feed)
+    used = await asyncio.to_thread(profiles.storage_of, store, feed) if is_measured else None
     return Shown(
         "social/profile.html",
         {

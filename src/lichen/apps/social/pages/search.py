@@ -14,6 +14,7 @@ from lichen.apps.social.search.query import (
     BEGINNING_LETTERS_MIN,
     EXAMPLES,
     OPERATORS,
+    QUERY_CHARACTERS_MAX,
     InvalidQuery,
 )
 from lichen.apps.social.search.service import VIEWS, SearchResult, search_messages
@@ -30,7 +31,6 @@ from lichen.feed.uris import from_uri
 from lichen.sdk import feeds_named, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, segment_of
 
-QUERY_CHARACTERS_MAX = 500
 FOUND_MAX = 50
 PEOPLE_SHOWN = 8
 """The number of people shown beside the messages; typing more of a name finds the others."""

@@ -8,13 +8,12 @@ from typing import Literal
 import msgspec
 
 from lichen.apps.social import holds
-from lichen.apps.social.pages import drafts, duplicates
+from lichen.apps.social.pages import drafts
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.sdk import ApiError, Stored, share_files
-from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, segment_of
-from lichen.store.errors import StoreError
+from lichen.sdk import ApiError, Stored, StoreError, share_files
+from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, number_in, segment_of
 
 WAITS_OFFERED_S = (0, 5, 10, 30, 60, holds.WAIT_S_MAX)
 
@@ -40,12 +39,9 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
 
     Its draft is stored under a new key, so that the form is free for another text.
     """
-    peer, fingerprint, text = (
-        visit.peer,
-        duplicates.fingerprint_of(visit.form, root),
-        str(content["text"]),
-    )
-    if word := duplicates.find_held(visit, root):
+    peer, text = visit.peer, str(content["text"])
+    fingerprint = drafts.fingerprint_of(visit.form, root)
+    if word := drafts.find_held(visit, root):
         return word
     holds.reserve_hold(peer)
     # Not random: the same form, resubmitted after a restart, takes over the draft that it left.
@@ -91,7 +87,7 @@ def _held(visit: Visit, word: str, draft: drafts.Draft | None) -> Held:
         return Held(word, "undone", draft.path, draft)
     # The peer may have been killed between signing and dropping the draft.
     sent = msgspec.structs.replace(visit, form={**draft.fields, "since": draft.fields[drafts.HELD]})
-    if key := duplicates.find_published(
+    if key := drafts.find_published(
         sent, MsgId(draft.purpose) if is_msg_id(draft.purpose) else None
     ):
         with suppress(StoreError):
@@ -142,5 +138,5 @@ async def show_wait(visit: Visit) -> Answer:
 
 async def save_wait(visit: Visit) -> Answer:
     """Set how long posts are held."""
-    holds.set_wait(visit.peer, duplicates.number_of(visit, "seconds"))
+    holds.set_wait(visit.peer, number_in(visit.form, "seconds"))
     return Moved("/settings/writing?saved")

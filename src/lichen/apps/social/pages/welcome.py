@@ -13,9 +13,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.invites.join import joined_in, outcome
 from lichen.people.faces import faces
-from lichen.sdk import ApiError, Face, LogPage, network_of
+from lichen.sdk import ApiError, Face, LogPage, StoreError, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of
-from lichen.store.errors import StoreError
 
 ONE = LogPage(limit=1)
 FACES_MAX = 8
@@ -78,22 +77,22 @@ async def show_welcome(
 async def read_steps(visit: Visit) -> Steps:
     """Return the owner's progress."""
     peer, own = visit.peer, visit.peer.id
-    standing = peer.status()
+    status = peer.status()
     near = tuple(visit.peer.neighbours())
     face = (await asyncio.to_thread(faces, peer, own, [own]))[own]
     network = await asyncio.to_thread(network_of, peer, own)
     return Steps(
         name=face.name or "",
         has_picture=face.image is not None,
-        lan=standing.lan_mode,
-        door=tuple(each for each in standing.nearby if each[0] not in near),
+        lan=status.lan_mode,
+        door=tuple(each for each in status.nearby if each[0] not in near),
         near=near,
         follows=tuple(sorted(network.follows)),
         has_written=bool(peer.views.by_author(own, ONE, kind="post")),
-        is_guarded=standing.is_guarded and not standing.is_paused,
-        has_met=bool(near) or standing.has_met or peer.log.count() > peer.log.received(own),
-        has_proxy=standing.has_proxy,
-        rooms=standing.rooms,
+        is_guarded=status.is_guarded and not status.is_paused,
+        has_met=bool(near) or status.has_met or peer.log.count() > peer.log.received(own),
+        has_proxy=status.has_proxy,
+        rooms=status.rooms,
     )
 
 

@@ -10,7 +10,14 @@ from itertools import islice
 import msgspec
 
 from lichen.apps.social.api import Reason
-from lichen.apps.social.queries.entries import Gap, causes_of, named_by, person_in, titled
+from lichen.apps.social.queries.entries import (
+    Gap,
+    causes_of,
+    named_by,
+    person_in,
+    read_numbers,
+    titled,
+)
 from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
@@ -158,11 +165,11 @@ def _sketches(store: Records, network: SocialNetwork, found: Sequence[Found]) ->
         assert isinstance(whose, int), "the column holds marks"
         if (feed := store.log.feed_of(whose)) is not None:
             rows[mark].append(Row(number, feed, role == BEGINS))
-    begun = {mark: row for mark, of_thread in rows.items() for row in of_thread if row.is_root}
+    starts = {mark: row for mark, of_thread in rows.items() for row in of_thread if row.is_root}
     # Side threads, and threads whose root is not a post, have no row for their root.
-    others = store.log.with_marks([mark for mark in rows if mark not in begun])
+    others = store.log.with_marks([mark for mark in rows if mark not in starts])
     for mark, newest_no in found:
-        row, other = begun.get(mark), others.get(mark)
+        row, other = starts.get(mark), others.get(mark)
         root_feed = row.feed if row else other.feed if other else None
         root = row.received_no if row else other or _root_named(store, mark, newest_no)
         if root is None or root_feed in network.hidden:
@@ -203,7 +210,8 @@ def _card(
     hidden = len(causes) + len(worded)
     replies = sum(not row.is_root for row in rows)
     if len(rows) == CARD_ROWS_MAX:
-        replies = _count_replies(store, sketch)
+        sql = "SELECT count(*) FROM social_threads WHERE thread = ? AND is_post = 1 AND role > 0"
+        (replies,) = read_numbers(store, sql, sketch.mark)
     return Card(
         thread=thread,
         root=titled(store, read_entry(root)) if isinstance(root, Stored) else Gap(root),
@@ -232,25 +240,19 @@ def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
     return tuple(read_entry(candidates[each.key]) for each in in_order[-REPLIES_SHOWN:])
 
 
-def _count_replies(store: Records, sketch: Sketch) -> int:
-    """Count the replies of a thread that has more posts than a card examines."""
-    ((count,),) = store.views.read(
-        "SELECT count(*) FROM social_threads WHERE thread = ? AND is_post = 1 AND role > 0",
-        (sketch.mark,),
-    )
-    assert isinstance(count, int), "a count is a number"
-    return count
+def entries_on(card: Card) -> list[Entry]:
+    """Return the messages that a card shows."""
+    return [each for each in (card.root, *card.replies) if isinstance(each, Entry)]
 
 
 def fitted(timeline: Timeline) -> Timeline:
     """Return the first cards that fit on a web page, at least one; the rest go to the next."""
     size = 0
     for place, card in enumerate(timeline.cards):
-        entries = (each for each in (card.root, *card.replies) if isinstance(each, Entry))
-        size += sum(MESSAGE_MARKUP_BYTES + len(entry.stored.data) for entry in entries)
+        size += sum(MESSAGE_MARKUP_BYTES + len(entry.stored.data) for entry in entries_on(card))
         if place and size > PAGE_BYTES_MAX:
-            kept = timeline.cards[:place]
-            return Timeline(kept, kept[-1].newest_no, timeline.newest_no)
+            fitting = timeline.cards[:place]
+            return Timeline(fitting, fitting[-1].newest_no, timeline.newest_no)
     return timeline
 
 
@@ -269,12 +271,7 @@ def people_of(timeline: Timeline) -> frozenset[FeedId]:
     people: set[FeedId] = set()
     for card in timeline.cards:
         people.update(card.reason.feeds, card.reason.by, named_by(card.causes))
-        people.update(
-            feed
-            for entry in (card.root, *card.replies)
-            if isinstance(entry, Entry)
-            for feed in named_in(entry)
-        )
+        people.update(feed for entry in entries_on(card) for feed in named_in(entry))
     return frozenset(people)
 
 

@@ -1,4 +1,4 @@
-"""The items of a thread: messages, gaps and runs of hidden messages."""
+"""What the queries share: the items of a thread, their titles and why they are hidden."""
 
 from collections.abc import Collection, Iterable, Iterator
 from itertools import chain, groupby
@@ -7,8 +7,7 @@ import msgspec
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.people.abouts import link_of
-from lichen.sdk import Cause, LogPage, SocialNetwork
+from lichen.sdk import Cause, LogPage, SocialNetwork, SqlValue, link_of
 from lichen.sdk.web import Entry, read_entry
 from lichen.store.records import Records
 
@@ -34,6 +33,11 @@ class Hidden(msgspec.Struct, frozen=True):
 
 Item = Entry | Gap | Hidden
 """One item of a thread."""
+
+
+def read_numbers(store: Records, sql: str, *bindings: SqlValue) -> list[int]:
+    """Run a query for one column of integers."""
+    return [number for (number,) in store.views.read(sql, bindings) if isinstance(number, int)]
 
 
 def causes_of(network: SocialNetwork, items: Iterable[Item]) -> dict[MsgId, Cause]:

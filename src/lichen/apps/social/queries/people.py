@@ -13,10 +13,11 @@ import msgspec
 from lichen.apps.social.api import PeopleKind
 from lichen.apps.social.queries.profiles import (
     FEEDS_NAMED_MAX,
+    Storage,
     followed_in_between,
     is_blocked_privately,
+    largest_first,
 )
-from lichen.apps.social.queries.storage import Storage, largest_first
 from lichen.apps.social.search.excerpts import find_terms
 from lichen.apps.social.search.query import Term
 from lichen.apps.social.search.words import searched_text
@@ -95,7 +96,6 @@ def people(
     name: str = "",
     before: int | None = None,
     limit: int = 50,
-    network: SocialNetwork | None = None,
 ) -> People:
     """Return a page of people, latest contact message first.
 
@@ -105,7 +105,7 @@ def people(
     viewer), ``suggested`` and, on a peer, ``kept`` (ordered by disk usage). With ``name``, the list
     is scanned for names with a word that starts with it, until the page is full.
     """
-    network = network or network_of(store, viewer)
+    network = network_of(store, viewer)
     limit = max(1, min(limit, PEOPLE_PAGE_MAX))
     sizes = largest_first(store) if kind == "kept" and isinstance(store, Peer) else {}
     if kind == "kept":

@@ -1,19 +1,28 @@
 """Queries for threads, as one viewer sees them."""
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from typing import cast
 
 import msgspec
 
-from lichen.apps.social.queries.entries import Gap, Hidden, Item, causes_of, fold_hidden, titled
+from lichen.apps.social.queries.entries import (
+    Gap,
+    Hidden,
+    Item,
+    causes_of,
+    fold_hidden,
+    read_numbers,
+    titled,
+)
 from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.threads import ThreadPosition
 from lichen.people.network import as_hex
 from lichen.sdk import Cause, SocialNetwork, Stored, as_marks, feed_mark, network_of
-from lichen.sdk.entries import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.sdk.web import Entry, read_entry
+from lichen.sdk.web import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.store.log import message_mark
 from lichen.store.records import Records
 
@@ -37,6 +46,10 @@ FRESH_MAX = 100
 """New replies are counted up to this number, then a page shows "99+"."""
 ROOTS_AT_ONCE = 30
 """The thread roots read at once: one default page of ``social.timeline``."""
+_REPLIES_BY = """
+SELECT received_no FROM social_threads WHERE thread = ? AND role > 0
+AND (feed IN (SELECT value FROM json_each(?))) = ? ORDER BY received_no DESC LIMIT ?
+"""
 
 
 class Participant(msgspec.Struct, frozen=True):
@@ -119,7 +132,7 @@ def open_thread(
         thread=thread,
         asked=key,
         title=title_of(root) if root and thread not in hidden else "",
-        root=_root_item(thread, root, hidden),
+        root=Hidden(1, (root.feed,)) if root and thread in hidden else root or Gap(thread),
         items=tuple(items[start : start + limit]),
         first=start,
         length=len(items),
@@ -132,7 +145,7 @@ def open_thread(
             Participant(feed, count)
             for feed, count in Counter(entry.feed for entry in shown).items()
         ),
-        outer=_outer(root),
+        outer=root.place.root if root and root.place.root != root.key else None,
         side_threads=_side_threads(store, thread, ordered),
         newest_no=max(
             (entry.received_no for entry in ordered if entry.feed not in network.hidden), default=0
@@ -143,23 +156,14 @@ def open_thread(
     )
 
 
-def count_replies_after(
-    store: Records,
-    viewer: FeedId,
-    thread: MsgId,
-    after_no: int,
-    *,
-    network: SocialNetwork | None = None,
-) -> int:
+def count_replies_after(store: Records, viewer: FeedId, thread: MsgId, after_no: int) -> int:
     """Return how many posts others wrote in a thread after ``after_no``; stops at ``FRESH_MAX``."""
-    network = network or network_of(store, viewer)
-    ((count,),) = store.views.read(
+    sql = (
         "SELECT count(*) FROM (SELECT 1 FROM social_threads WHERE thread = ? AND is_post = 1"
-        " AND received_no > ? AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT ?)",
-        (message_mark(thread), after_no, as_marks(network.hidden | {viewer}), FRESH_MAX),
+        " AND received_no > ? AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT ?)"
     )
-    assert isinstance(count, int), "a count is a number"
-    return count
+    ignored = as_marks(network_of(store, viewer).hidden | {viewer})
+    return read_numbers(store, sql, message_mark(thread), after_no, ignored, FRESH_MAX)[0]
 
 
 def thread_root(store: Records, key: MsgId) -> MsgId:
@@ -186,10 +190,7 @@ def read_thread(store: Records, root: MsgId) -> list[Entry]:
 
 
 def with_gaps(
-    store: Records,
-    root: MsgId,
-    entries: Sequence[Entry],
-    blocks: frozenset[FeedId] = frozenset(),
+    store: Records, root: MsgId, entries: Sequence[Entry], blocks: frozenset[FeedId] = frozenset()
 ) -> Iterator[Entry | Gap]:
     """Yield a thread's messages, with a gap before the first reference to each missing one.
 
@@ -251,16 +252,12 @@ def reply_place(
 def newest_roots(store: Records, last_no: int | None = None) -> Iterator[Stored]:
     """Yield the posts that start a thread, newest first, from ``last_no`` downwards."""
     before = (store.log.last_no if last_no is None else last_no) + 1
-    while numbers := [
-        number
-        for (number,) in store.views.read(
-            "SELECT received_no FROM social_threads INDEXED BY social_threads_newest"
-            " WHERE is_post = 1 AND role < 2 AND role = ? AND received_no < ?"
-            " ORDER BY received_no DESC LIMIT ?",
-            (BEGINS, before, ROOTS_AT_ONCE),
-        )
-        if isinstance(number, int)
-    ]:
+    sql = (
+        "SELECT received_no FROM social_threads INDEXED BY social_threads_newest"
+        " WHERE is_post = 1 AND role < 2 AND role = ? AND received_no < ?"
+        " ORDER BY received_no DESC LIMIT ?"
+    )
+    while numbers := read_numbers(store, sql, BEGINS, before, ROOTS_AT_ONCE):
         yield from store.log.at_numbers(numbers)
         before = numbers[-1]
 
@@ -277,61 +274,29 @@ def _read_replies(
 
     If there are too many, the newest are read; hidden replies never displace visible ones.
     """
-    rows_max = THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
-    rows = _replies(store, thread, rows_max)
-    marks = set(map(feed_mark, blocks))
+    mark, rows_max = message_mark(thread), THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
+    found = store.views.read(
+        "SELECT received_no, feed FROM social_threads WHERE thread = ? AND role > 0"
+        " ORDER BY received_no DESC LIMIT ?",
+        (mark, rows_max),
+    )
+    rows, marks = cast("list[tuple[int, int]]", found), set(map(feed_mark, blocks))
     shown = [number for number, feed in rows if feed not in marks]
     hidden = [number for number, feed in rows if feed in marks]
     hidden_count, count = len(hidden), len(rows)
     if count == rows_max:
         # Replies of one kind may lie behind very many of the other.
         blocked = as_marks(blocks)
-        shown = _replies_of(store, thread, blocked, "NOT IN", THREAD_MESSAGES_MAX)
-        hidden = _replies_of(store, thread, blocked, "IN", HIDDEN_MESSAGES_MAX)
-        hidden_count, count = _count_replies(store, thread, blocked)
+        shown = read_numbers(store, _REPLIES_BY, mark, blocked, False, THREAD_MESSAGES_MAX)
+        hidden = read_numbers(store, _REPLIES_BY, mark, blocked, True, HIDDEN_MESSAGES_MAX)
+        (counts,) = store.views.read(
+            "SELECT count(*) FILTER (WHERE feed IN (SELECT value FROM json_each(?))), count(*)"
+            " FROM social_threads WHERE thread = ? AND role > 0",
+            (blocked, mark),
+        )
+        hidden_count, count = cast("tuple[int, int]", counts)
     numbers = shown[:THREAD_MESSAGES_MAX] + hidden[:HIDDEN_MESSAGES_MAX]
     return [read_entry(one) for one in store.log.at_numbers(numbers)], hidden_count, count
-
-
-def _replies(store: Records, thread: MsgId, rows_max: int) -> list[tuple[int, object]]:
-    """Return the newest replies of a thread, each with the mark of its author."""
-    return [
-        (number, feed)
-        for number, feed in store.views.read(
-            "SELECT received_no, feed FROM social_threads WHERE thread = ? AND role > 0"
-            " ORDER BY received_no DESC LIMIT ?",
-            (message_mark(thread), rows_max),
-        )
-        if isinstance(number, int)
-    ]
-
-
-def _replies_of(
-    store: Records, thread: MsgId, blocked: str, condition: str, rows_max: int
-) -> list[int]:
-    """Return the newest replies of a thread by feeds that are, or are not, blocked."""
-    return [
-        number
-        for (number,) in store.views.read(
-            "SELECT received_no FROM social_threads WHERE thread = ? AND role > 0"  # noqa: S608
-            f" AND feed {condition} (SELECT value FROM json_each(?))"
-            " ORDER BY received_no DESC LIMIT ?",
-            (message_mark(thread), blocked, rows_max),
-        )
-        if isinstance(number, int)
-    ]
-
-
-def _count_replies(store: Records, thread: MsgId, blocked: str) -> tuple[int, int]:
-    """Return the number of replies by hidden feeds, and the total number."""
-    ((hidden, total),) = store.views.read(
-        "SELECT count(*) FILTER (WHERE feed IN (SELECT value FROM json_each(?))), count(*)"
-        " FROM social_threads WHERE thread = ? AND role > 0",
-        (blocked, message_mark(thread)),
-    )
-    assert isinstance(hidden, int), "a count is a number"
-    assert isinstance(total, int), "a count is a number"
-    return hidden, total
 
 
 def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
@@ -353,19 +318,6 @@ def _window_start(
         if not isinstance(item, Hidden) and item.key == key:
             return max(0, min(place - limit // 2, last))
     return last if unread is None else max(0, min(unread - min(READ_SHOWN, limit - 1), last))
-
-
-def _root_item(thread: MsgId, root: Entry | None, hidden: Collection[MsgId]) -> Item:
-    if root is None:
-        return Gap(thread)
-    return Hidden(1, (root.feed,)) if thread in hidden else root
-
-
-def _outer(root: Entry | None) -> MsgId | None:
-    """Return the thread in which the root of a side thread is a reply."""
-    if root is None or root.place.root == root.key:
-        return None
-    return root.place.root
 
 
 def _side_threads(store: Records, thread: MsgId, entries: Sequence[Entry]) -> dict[MsgId, int]:

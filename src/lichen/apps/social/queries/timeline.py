@@ -19,10 +19,20 @@ from lichen.apps.social.queries.bumps import BumpSources, bumped_threads, starte
 from lichen.apps.social.queries.cards import Sketch, Timeline, make_page, muted_among
 from lichen.apps.social.queries.channels import subscriptions_of
 from lichen.feed.message import FeedId
-from lichen.feed.refs import normalize_channel
+from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
 from lichen.people.network import feeds_in
 from lichen.people.suggestions import Suggestion, introducers_of, whom_to_follow
-from lichen.sdk import SocialNetwork, as_list, as_marks, feed_mark, network_of
+from lichen.sdk import (
+    LogPage,
+    Peer,
+    SocialNetwork,
+    Stored,
+    as_list,
+    as_marks,
+    feed_mark,
+    network_of,
+)
+from lichen.store.log import message_mark
 from lichen.store.records import Records
 
 REPLIERS_NAMED = 3
@@ -88,19 +98,12 @@ def profile_page(
     )
 
 
-def count_fresh(
-    store: Records,
-    viewer: FeedId,
-    after: int,
-    *,
-    network: SocialNetwork | None = None,
-    show: str = ALL,
-) -> int:
+def count_fresh(store: Records, viewer: FeedId, after: int, *, show: str = ALL) -> int:
     """Return how many threads on Home were bumped after ``after``.
 
     The viewer's own posts do not count. Stops at ``FRESH_MAX``.
     """
-    network = network or network_of(store, viewer)
+    network = network_of(store, viewer)
     sources, besides = _bump_sources(store, network, show), as_marks(network.hidden | {viewer})
     others = BumpSources(sources.feeds - {feed_mark(viewer)}, sources.channels, besides)
     fresh = [thread for thread, _ in islice(bumped_threads(store, others, None, after), FRESH_MAX)]
@@ -163,3 +166,27 @@ def _why_home(
         return Reason("channel", (), str(channel))
     # The reply that bumped it is older than those that a card examines.
     return Reason("replied", tuple(each.feed for each in store.log.at_numbers([sketch.newest_no])))
+
+
+def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:
+    """Return the newest posts of a feed, a thread or a normalized ``#channel``.
+
+    A blocked feed has none; threads and channels leave out all hidden feeds.
+    """
+    network = network_of(peer, peer.id)
+    if is_feed_id(subject):
+        page = LogPage(limit=limit, newest_first=True)
+        return [] if subject in network.blocks else peer.views.by_author(subject, page, kind="post")
+    if is_msg_id(subject):
+        rows = peer.views.read(
+            "SELECT received_no FROM social_threads WHERE thread = ? AND is_post = 1"
+            " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
+            (message_mark(subject), network.hidden_marked, limit),
+        )
+    else:
+        rows = peer.views.read(
+            "SELECT received_no FROM social_channels WHERE channel = ?"
+            " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
+            (subject[1:], network.hidden_marked, limit),
+        )
+    return peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])

@@ -1,5 +1,6 @@
 """Finds people by name and channels by prefix, to show beside search results."""
 
+from lichen.apps.social.queries.entries import read_numbers
 from lichen.apps.social.search.excerpts import find_terms
 from lichen.apps.social.search.query import Query, Term, match_expression
 from lichen.apps.social.search.words import searched_text
@@ -49,14 +50,8 @@ def people_called(
         return {}
     near = network or network_of(store, viewer)
     match = match_expression(Query(all_of=((term,),)), {})
-    numbers = [
-        number
-        for (number,) in store.views.read(
-            "SELECT rowid FROM search_names WHERE search_names MATCH ? ORDER BY rowid DESC LIMIT ?",
-            (match, CLAIMS_MAX),
-        )
-        if isinstance(number, int)
-    ]
+    sql = "SELECT rowid FROM search_names WHERE search_names MATCH ? ORDER BY rowid DESC LIMIT ?"
+    numbers = read_numbers(store, sql, match, CLAIMS_MAX)
     abouts = [parse_about(read_entry(one).content) for one in store.log.at_numbers(numbers)]
     subjects = dict.fromkeys(
         about.subject

@@ -106,20 +106,17 @@ class _QueryError(Exception):
         self.invalid = InvalidQuery(message, hint)
 
 
-class _Parser:
+class _Parser(msgspec.Struct):
     """The state of the parser."""
 
-    __slots__ = ("after", "before", "groups", "is_joined", "is_private", "none_of", "now", "order")
-
-    def __init__(self, now: dt.datetime) -> None:
-        self.now = now
-        self.groups: list[list[Part]] = []
-        self.none_of: list[Part] = []
-        self.is_joined = False
-        self.after: dt.datetime | None = None
-        self.before: dt.datetime | None = None
-        self.order = NEWEST
-        self.is_private = False
+    now: dt.datetime
+    groups: list[list[Part]] = msgspec.field(default_factory=list)
+    none_of: list[Part] = msgspec.field(default_factory=list)
+    is_joined: bool = False
+    after: dt.datetime | None = None
+    before: dt.datetime | None = None
+    order: str = NEWEST
+    is_private: bool = False
 
     def add(self, part: Part, *, is_excluded: bool) -> None:
         if is_excluded:
@@ -143,20 +140,23 @@ class _Parser:
 
 def parse_query(text: str, now: dt.datetime) -> Query | InvalidQuery:
     """Parse a query. ``now`` is the naive local time."""
+    shorten = N_("Keep only a few distinctive words.")
     if len(text) > QUERY_CHARACTERS_MAX:
-        return InvalidQuery(
-            N_("This is too long to search for."),
-            N_("Keep only a few distinctive words."),
-        )
+        return InvalidQuery(N_("This is too long to search for."), shorten)
     parser = _Parser(now)
-    text = text.encode("utf-8", "replace").decode()
+    parts = list(_PART.finditer(text.encode("utf-8", "replace").decode()))
+    if len(parts) > PARTS_MAX:
+        message = N_("A search can have at most {most} words and operators.", most=PARTS_MAX)
+        return InvalidQuery(message, shorten)
     try:
-        for found in _parts(text):
+        for found in parts:
             _read_part(parser, found)
         query = parser.query()
-        _check(query)
     except _QueryError as error:
         return error.invalid
+    if query.none_of and not query.all_of:
+        hint = N_("Add a word or a person to look for.")
+        return InvalidQuery(N_("This only says what to exclude."), hint)
     return query
 
 
@@ -203,16 +203,6 @@ _SIMPLE = {
 }
 _IS = {"reply": "reply", "replies": "reply", "post": "post", "posts": "post"}
 _HAS = {"image": "image", "picture": "image", "images": "image", "pictures": "image"}
-
-
-def _parts(text: str) -> Sequence[re.Match[str]]:
-    parts = list(_PART.finditer(text))
-    if len(parts) > PARTS_MAX:
-        raise _QueryError(
-            N_("A search can have at most {most} words and operators.", most=PARTS_MAX),
-            N_("Keep only a few distinctive words."),
-        )
-    return parts
 
 
 def _read_part(parser: _Parser, found: re.Match[str]) -> None:
@@ -359,10 +349,3 @@ def _merged(groups: Sequence[Sequence[Part]]) -> Iterator[tuple[Part, ...]]:
         else:
             yield tuple(dict.fromkeys(group))
     yield from (tuple(parts) for parts in singles.values())
-
-
-def _check(query: Query) -> None:
-    if query.none_of and not query.all_of:
-        raise _QueryError(
-            N_("This only says what to exclude."), N_("Add a word or a person to look for.")
-        )

@@ -29,9 +29,8 @@ from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, SearchV
 from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
 from lichen.feed.message import FeedId
 from lichen.people.abouts import parse_about
-from lichen.sdk import PrivateMessages, SocialNetwork, Stored, Views, as_list, network_of
-from lichen.sdk.entries import title_of
-from lichen.sdk.web import Entry, read_entry
+from lichen.sdk import PrivateMessages, SocialNetwork, Stored, Views, as_list
+from lichen.sdk.web import Entry, read_entry, title_of
 from lichen.store.records import Records
 
 WINDOW = 1_000
@@ -145,17 +144,15 @@ def parse_cursor(text: str) -> Cursor | None:
 
 def answer_query(
     store: Records,
-    viewer: FeedId,
     query: Query,
     people: Mapping[str, Sequence[FeedId]],
     *,
     after: Cursor | None = None,
     limit: int = LIMIT_DEFAULT,
-    network: SocialNetwork | None = None,
+    network: SocialNetwork,
     index: Index | None = None,
 ) -> Answer:
     """Return a page of matches with excerpts; ``people`` maps the query's names to feeds."""
-    network = network or network_of(store, viewer)
     index = index or Index(store.views)
     (progress,) = (one for one in index.views.progress() if one.name == index.view.name)
     matched = find(store, query, people, network, after=after, limit=limit, index=index)
@@ -181,11 +178,8 @@ def find(
 ) -> Matched:
     """Return a page of matching messages; without ``index``, public ones."""
     index = index or Index(store.views)
-    if (
-        query.is_private != (index.view is PrivateSearchView)
-        or query.is_empty
-        or not can_match(query, people)
-    ):
+    is_other_index = query.is_private != (index.view is PrivateSearchView)
+    if is_other_index or query.is_empty or not can_match(query, people):
         return Matched((), None, 0, is_count_whole=True)
     asked = _Search(store, index, query, match_expression(query, people), network)
     begin = Cursor(_KINDS[query.order], store.log.last_no, *_BEGIN)
@@ -210,22 +204,17 @@ def find(
     )
 
 
-class _Search:
+class _Search(msgspec.Struct, frozen=True):
     """The execution of one query."""
 
-    __slots__ = ("_index", "_match", "_network", "_query", "_store")
-
-    def __init__(
-        self, store: Records, index: Index, query: Query, match: str | None, network: SocialNetwork
-    ) -> None:
-        self._store = store
-        self._index = index
-        self._query = query
-        self._match = match
-        self._network = network
+    store: Records
+    index: Index
+    query: Query
+    match: str | None
+    network: SocialNetwork
 
     def walk(
-        self, window: "_Window", start: Cursor, *, at_once: int
+        self, window: _Window, start: Cursor, *, at_once: int
     ) -> Iterator[tuple[Cursor, Entry | None]]:
         """Yield each match after ``start`` with its cursor; at the scan limit, a cursor and None.
 
@@ -233,17 +222,17 @@ class _Search:
         """
         for _ in range(WINDOWS_MAX):
             yield from self._walk_window(window, start, at_once)
-            if window.next_top is None or self._query.order == BEST:
+            if window.next_top is None or self.query.order == BEST:
                 return
             start = Cursor(start.kind, window.next_top, *_BEGIN)
             window = self.window(window.next_top)
         yield start, None
 
     def _walk_window(
-        self, window: "_Window", start: Cursor, at_once: int
+        self, window: _Window, start: Cursor, at_once: int
     ) -> Iterator[tuple[Cursor, Entry | None]]:
         rows = window.rows
-        if self._query.order == BEST:
+        if self.query.order == BEST:
             places = range(start.received_no if start.written_s == 0 else 0, len(rows))
         else:
             key = (start.written_s, start.received_no)
@@ -256,13 +245,13 @@ class _Search:
                 number, at_s = rows[place]
                 entry = entries.get(number)
                 if entry is not None:
-                    key = (0, place + 1) if self._query.order == BEST else (at_s, number)
+                    key = (0, place + 1) if self.query.order == BEST else (at_s, number)
                     yield Cursor(start.kind, start.top, *key), entry
 
-    def best(self, start: Cursor) -> "_Window":
+    def best(self, start: Cursor) -> _Window:
         """Return the ranked window; later pages reuse the order of the first."""
-        cached = _best_orders.setdefault(self._store, deque(maxlen=BEST_KEPT_MAX))
-        asked = (self._index.view, self._match, start.top, self._times(), self._network.hidden)
+        cached = _best_orders.setdefault(self.store, deque(maxlen=BEST_KEPT_MAX))
+        asked = (self.index.view, self.match, start.top, self._times(), self.network.hidden)
         if start.written_s == 0:
             for known, window in tuple(cached):
                 if known == asked:
@@ -273,27 +262,27 @@ class _Search:
 
     def _times(self) -> tuple[int, int]:
         """Return the query's time range in seconds, with an exclusive end."""
-        after, before = self._query.after, self._query.before
+        after, before = self.query.after, self.query.before
         return (
             -1 if after is None else int(after.timestamp()),
             FAR_S if before is None else int(before.timestamp()),
         )
 
-    def window(self, top: int) -> "_Window":
+    def window(self, top: int) -> _Window:
         """Return the newest matches up to the ``received_no`` ``top``, in result order."""
-        is_best = self._query.order == BEST and self._match is not None
-        most = BEST_WINDOW if self._query.order == BEST else WINDOW
+        is_best = self.query.order == BEST and self.match is not None
+        most = BEST_WINDOW if self.query.order == BEST else WINDOW
         after, before = self._times()
         bottom, top = self._number_range(top, after, before)
-        found = self._index.views.read(
-            _sql(self._index.view.table, has_words=self._match is not None, is_best=is_best),
+        found = self.index.views.read(
+            _sql(self.index.view.table, has_words=self.match is not None, is_best=is_best),
             {
-                "match": self._match,
+                "match": self.match,
                 "top": top,
                 "bottom": bottom,
                 "after": after,
                 "before": before,
-                "blocked": _numbers_listed(self._network.hidden),
+                "blocked": _numbers_listed(self.network.hidden),
                 "most": most + 1,
             },
         )
@@ -308,8 +297,8 @@ class _Search:
         """Return the range of ``received_no`` up to ``top`` that covers a time range."""
         if after < 0 and before == FAR_S:
             return 0, top
-        table = self._index.view.table
-        ((first, last),) = self._index.views.read(
+        table = self.index.view.table
+        ((first, last),) = self.index.views.read(
             f"SELECT min(span), max(span) FROM {table}_spans"  # noqa: S608 (constant SQL)
             " WHERE span <= ? AND first_s < ? AND last_s >= ?",
             (top >> SPAN_BITS, before, after),
@@ -321,15 +310,15 @@ class _Search:
     def _entries(self, rows: Sequence[tuple[int, int]]) -> dict[int, Entry]:
         """Return the messages that are still stored, visible and current."""
         seconds = dict(rows)
-        entries = map(self._index.read, self._store.log.at_numbers(sorted(seconds)))
+        entries = map(self.index.read, self.store.log.at_numbers(sorted(seconds)))
         shown = {
             entry.received_no: entry
             for entry in entries
             if int(entry.shown_ms // 1000) == seconds[entry.received_no]
             and entry.change != "deleted"
-            and entry.feed not in self._network.hidden
+            and entry.feed not in self.network.hidden
         }
-        for number in _outdated(self._store, shown.values()):
+        for number in _outdated(self.store, shown.values()):
             del shown[number]
         return shown
 

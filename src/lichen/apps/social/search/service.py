@@ -9,7 +9,6 @@ from contextlib import suppress
 import msgspec
 
 from lichen.apps.social.api import Search, SearchHit, SearchPage
-from lichen.apps.social.publish import lossless_method, message_json
 from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
 from lichen.apps.social.search.query import BEST, InvalidQuery, Query, parse_query
 from lichen.apps.social.search.results import (
@@ -27,7 +26,16 @@ from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.message import FeedId
 from lichen.node.values import phrase_json
 from lichen.people.view import NamesView
-from lichen.sdk import ApiError, Peer, PrivateMessages, SocialNetwork, network_of
+from lichen.sdk import (
+    ApiError,
+    Peer,
+    PrivateMessages,
+    SocialNetwork,
+    check_limit,
+    message_json,
+    method_table,
+    network_of,
+)
 from lichen.store.records import Records
 from lichen.words import N_, N_many, Phrase
 
@@ -80,15 +88,13 @@ async def search_messages(
     )
 
 
-async def search(peer: Peer, request: Search) -> SearchPage:
-    """Return a page of search results."""
+async def _search(peer: Peer, request: Search) -> SearchPage:
     text, limit, after = request.query, request.limit, request.after
     if not text.strip():
         raise ApiError(
             "usage", N_("Enter something to search for."), N_("For example: bread -white")
         )
-    if not 1 <= limit <= LIMIT_MAX:
-        raise ApiError("usage", N_("limit must be a whole number up to {most}.", most=LIMIT_MAX))
+    check_limit(limit, LIMIT_MAX)
     if after and parse_cursor(after) is None:
         raise ApiError(
             "usage",
@@ -151,15 +157,9 @@ def run_search(
         network = private_network
     elif shows_hidden:
         network = network.showing_all()
+    index = private_index(private) if private and query.is_private else None
     answer = answer_query(
-        store,
-        viewer,
-        query,
-        people,
-        after=parse_cursor(after),
-        limit=limit,
-        network=network,
-        index=private_index(private) if private and query.is_private else None,
+        store, query, people, after=parse_cursor(after), limit=limit, network=network, index=index
     )
     notes = [*_notes(query, people, answer, network)]
     if query.is_private or query.is_empty or after:
@@ -233,4 +233,4 @@ def _notes(
         yield N_("More than {n} results. Add a word or an operator to narrow them down.", n=WINDOW)
 
 
-METHODS = lossless_method(Search, search)
+METHODS = method_table(_search)

@@ -19,7 +19,7 @@ from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes, is_feed_id
-from lichen.people.abouts import link_of
+from lichen.sdk import link_of
 from lichen.text.references import channels_meant, without_references
 
 TOKENIZER = "unicode61 remove_diacritics 0 categories 'L* M* N* Co'"

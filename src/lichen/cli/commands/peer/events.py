@@ -8,7 +8,7 @@ import msgspec
 
 from lichen.cli.ids import Names
 from lichen.cli.output import Output, json_line, text_line
-from lichen.cli.rendering import describe_failure, feeds_to_name, first_words, summarize_message
+from lichen.cli.rendering import describe_failure, feeds_to_name, summarize_message, text_preview
 from lichen.cli.session import member, number_member, text_member
 from lichen.cli.terminal import safe_line, short_id
 from lichen.cli.words import WORDS, _, ngettext
@@ -175,7 +175,7 @@ def _named_in(notice: JsonValue) -> tuple[str, str]:
 
 async def _message_words(client: "Client", notice: JsonValue, names: Names) -> str:
     """Return the author with the start of the text, or else the kind of message."""
-    feed, text = text_member(notice, "feed"), first_words(text_member(notice, "text"))
+    feed, text = text_member(notice, "feed"), text_preview(text_member(notice, "text"))
     if text:
         await names.learn([feed])
         return f"{names.name(feed)}: {text}"

@@ -1,0 +1,57 @@
+"""The request and results that the methods for conversations and for groups share."""
+
+import msgspec
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk.requests import Json, Request
+
+LIMIT_DEFAULT = 30
+LIMIT_MAX = 200
+"""The most conversations, threads or messages that one call returns."""
+
+
+class DecryptedPost(Hidden, frozen=True):
+    """A decrypted post of a conversation or group."""
+
+    key: MsgId
+    author: FeedId
+    timestamp: float
+    """The time that its author claims, in milliseconds; in a group, only if it is plausible."""
+    received: float
+    text: str
+    root: MsgId | None
+    """The first message of its thread; null if it is that message."""
+
+
+class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
+    """A post that was encrypted and published, or would be."""
+
+    message: Json = None
+    """The published message; absent in a dry run."""
+    content: Json = None
+    """What a dry run would have encrypted."""
+    group: str | None = None
+    """Absent in a conversation."""
+    people: list[FeedId]
+    """Who can read it besides the owner."""
+    named: list[Json] | None = None
+    """In a dry run of a text with names: ``{name, id, isOpen, candidates}`` for each of them."""
+    unknown: list[str] | None = None
+    """With ``named``: the names that match nobody."""
+
+
+class PrivatePostRequest(Request[PublishedPrivately], kw_only=True):
+    """The members of every request that publishes an encrypted post."""
+
+    IS_PRIVATE = True
+    text: str = ""
+    root: str | None = None
+    """The message to reply to."""
+    content_warning: str = ""
+    mentions: dict[str, Json] = msgspec.field(default_factory=dict)
+    """Who is meant by each ``@Name`` in the text: a feed id, or null for nobody."""
+    as_written: bool = False
+    """Leave the text as it is, so that no name mentions anybody."""
+    dry_run: bool = False
+    """Publish nothing, and return the content."""
