@@ -13,8 +13,6 @@ from lichen.sdk import ApiError, FactsView, Peer, content_of
 from lichen.sdk.mutes import parse_terms, set_mute
 from lichen.words import N_
 
-FACT = THREAD_FACT
-
 
 class Choice(msgspec.Struct, frozen=True):
     """What the owner chose for a thread, and when."""
@@ -25,7 +23,7 @@ class Choice(msgspec.Struct, frozen=True):
 
 def choices_of(peer: Peer) -> dict[MsgId, Choice]:
     """Return the followed and muted threads, the latest choice first."""
-    facts = peer.private.facts.all(FACT)
+    facts = peer.private.facts.all(THREAD_FACT)
     found = [(key, _parse_choice(value)) for key, value in facts.items() if is_msg_id(key)]
     found.sort(key=lambda each: -each[1].since_ms)
     return {thread: choice for thread, choice in found if choice.state != DEFAULT}
@@ -34,7 +32,7 @@ def choices_of(peer: Peer) -> dict[MsgId, Choice]:
 async def state_of(peer: Peer, thread: MsgId) -> str:
     """Return what the owner chose for a thread: one of ``STATES``."""
     await peer.private.folded(FactsView.name)
-    return _parse_choice(peer.private.facts.get(FACT, thread)).state
+    return _parse_choice(peer.private.facts.get(THREAD_FACT, thread)).state
 
 
 async def choose(peer: Peer, thread: MsgId, state: str, reason: str, until: str | int) -> bool:
@@ -45,12 +43,14 @@ async def choose(peer: Peer, thread: MsgId, state: str, reason: str, until: str 
     if state != DEFAULT and stored is not None and isinstance(content_of(stored), str):
         raise ApiError("usage", N_("This message is private. Activity lists public threads only."))
     if state == MUTED:
-        return await set_mute(peer, FACT, thread, parse_terms(reason, until))
-    async with peer.lock(FACT):
+        return await set_mute(peer, THREAD_FACT, thread, parse_terms(reason, until))
+    async with peer.lock(THREAD_FACT):
         if await state_of(peer, thread) == state:
             return False
         value: JsonValue = {"state": state, "since": time.time() * 1000}
-        return await peer.private.facts.set(FACT, thread, None if state == DEFAULT else value)
+        return await peer.private.facts.set(
+            THREAD_FACT, thread, None if state == DEFAULT else value
+        )
 
 
 def _parse_choice(value: JsonValue) -> Choice:

@@ -4,11 +4,10 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
-from lichen.apps.groups.commands.group import LIMIT_DEFAULT
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request, StreamRequest
-from lichen.sdk.private_requests import DecryptedPost, PrivatePostRequest
+from lichen.sdk.private_requests import LIMIT_DEFAULT, DecryptedPost, PrivatePostRequest
 
 
 class GroupThread(Struct, frozen=True):

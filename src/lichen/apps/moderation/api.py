@@ -142,7 +142,7 @@ class SetList(Request[Changed]):
 
 
 class SetShown(Request[Changed]):
-    """Show a person whoever else blocks them, or end that exemption."""
+    """Show a person even if others block them, or end that exemption."""
 
     METHOD = "moderation.setShown"
     IS_PRIVATE = True

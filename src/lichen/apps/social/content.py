@@ -31,9 +31,9 @@ from lichen.people.abouts import (  # noqa: F401 (most were released in this mod
     encode_name,
     encode_profile,
     encode_unfollow,
+    link_of,
     parse_about,
 )
-from lichen.sdk import link_of  # noqa: F401 (most were released in this module)
 from lichen.text.markdown import links_in
 from lichen.text.references import Target, channels_meant
 

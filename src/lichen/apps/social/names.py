@@ -169,8 +169,6 @@ def _image(given: JsonValue) -> JsonValue:
     for key, value in given.items():
         kind = IMAGE_MEMBERS.get(key)
         if kind is None or not isinstance(value, kind) or isinstance(value, bool):
-            raise ApiError(
-                "usage",
-                N_("Invalid value in the image: {key}: {value}.", key=key, value=repr(value)),
-            )
+            words = N_("Invalid value in the image: {key}: {value}.", key=key, value=repr(value))
+            raise ApiError("usage", words)
     return given

@@ -151,10 +151,8 @@ def _reply_place(store: Records, root: MsgId, request: Post) -> ThreadPosition:
     """Return the place of a reply, given ``branch``, ``answers`` and ``fork``."""
     chosen = request.branch if isinstance(request.branch, list) else [request.branch]
     if len(chosen) > threads.BRANCH_MAX or not all(is_msg_id(key) for key in chosen):
-        raise ApiError(
-            "usage",
-            N_("branch must be a list of at most {most} message ids.", most=threads.BRANCH_MAX),
-        )
+        words = N_("branch must be a list of at most {most} message ids.", most=threads.BRANCH_MAX)
+        raise ApiError("usage", words)
     branch, is_fork, answers = [*map(MsgId, chosen)], request.fork, request.answers
     if not branch and is_msg_id(answers):
         thread = root if is_fork else threads.thread_root(store, root)
@@ -197,7 +195,6 @@ def resolve_post(
 
 
 def _writers(store: Records, threads: Collection[MsgId]) -> frozenset[FeedId]:
-    """Return the authors in some threads."""
     if not threads:
         return frozenset()
     rows = store.views.read(

@@ -3,9 +3,5 @@
 from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
-    {
-        _("Write"): {
-            "group": ("group", _("Private groups: start one, invite, read and write.")),
-        },
-    },
+    {_("Write"): {"group": ("group", _("Private groups: start one, invite, read and write."))}}
 )

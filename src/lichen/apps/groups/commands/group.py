@@ -81,11 +81,7 @@ async def new_command(session: Session, name: str, people: tuple[str, ...], text
     session.out.info(_("Next: lichen group write GROUP TEXT"))
 
 
-@command(
-    "invite",
-    examples=("lichen group invite family anna bert",),
-    exits=CHANGES,
-)
+@command("invite", examples=("lichen group invite family anna bert",), exits=CHANGES)
 @click.argument("group", metavar="GROUP")
 @click.argument("people", metavar="NAME...", nargs=-1, required=True)
 @text_option
@@ -184,10 +180,7 @@ async def _print_members(session: Session, client: "Client", group: api.GroupSum
     session.out.info(_("Members: {people}").format(people=people))
 
 
-@command(
-    "list",
-    examples=("lichen group list", "lichen group list --json | jq -r .name"),
-)
+@command("list", examples=("lichen group list", "lichen group list --json | jq -r .name"))
 @click.option("--declined", is_flag=True, help=_("Also list the invitations that you declined."))
 async def list_command(session: Session, declined: bool) -> None:
     """List your private groups and invitations.

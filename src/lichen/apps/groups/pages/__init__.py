@@ -22,7 +22,4 @@ PAGES = (
     Page("/groups/{group}/leave", members.show_leave),
     Page("/groups/{group}/leave", members.leave, "POST"),
 )
-WATCHES = (
-    Watch("groups.unread", threads.watch_unread),
-    Watch("groups.fresh", threads.watch_new),
-)
+WATCHES = (Watch("groups.unread", threads.watch_unread), Watch("groups.fresh", threads.watch_new))

@@ -163,6 +163,5 @@ async def _show_invite(visit: Visit, group: Group, error: ApiError | None = None
 
 
 def _reasons(peer: Peer, group: Group, people: Iterable[FeedId]) -> dict[FeedId, Phrase]:
-    """Return the reason for each of these people who cannot be invited."""
     reasons = {feed: peer.groups.why_not_invite(group.info.id, feed) for feed in people}
     return {feed: reason for feed, reason in reasons.items() if reason is not None}

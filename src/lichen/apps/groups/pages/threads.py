@@ -229,6 +229,6 @@ async def watch_new(visit: Visit) -> JsonValue:
 def _parse_cursor(text: str) -> Cursor | None:
     """Return the cursor in a query parameter, or None for the first page."""
     at_ms, _, number = text.partition("-")
-    parts = {"ms": at_ms, "no": number}
-    found = (number_in(parts, "ms"), number_in(parts, "no"))
-    return None if found[0] is None or found[1] is None else (found[0], found[1])
+    fields = {"ms": at_ms, "no": number}
+    ms, no = number_in(fields, "ms"), number_in(fields, "no")
+    return None if ms is None or no is None else (ms, no)

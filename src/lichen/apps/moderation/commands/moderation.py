@@ -74,7 +74,6 @@ async def unblock_command(session: Session, who: str) -> None:
 
 
 def _report_choice(session: Session, answer: api.Changed) -> None:
-    """Print whether a decision changed anything."""
     same = _("Nothing to change; nothing was published.")
     session.out.value(answer, _("Your choice is saved.") if answer.changed else same)
 

@@ -3,9 +3,5 @@
 from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
-    {
-        _("Read"): {
-            "private": ("private", _("List private conversations, or show one.")),
-        },
-    },
+    {_("Read"): {"private": ("private", _("List private conversations, or show one."))}}
 )

@@ -22,7 +22,4 @@ PAGES = (
     Page("/private/{people}", write, "POST"),
     Page("/private/{people}/draft", save_draft, "POST"),
 )
-WATCHES = (
-    Watch("private.unread", watch_unread),
-    Watch("private.fresh", watch_conversation),
-)
+WATCHES = (Watch("private.unread", watch_unread), Watch("private.fresh", watch_conversation))

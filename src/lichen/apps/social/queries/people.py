@@ -15,6 +15,7 @@ from lichen.apps.social.queries.profiles import (
     FEEDS_NAMED_MAX,
     Storage,
     followed_in_between,
+    introduced_since,
     is_blocked_privately,
     largest_first,
 )
@@ -23,14 +24,7 @@ from lichen.apps.social.search.query import Term
 from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.people.faces import NOBODY, faces
-from lichen.people.network import (
-    Relation,
-    as_numbers,
-    feeds_in,
-    feeds_marked,
-    read_network,
-    relation_word,
-)
+from lichen.people.network import Relation, as_numbers, feeds_marked, read_network, relation_word
 from lichen.people.suggestions import whom_to_follow
 from lichen.sdk import (
     BLOCKS,
@@ -49,7 +43,7 @@ from lichen.store.records import Records
 NEARBY_SPAN = 10_000
 """The range of the log that is searched first; it usually has a few hundred contacts."""
 NEARBY_GROWTH = 4
-"""The factor by which each further range grows."""
+"""The factor by which each next range grows."""
 FOLLOWERS_LOOKED_AT = 20
 """The newest followers of a person that are searched for people whom the viewer follows."""
 PEOPLE_PAGE_MAX = 200
@@ -96,6 +90,7 @@ def people(
     name: str = "",
     before: int | None = None,
     limit: int = 50,
+    network: SocialNetwork | None = None,
 ) -> People:
     """Return a page of people, latest contact message first.
 
@@ -105,7 +100,7 @@ def people(
     viewer), ``suggested`` and, on a peer, ``kept`` (ordered by disk usage). With ``name``, the list
     is scanned for names with a word that starts with it, until the page is full.
     """
-    network = network_of(store, viewer)
+    network = network or network_of(store, viewer)
     limit = max(1, min(limit, PEOPLE_PAGE_MAX))
     sizes = largest_first(store) if kind == "kept" and isinstance(store, Peer) else {}
     if kind == "kept":
@@ -239,26 +234,12 @@ def _nearby(
                 _, by = introduced.setdefault(FeedId(str(target)), (number, []))
                 by.extend(feeds_marked(store, [source]))
         seen.update(introduced)
-        earlier = set() if is_first else _introduced_later(store, network, introduced, top)
+        # Those who were introduced since ``top`` are on an earlier page.
+        earlier = set() if is_first else introduced_since(store, network, introduced, top)
         for feed, (number, by) in introduced.items():
             if feed not in earlier:
                 yield feed, number, tuple(by[:FEEDS_NAMED_MAX])
         end, span = end - span, span * NEARBY_GROWTH
-
-
-def _introduced_later(
-    store: Records, network: SocialNetwork, feeds: Collection[FeedId], top: int
-) -> frozenset[FeedId]:
-    """Return the feeds that are on an earlier page."""
-    return feeds_in(
-        store.views.read(
-            "SELECT t.value FROM json_each(?) t WHERE EXISTS ("
-            " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = t.value"
-            " AND contacts.value = 1 AND received_no >= ?"
-            " AND source IN (SELECT value FROM json_each(?)))",
-            (as_list(feeds), top, network.follows_marked),
-        )
-    )
 
 
 def _persons(

@@ -102,8 +102,7 @@ def open_profile(
     blockers = network.follows & _blockers(store, feed)
     last = store.log.at(feed, store.log.received(feed))
     description = fields.get(("description", viewer)) or fields.get(("description", feed))
-    if not description:
-        description = _description_by_others(store, feed)
+    description = description or _description_by_others(store, feed)
     return Profile(
         feed=feed,
         face=face,
@@ -188,7 +187,7 @@ def _other_names(store: Records, feed: FeedId, network: SocialNetwork) -> tuple[
         if name := claim_of(author, value, is_line=True).value:
             namers.setdefault(name, []).append(FeedId(str(author)))
     authors = {author for feeds in namers.values() for author in feeds}
-    near = _followed_by_followed(store, network, authors - network.follows)
+    near = introduced_since(store, network, authors - network.follows)
     in_order = {name: nearest(feeds, network, near) for name, feeds in namers.items()}
 
     def rank(name: str) -> tuple[int, bool, int, str]:
@@ -230,18 +229,18 @@ def followed_in_between(
     return followed_by, in_common
 
 
-def _followed_by_followed(
-    store: Records, network: SocialNetwork, among: Collection[FeedId]
+def introduced_since(
+    store: Records, network: SocialNetwork, among: Collection[FeedId], first_no: int = 0
 ) -> frozenset[FeedId]:
-    """Return the feeds in ``among`` that one of the viewer's follows follows."""
-    return feeds_in(
-        store.views.read(
-            "SELECT a.value FROM json_each(?) a WHERE EXISTS ("
-            " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = a.value"
-            " AND contacts.value = 1 AND source IN (SELECT value FROM json_each(?)))",
-            (as_list(among), network.follows_marked),
-        )
+    """Return those ``among`` whom one of the viewer's follows followed, from ``first_no`` on."""
+    rows = store.views.read(
+        "SELECT a.value FROM json_each(?) a WHERE EXISTS ("
+        " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = a.value"
+        " AND contacts.value = 1 AND received_no >= ?"
+        " AND source IN (SELECT value FROM json_each(?)))",
+        (as_list(among), first_no, network.follows_marked),
     )
+    return feeds_in(rows)
 
 
 def _blockers(store: Records, feed: FeedId) -> frozenset[FeedId]:

@@ -116,8 +116,9 @@ def open_thread(
     network = network or network_of(store, viewer)
     limit = max(1, min(limit, WINDOW_MAX))
     network = network.showing_all() if shows_hidden else network
-    thread, root = _root_of(store, key, is_side=is_side)
-    root = root and titled(store, root)
+    thread = key if is_side else thread_root(store, key)
+    stored = store.log.get(thread)
+    root = None if stored is None else titled(store, read_entry(stored))
     replies, hidden_count, reply_count = _read_replies(store, thread, network.hidden)
     ordered = _in_order([*replies, root] if root else replies)
     hidden = causes_of(network, ordered)
@@ -145,7 +146,7 @@ def open_thread(
             Participant(feed, count)
             for feed, count in Counter(entry.feed for entry in shown).items()
         ),
-        outer=root.place.root if root and root.place.root != root.key else None,
+        outer=_outer(root),
         side_threads=_side_threads(store, thread, ordered),
         newest_no=max(
             (entry.received_no for entry in ordered if entry.feed not in network.hidden), default=0
@@ -170,16 +171,6 @@ def thread_root(store: Records, key: MsgId) -> MsgId:
     """Return the root of a message's thread: the message itself unless it is a reply."""
     stored = store.log.get(key)
     return key if stored is None else read_entry(stored).place.root or key
-
-
-def _root_of(store: Records, key: MsgId, *, is_side: bool) -> tuple[MsgId, Entry | None]:
-    """Return a message's thread, or its side thread, and the root if that is stored."""
-    stored = store.log.get(key)
-    asked = None if stored is None else read_entry(stored)
-    if is_side or asked is None or asked.place.root is None:
-        return key, asked
-    first = store.log.get(asked.place.root)
-    return asked.place.root, None if first is None else read_entry(first)
 
 
 def read_thread(store: Records, root: MsgId) -> list[Entry]:
@@ -318,6 +309,11 @@ def _window_start(
         if not isinstance(item, Hidden) and item.key == key:
             return max(0, min(place - limit // 2, last))
     return last if unread is None else max(0, min(unread - min(READ_SHOWN, limit - 1), last))
+
+
+def _outer(root: Entry | None) -> MsgId | None:
+    """Return the thread in which the root of a side thread is a reply."""
+    return root.place.root if root and root.place.root != root.key else None
 
 
 def _side_threads(store: Records, thread: MsgId, entries: Sequence[Entry]) -> dict[MsgId, int]:

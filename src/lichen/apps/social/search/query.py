@@ -107,8 +107,6 @@ class _QueryError(Exception):
 
 
 class _Parser(msgspec.Struct):
-    """The state of the parser."""
-
     now: dt.datetime
     groups: list[list[Part]] = msgspec.field(default_factory=list)
     none_of: list[Part] = msgspec.field(default_factory=list)

@@ -70,7 +70,8 @@ async def search_messages(
     """Run a search in a thread, after waiting briefly for the index."""
     # Wait for all views: waiting for only some would fold those first, oldest messages first.
     await peer.folded_all(FOLD_S_MAX)
-    if asks_for_private(text):
+    query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (dates do not matter here)
+    if isinstance(query, Query) and query.is_private:
         await peer.private.folded(PrivateSearchView.name)
     else:
         with suppress(ApiError, TimeoutError):  # the result reports that they were not searched
@@ -191,12 +192,6 @@ def _matches_private(
     if matched.entries:
         return True
     return None if matched.after or index.views.behind(index.view.name) else False
-
-
-def asks_for_private(text: str) -> bool:
-    """Return whether a query is for private messages."""
-    query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (dates do not matter here)
-    return isinstance(query, Query) and query.is_private
 
 
 def _notes(
