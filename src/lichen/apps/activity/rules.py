@@ -9,9 +9,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.people.abouts import parse_about
+from lichen.people.abouts import link_of, parse_about
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import link_of
 from lichen.text.excerpts import first_words
 from lichen.text.lines import clean_line
 
