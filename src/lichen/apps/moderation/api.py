@@ -6,7 +6,7 @@ The two that remove a feed are in ``service.py``, because their results are type
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Cause, Json, Request, StreamRequest
+from lichen.sdk import Cause, Published, Request, StreamRequest
 
 
 class Person(msgspec.Struct, frozen=True, rename="camel"):
@@ -83,14 +83,6 @@ class PreviewList(StreamRequest[Listed]):
     id: str
 
 
-class Published(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The new ``message``; ``already`` if nothing changed; or in a dry run the ``content``."""
-
-    message: Json = None
-    already: bool = False
-    content: Json = None
-
-
 class Block(Request[Published]):
     """Block somebody, publicly or privately."""
 
@@ -150,7 +142,7 @@ class SetList(Request[Changed]):
 
 
 class SetShown(Request[Changed]):
-    """Show a person whoever else blocks them, or end that exemption."""
+    """Show a person even if others block them, or end that exemption."""
 
     METHOD = "moderation.setShown"
     IS_PRIVATE = True
