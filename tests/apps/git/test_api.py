@@ -17,9 +17,6 @@ REFUSED = [
     ("git.who", {"repo": "notes", "add": ["@x"]}, "full ids"),
     ("git.issues.edit", {"id": "%x", "open": "no"}, "`open`"),
     ("git.issues.comment", {"id": "%x", "verdict": "maybe"}, "`verdict`"),
-    ("git.fork", {"repo": "notes", "recps": ["@x"]}, "recps"),
-    ("git.issues.create", {"repo": "notes", "title": "Secret", "recps": ["@x"]}, "recps"),
-    ("git.issues.comment", {"id": "%x", "text": "Secret", "recps": ["@x"]}, "recps"),
 ]
 
 
@@ -31,6 +28,34 @@ def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
                 await house.call(method, members)
             assert caught.value.slug == "usage", (method, members)
         assert house.own_messages() == before
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("recps", [None, []], ids=["public", "private"])
+def test_recps_are_refused_only_where_the_message_would_be_public(
+    visit: Any, project: Any, recps: Any
+) -> None:
+    async def scene(house: Any) -> None:
+        repo = (await project(house, {"a": "1"}, recps=recps)).repo.id
+        issue = (await house.call("git.issues.create", {"repo": repo, "title": "Crash"}))["id"]
+        secret = {"repo": repo, "id": issue, "recps": [house.own]}
+        secret |= {"name": "secret", "title": "Secret", "text": "Secret", "threshold": 1}
+        methods = ["fork", "name", "star", "who"]
+        methods += [f"issues.{name}" for name in ("create", "comment", "edit", "react")]
+        log = house.service.store.log
+        before = log.received(house.own)
+        if recps is None:
+            for method in (*methods, "defaultBranch", "push", "pulls.merge"):
+                with pytest.raises(ApiError, match="takes no recps"):
+                    await house.call(f"git.{method}", secret)
+            assert log.received(house.own) == before
+        else:
+            for method in methods:
+                await house.call(f"git.{method}", secret)
+            assert log.received(house.own) == before + len(methods)
+            assert "secret" not in str(house.own_messages()).lower()
+        assert (await house.call("git.get", secret))["id"] == repo
 
     visit(scene)
 

@@ -8,10 +8,6 @@ CORRECTIONS = (
     r'^market\.accounts\.propose .* -> \.published\[0\]\.limit: was "5", is "300"$',
     # A loan can be extended.
     r'\.acts: had 2 items, has 3: \["handover", "extend", "cancel"\]$',
-    # The page of a deal lists entries without a copy of their amount, and adds a rounded price to
-    # each account. Unlike those of commands, the fields of pages were declared to change.
-    r"^/market/deals/\$deal\.json .* -> \.data\.payments\[0\]: was \[.*, is \{",
-    r"^/market/deals/\$deal\.json .* -> \.data\.accounts\[0\]: had 2 items, has 3",
     # Somebody who has written nothing in a group may have declined, and can be invited again.
     r"^/groups/\$group_root/invite\.json .* -> \.data\.offered: had 0 items, has 1",
     # A clearer label.

@@ -4,16 +4,16 @@
 phrases in the form that ``lichen.words.parse_phrase`` reads.
 """
 
-from typing import Annotated
+from typing import Annotated, TypeVar
 
 import msgspec
-from msgspec import field
 
 from lichen.apps.git.content import Refs, Repo
 from lichen.apps.git.rules import Claim, Conflict, Trust
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Json, Request, StreamRequest
+from lichen.sdk import N_, ApiError, Json, Request, StreamRequest
 
+Result = TypeVar("Result")
 Count = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 
 
@@ -125,6 +125,19 @@ class Pushed(msgspec.Struct, frozen=True):
     notes: list[Json]
 
 
+class RepoChange(Request[Result], kw_only=True):
+    """A request that publishes for all readers of a repository."""
+
+    recps: Json = None
+    """Ignored in a private repository, whose readers are fixed. Refused in a public one."""
+
+    def check_recps(self, repo: Repo) -> None:
+        """Raise ApiError if the caller expects encryption, and the repository is public."""
+        if self.recps and not repo.is_private:
+            words = N_("{method} cannot encrypt, so it takes no recps.", method=self.METHOD)
+            raise ApiError("usage", words)
+
+
 class Create(Request[Repo]):
     """Publish an empty repository."""
 
@@ -135,7 +148,7 @@ class Create(Request[Repo]):
     """Makes it private, for these readers and the owner. They cannot be changed later."""
 
 
-class Fork(Request[Repo]):
+class Fork(RepoChange[Repo]):
     """Publish a fork for the same readers. It inherits each ref until that is pushed."""
 
     METHOD = "git.fork"
@@ -148,6 +161,7 @@ class Get(Request[Repo]):
     """Return a repository. One whose owner is blocked is refused."""
 
     METHOD = "git.get"
+    IS_PRIVATE = True
     repo: str
 
 
@@ -155,6 +169,7 @@ class List(StreamRequest[ListedRepo]):
     """List repositories, last received first."""
 
     METHOD = "git.list"
+    IS_PRIVATE = True
     owner: FeedId | None = None
     kept: bool = False
     """Only those that the owner created, cloned or starred."""
@@ -167,6 +182,7 @@ class Forks(StreamRequest[ForkedRepo]):
     """Yield a repository and the tree of its forks, depth first."""
 
     METHOD = "git.forks"
+    IS_PRIVATE = True
     repo: str
 
 
@@ -174,13 +190,14 @@ class Log(StreamRequest[LoggedPush]):
     """List the pushes to a repository, or to all, last received first."""
 
     METHOD = "git.log"
+    IS_PRIVATE = True
     repo: str | None = None
     limit: Count = 100
     before: Count | None = None
     """The ``receivedNo`` below which the list continues."""
 
 
-class Name(Request[Repo]):
+class Name(RepoChange[Repo]):
     """Publish a name for a repository. Names are ranked like those of people."""
 
     METHOD = "git.name"
@@ -188,7 +205,7 @@ class Name(Request[Repo]):
     name: str
 
 
-class DefaultBranch(Request[Branch]):
+class DefaultBranch(RepoChange[Branch]):
     """Return the default branch, or change it as a maintainer; with a threshold, as the owner."""
 
     METHOD = "git.defaultBranch"
@@ -196,7 +213,7 @@ class DefaultBranch(Request[Branch]):
     branch: str = ""
 
 
-class Star(Request[StarredRepo]):
+class Star(RepoChange[StarredRepo]):
     """Star or unstar a repository. A starred repository is kept."""
 
     METHOD = "git.star"
@@ -204,7 +221,7 @@ class Star(Request[StarredRepo]):
     starred: bool = True
 
 
-class Who(Request[People]):
+class Who(RepoChange[People]):
     """Return whose pushes count, after publishing any change.
 
     The list of the repository's owner applies to everybody, any other only to its author.
@@ -212,8 +229,8 @@ class Who(Request[People]):
 
     METHOD = "git.who"
     repo: str
-    add: list[FeedId] = field(default_factory=list)
-    remove: list[FeedId] = field(default_factory=list)
+    add: list[FeedId] = []
+    remove: list[FeedId] = []
     threshold: int | None = None
     """How many maintainers must push a commit before a branch moves."""
 
@@ -222,8 +239,9 @@ class Sync(StreamRequest[Progress | Synced]):
     """Keep a repository, fetch its packs and count its copies. Yields progress, then the result."""
 
     METHOD = "git.sync"
+    IS_PRIVATE = True
     repo: str
-    authors: list[FeedId] = field(default_factory=list)
+    authors: list[FeedId] = []
     """People whose packs are fetched beyond the allowance for strangers."""
     replicas: Count = 0
     """The number of other peers with a copy to wait for."""
@@ -239,6 +257,7 @@ class Forget(Request[Repo]):
     """Remove the peer's copy of a repository. Refused if the owner created or starred it."""
 
     METHOD = "git.forget"
+    IS_PRIVATE = True
     repo: str
 
 
@@ -246,6 +265,7 @@ class Quota(Request[Usage]):
     """Return the disk usage of all bare repositories, after setting any new quota in bytes."""
 
     METHOD = "git.quota"
+    IS_PRIVATE = True
     quota: Count | None = None
 
 
@@ -253,6 +273,7 @@ class Open(StreamRequest[Opening]):
     """Keep a repository and prepare it for git. Yields progress, warnings, and then a path."""
 
     METHOD = "git.open"
+    IS_PRIVATE = True
     repo: str
     push: bool = False
     """Returns a scratch repository to push to, which the caller removes."""
@@ -260,15 +281,15 @@ class Open(StreamRequest[Opening]):
     """Seconds to wait for the next pack; by default 10."""
 
 
-class Push(Request[Pushed]):
+class Push(RepoChange[Pushed]):
     """Publish what git received in the scratch repository at ``path``."""
 
     METHOD = "git.push"
     repo: str
     path: str = ""
-    commands: list[tuple[str, str, str]] = field(default_factory=list)
+    commands: list[tuple[str, str, str]] = []
     """The old value, new value and name of each ref."""
-    options: list[str] = field(default_factory=list)
+    options: list[str] = []
     """The push options, as ``NAME`` or ``NAME=VALUE``."""
     branch: str = ""
     """The checked-out branch, which becomes the default branch if there is none."""

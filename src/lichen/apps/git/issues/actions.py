@@ -45,6 +45,7 @@ async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText)
 
 async def create(peer: Peer, repo: Repo, request: api.Create) -> MsgId:
     """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
+    request.check_recps(repo)
     linked = await _link(peer, request)
     members: Content = {"type": ISSUE, "project": repo.id}
     async with peer.lock("git.issues"):
@@ -78,6 +79,7 @@ async def _pull(peer: Peer, repo: Repo, request: api.Create) -> Content:
 
 async def comment(peer: Peer, issue: Issue, request: api.Comment) -> MsgId:
     """Publish a comment. On a pull request it may refer to a line, or have a verdict."""
+    request.check_recps(issue.repo)
     linked = await _link(peer, request)
     text = linked.said.text or _VERDICTS.get(request.verdict)
     if not text:
@@ -114,6 +116,7 @@ async def edit(peer: Peer, request: api.Edit) -> MsgId | None:
     linked = await _link(peer, request)
     async with peer.lock("git.issues"):
         issue = await queries.open_issue(peer, request.id)
+        request.check_recps(issue.repo)
         change = _difference(issue, request, linked.said.text)
         if change == Change():
             return None
@@ -160,6 +163,7 @@ def _difference(issue: Issue, request: api.Edit, text: str) -> Change:
 
 async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
     """Set the owner's reaction to an issue or one of its comments. An empty emoji removes it."""
+    request.check_recps(issue.repo)
     start = "%" + request.comment.removeprefix("%").partition("…")[0]
     keys = (
         [each.id for each in issue.events if each.id.startswith(start)]

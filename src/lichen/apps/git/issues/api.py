@@ -9,15 +9,13 @@ from contextlib import suppress
 from typing import Literal, Self
 
 import msgspec
-from msgspec import field
 
-from lichen.apps.git.api import Count
+from lichen.apps.git.api import Count, RepoChange
 from lichen.apps.git.content import Refs
 from lichen.apps.git.issues.content import LIKE
 from lichen.apps.git.issues.rules import Event, Issue, Revision
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request, StreamRequest
-from lichen.sdk.requests import BaseRequest, Result
 
 
 class Published(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -30,7 +28,7 @@ class Published(msgspec.Struct, frozen=True, omit_defaults=True):
 class IssueWithRevisions(Issue):
     """An issue, or a pull request with its revisions."""
 
-    revisions: list[Revision] = field(default_factory=list)
+    revisions: list[Revision] = []
 
 
 class DiffPiece(msgspec.Struct, frozen=True):
@@ -55,23 +53,21 @@ class Merged(msgspec.Struct, frozen=True):
     notes: list[Json]
 
 
-class _Lenient(BaseRequest[Result]):
-    """A request that accepts numbers and booleans as strings, which is how forms send them."""
-
-    @classmethod
-    def parse(cls, args: Sequence[Json]) -> Self:
-        members = dict(args[0]) if args and isinstance(args[0], dict) else {}
-        for member in msgspec.structs.fields(cls):
-            name = member.encode_name
-            with suppress(KeyError, msgspec.ValidationError):
-                members[name] = msgspec.convert(members[name], member.type, strict=False)
-        return super().parse([members])
+def _from_strings(request: type[msgspec.Struct], args: Sequence[Json]) -> list[Json]:
+    """Convert the numbers and booleans that are given as strings, as forms send them."""
+    members = dict(args[0]) if args and isinstance(args[0], dict) else {}
+    for member in msgspec.structs.fields(request):
+        name = member.encode_name
+        with suppress(KeyError, msgspec.ValidationError):
+            members[name] = msgspec.convert(members[name], member.type, strict=False)
+    return [members]
 
 
-class List(StreamRequest[Issue], _Lenient[Issue]):
+class List(StreamRequest[Issue]):
     """List the issues of a repository without their events, last received first."""
 
     METHOD = "git.issues.list"
+    IS_PRIVATE = True
     repo: str
     pulls: bool = False
     """Lists pull requests instead."""
@@ -85,11 +81,17 @@ class List(StreamRequest[Issue], _Lenient[Issue]):
     before: Count | None = None
     """The ``receivedNo`` below which the list continues."""
 
+    @classmethod
+    def parse(cls, args: Sequence[Json]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError."""
+        return super().parse(_from_strings(cls, args))
+
 
 class Read(StreamRequest[IssueWithRevisions | Event]):
     """Yield an issue without its events, and then each event."""
 
     METHOD = "git.issues.read"
+    IS_PRIVATE = True
     id: str
 
     def _parse_result(self, value: Json) -> IssueWithRevisions | Event:
@@ -98,13 +100,18 @@ class Read(StreamRequest[IssueWithRevisions | Event]):
         return msgspec.convert(value, Event)
 
 
-class TextRequest(Request[Published], _Lenient[Published], kw_only=True):
+class TextRequest(RepoChange[Published], kw_only=True):
     """A request that publishes a text, which must fit into one message."""
 
     text: str | None = None
     """Markdown."""
-    people: dict[str, str | None] = field(default_factory=dict)
+    people: dict[str, str | None] = {}
     """The feed that each ambiguous @name in the text refers to; null leaves it unlinked."""
+
+    @classmethod
+    def parse(cls, args: Sequence[Json]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError."""
+        return super().parse(_from_strings(cls, args))
 
 
 class Create(TextRequest):
@@ -147,12 +154,12 @@ class Edit(TextRequest):
     title: str | None = None
     open: bool | None = None
     draft: bool | None = None
-    labels: dict[str, bool] = field(default_factory=dict)
+    labels: dict[str, bool] = {}
     """True adds a label, and false removes it."""
-    assignees: dict[FeedId, bool] = field(default_factory=dict)
+    assignees: dict[FeedId, bool] = {}
 
 
-class React(Request[Published]):
+class React(RepoChange[Published]):
     """Set the owner's reaction to an issue or to one of its comments."""
 
     METHOD = "git.issues.react"
@@ -167,6 +174,7 @@ class Diff(StreamRequest[DiffPiece]):
     """Yield the diff of a revision in pieces."""
 
     METHOD = "git.pulls.diff"
+    IS_PRIVATE = True
     id: str
     revision: str = ""
     since: str = ""
@@ -177,11 +185,12 @@ class Locate(Request[Located]):
     """Fetch the commits of a revision, and return where git can read them."""
 
     METHOD = "git.pulls.locate"
+    IS_PRIVATE = True
     id: str
     revision: str = ""
 
 
-class Merge(Request[Merged]):
+class Merge(RepoChange[Merged]):
     """Merge the latest revision of a pull request and push the result, as a maintainer.
 
     Drafts, conflicts and branches with several merge bases are refused. So is a revision newer

@@ -79,6 +79,7 @@ async def _locate(peer: Peer, request: api.Locate) -> api.Located:
 
 async def _merge(peer: Peer, request: api.Merge) -> api.Merged:
     issue = await queries.open_issue(peer, request.id)
+    request.check_recps(issue.repo)
     push = await actions.merge(peer, issue, request.revision)
     state = (await queries.open_issue(peer, issue.id)).state
     return api.Merged(issue.id, state, push.refs, encode_phrases(push.notes))

@@ -18,8 +18,8 @@ from lichen.apps.market.paths import deal_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Opened, Peer, network_of
-from lichen.sdk.forms import chosen_in, number_in
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of
+from lichen.sdk.forms import chosen_in
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, query_number
 
 PAGE_DEALS = 30
 """Past deals per page of Mine; open ones are all shown."""
@@ -87,7 +87,7 @@ async def take_step(visit: Visit) -> Answer:
 
 async def show_mine(visit: Visit) -> Answer:
     """Show requests, promises, loans and a page of earlier deals."""
-    cases, start = await _cases(visit), number_in(visit.query, "from") or 0
+    cases, start = await _cases(visit), query_number(visit, "from") or 0
     lists = {name: [case for case in cases if case.section == name] for name in queries.LISTS}
     end = start + PAGE_DEALS
     more = end if len(lists["past"]) > end else None
@@ -145,20 +145,21 @@ async def _cases(visit: Visit, *, has_done: bool = True) -> list[Case]:
 
 async def _deal_data(visit: Visit) -> dict[str, Any]:
     peer, case = visit.peer, await queries.open_case(visit.peer, _key(visit), visit.now)
+    deal = case.deal
     await accounts.folded(peer)
-    payments = await asyncio.to_thread(actions.payments_of, peer, case.deal)
-    possible = await asyncio.to_thread(actions.accounts_for, peer, case.deal)
+    payments = await asyncio.to_thread(actions.payments_of, peer, deal)
+    possible = await asyncio.to_thread(actions.accounts_for, peer, deal)
     network = await asyncio.to_thread(network_of, peer, peer.id)
     return {
         "case": replace(case, is_new=False),
-        "payments": payments,
+        "payments": [(each, Amount(each.amount, each.unit)) for each in payments],
         "is_payable": not actions.viable_payments(payments),
-        "claim": actions.claim_of(case.deal, payments, peer.id),
-        "accounts": [
-            (account.id, account.name, None if actions.is_exact(case.deal, price) else price)
-            for account, price in possible
-        ],
-        "hidden": [feed for feed in case.deal.terms.people if feed in network.hidden],
+        "claim": actions.claim_of(deal, payments, peer.id),
+        "accounts": [(account.id, account.name) for account, _price in possible],
+        "rounded": {
+            account.id: price for account, price in possible if not actions.is_exact(deal, price)
+        },
+        "hidden": [feed for feed in deal.terms.people if feed in network.hidden],
     }
 
 

@@ -11,13 +11,7 @@ from lichen.apps.market import amounts
 from lichen.apps.market.offers import actions
 from lichen.apps.market.offers.api import AddOffer, OfferChange
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
-from lichen.apps.market.offers.queries import (
-    cause_of,
-    due_offers,
-    folded,
-    open_offer,
-    read_offers,
-)
+from lichen.apps.market.offers.queries import cause_of, due_offers, folded, open_offer, read_offers
 from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
 from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
 from lichen.apps.market.paths import offer_path, parse_key
