@@ -3,9 +3,10 @@
 import datetime as dt
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, overload
 
 import click
+from msgspec import convert, structs
 
 from lichen.cli.command import PAGE_MAX
 from lichen.cli.session import member, number_member
@@ -15,8 +16,10 @@ from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
+    from lichen.sdk.requests import StreamRequest
 
 Asked = dict[str, JsonValue]
+Item = TypeVar("Item")
 
 
 class Since(NamedTuple):
@@ -59,10 +62,24 @@ class Since(NamedTuple):
             asked[cursor] = member(page[-1], place)
         return found[:limit]
 
+    @overload
+    async def page(
+        self, client: "Client", method: "StreamRequest[Item]", *, field: str
+    ) -> list[Item]: ...
+    @overload
     async def page(
         self, client: "Client", method: str, asked: Mapping[str, JsonValue], field: str
-    ) -> list[JsonValue]:
-        """Return a page of a source method, as ``fill`` does."""
+    ) -> list[JsonValue]: ...
+    async def page(
+        self, client: "Client", method: Any, asked: Any = None, field: str = ""
+    ) -> list[Any]:
+        """Return a page of a request's results, or of a named source, as ``fill`` does."""
+        if not isinstance(method, str):
+            from lichen.sdk.requests import result_type  # noqa: PLC0415 (few commands need it)
+
+            asked = dict(zip(method.__struct_encode_fields__, structs.astuple(method), strict=True))
+            page = await self.page(client, method.METHOD, asked, field)
+            return [convert(each, result_type(type(method))) for each in page]
 
         async def read(options: Asked) -> list[JsonValue]:
             return [each async for each in client.source(method, options)]

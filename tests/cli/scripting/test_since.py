@@ -8,7 +8,9 @@ from typing import Any
 
 import click
 import pytest
+from msgspec import to_builtins
 
+from lichen.apps.git.api import LoggedPush
 from lichen.cli.since import parse_since
 
 Lichen = Callable[..., Any]
@@ -65,7 +67,7 @@ def test_posts_are_listed_from_a_time_on(
 
 def test_old_entries_that_came_last_hide_no_new_ones(lichen: Lichen, client: Any) -> None:
     pushes = [
-        {"receivedNo": no, "author": "", "pushedMs": 1000 * NOW_S - (no > 3)}
+        to_builtins(LoggedPush(f"%{no}", None, "@", 1000 * NOW_S - (no > 3), no, {}, [], 0))
         for no in range(500, 0, -1)
     ]
     client.answers["git.log"] = lambda asked: [

@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Mapping
 
 from lichen.apps.gatherings import times
-from lichen.apps.gatherings.api import Gathering, Published
+from lichen.apps.gatherings.api import Attend, Gathering, Published
 from lichen.apps.gatherings.content import (
     END,
     LINE_CHARACTERS_MAX,
@@ -74,15 +74,13 @@ async def change(
     return Published(old.id, contents)
 
 
-async def attend(
-    peer: Peer, key: object, is_attending: bool, *, is_dry_run: bool = False
-) -> Published:
+async def attend(peer: Peer, request: Attend) -> Published:
     """Publish whether the owner attends. Raises ApiError."""
     async with peer.lock(LOCK):
-        old = await open_gathering(peer, key)
-        is_new = old.is_attending != is_attending
-        contents = [encode_answer(old.id, peer.id, is_attending)] if is_new else []
-        if contents and not is_dry_run:
+        old = await open_gathering(peer, request.id)
+        is_new = old.is_attending != request.attending
+        contents = [encode_answer(old.id, peer.id, request.attending)] if is_new else []
+        if contents and not request.dry_run:
             await peer.publish(contents)
     return Published(old.id, contents)
 
@@ -133,15 +131,9 @@ def _fields(peer: Peer, details: Details, old: Gathering | None) -> Content:
 def _line(text: str) -> str:
     line = clean_line(text, LINE_CHARACTERS_MAX + 1)
     if len(line) > LINE_CHARACTERS_MAX:
-        raise ApiError(
-            "invalid",
-            N_(
-                "“{text}” has more than {most} characters.",
-                text=clean_line(line, 30),
-                most=LINE_CHARACTERS_MAX,
-            ),
-            N_("Shorten it; the description has room for more."),
-        )
+        shown, most = clean_line(line, 30), LINE_CHARACTERS_MAX
+        words = N_("“{text}” has more than {most} characters.", text=shown, most=most)
+        raise ApiError("invalid", words, N_("Shorten it; the description has room for more."))
     return line
 
 
@@ -192,18 +184,15 @@ def _check(peer: Peer, content: Content) -> None:
     try:
         check_publishable(content)
     except ContentError as error:
-        reason = Phrase(error.template, error.values)
-        raise ApiError(
-            "invalid", N_("This cannot be published: {reason}.", reason=reason)
-        ) from error
-    units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
-    if units > TEXT_UNITS_MAX:
-        raise ApiError(
-            "invalid",
-            N_many(
-                "This is about {n} character too long.",
-                "This is about {n} characters too long.",
-                units - TEXT_UNITS_MAX,
-            ),
-            N_("Shorten the description."),
+        words = N_(
+            "This cannot be published: {reason}.", reason=Phrase(error.template, error.values)
         )
+        raise ApiError("invalid", words) from error
+    units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
+    if (excess := units - TEXT_UNITS_MAX) > 0:
+        words = N_many(
+            "This is about {n} character too long.",
+            "This is about {n} characters too long.",
+            excess,
+        )
+        raise ApiError("invalid", words, N_("Shorten the description."))

@@ -128,6 +128,7 @@ class Reminders(Request[list[Gathering]]):
     """Return the gatherings whose reminder is due."""
 
     METHOD = "gatherings.reminders"
+    IS_PRIVATE = True
     READS = "without arguments"
     before: str | None = None
     """Saves how long before the start to remind: hour, day, week or never."""

@@ -13,8 +13,9 @@ from lichen.sdk import ApiError, Peer
 from lichen.sdk.web import segment_of
 from lichen.text.calendars import encode_line, encode_text, encode_time
 from lichen.words import N_, SSB_BEGAN_S, Words
+from lichen.words.words import DAY_S
 
-PAST_MS_MAX = 30 * 86_400_000
+PAST_MS_MAX = 30 * DAY_S * 1000
 """How long a gathering stays in a feed after its end. Calendars drop events that a feed omits."""
 EVENTS_MAX = 1000
 """The number of gatherings in a feed, which keeps it to a few megabytes."""

@@ -11,7 +11,7 @@ from functools import partial
 from urllib.parse import quote
 
 from lichen.apps.gatherings import actions, icalendar, reminders, times
-from lichen.apps.gatherings.api import Gathering
+from lichen.apps.gatherings.api import Attend, Gathering
 from lichen.apps.gatherings.app import path_of
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX
 from lichen.apps.gatherings.queries import (
@@ -45,7 +45,6 @@ from lichen.sdk.web import (
 from lichen.words import Words
 
 PAGE_ROWS = 30
-"""The number of gatherings on a page."""
 ATTENDEES_SHOWN_MAX = 200
 """The number of attendees shown with name and picture. The rest are only counted."""
 TIMES = frozenset({"start", "end", "zone"})
@@ -194,8 +193,8 @@ async def attend(visit: Visit) -> Answer:
     answer = visit.form.get("answer")
     if answer not in {"yes", "no"}:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    published = await actions.attend(visit.peer, key_in(visit.path["gathering"]), answer == "yes")
-    return Moved(path_of(published.id))
+    request = Attend(key_in(visit.path["gathering"]) or "", answer == "yes")
+    return Moved(path_of((await actions.attend(visit.peer, request)).id))
 
 
 def _form(

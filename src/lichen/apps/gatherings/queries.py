@@ -159,7 +159,6 @@ def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
 
 
 def _sort_key(gathering: Gathering, which: str) -> int:
-    """Return the sort key of a gathering in a list."""
     return gathering.received_no if which == "newest" else gathering.start_ms or 0
 
 

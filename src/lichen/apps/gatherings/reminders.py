@@ -13,7 +13,6 @@ from lichen.sdk import ApiError, Peer
 from lichen.words import N_
 
 LEAD_MINUTES = {"never": 0, "hour": 60, "day": 24 * 60, "week": 7 * 24 * 60}
-"""The lead time of each choice."""
 DUE_MAX = 100
 """The number of gatherings checked and of dismissals stored. The menu shows 99+."""
 

@@ -42,10 +42,6 @@ async def _edit(peer: Peer, request: api.Edit) -> api.Published:
     return await actions.change(peer, request.id, _details(request), is_dry_run=request.dry_run)
 
 
-async def _attend(peer: Peer, request: api.Attend) -> api.Published:
-    return await actions.attend(peer, request.id, request.attending, is_dry_run=request.dry_run)
-
-
 async def _reminders(peer: Peer, request: api.Reminders) -> list[api.Gathering]:
     if request.before is not None:
         reminders.set_lead(peer, request.before)
@@ -79,4 +75,4 @@ def _now_ms() -> float:
     return time.time() * 1000
 
 
-METHODS = method_table(_list, _get, _create, _edit, _attend, _reminders, _calendar)
+METHODS = method_table(_list, _get, _create, _edit, actions.attend, _reminders, _calendar)

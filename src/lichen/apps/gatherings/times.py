@@ -1,11 +1,11 @@
 """Parsing and formatting of times with a time zone.
 
-A time is in milliseconds since 1970. A zone is a name that ``lichen.node.times`` accepts.
+A time is in milliseconds since 1970. A zone is a name that ``lichen.sdk.parse_zone`` accepts.
 """
 
 import datetime as dt
 
-from lichen.node import times
+from lichen import sdk
 from lichen.node.times.zones import database_name
 from lichen.node.times.zones import known_zone as find_zone
 from lichen.words import Words
@@ -13,22 +13,22 @@ from lichen.words import Words
 
 def known_zone(name: str) -> str:
     """Return the zone that a message names, or the local zone if it is unknown."""
-    return (find_zone(name) or times.local_zone()).name
+    return (find_zone(name) or sdk.local_zone()).name
 
 
 def local_zone() -> str:
     """Return the name of the local zone."""
-    return times.local_zone().name
+    return sdk.local_zone().name
 
 
 def parse_zone(text: str) -> str:
     """Return the name of a zone that the user typed. Raises ApiError."""
-    return times.parse_zone(text).name
+    return sdk.parse_zone(text).name
 
 
 def encode_zone(zone: str, epoch_ms: int) -> str:
     """Return the name of a zone for use in a message."""
-    return database_name(times.parse_zone(zone), _in_zone(epoch_ms, zone))
+    return database_name(sdk.parse_zone(zone), _in_zone(epoch_ms, zone))
 
 
 def parse_time(text: str, zone: str, start_ms: int | None = None) -> int:
@@ -37,18 +37,13 @@ def parse_time(text: str, zone: str, start_ms: int | None = None) -> int:
     Raises ApiError.
     """
     start = None if start_ms is None else _in_zone(start_ms, zone)
-    moment = times.parse_time(text, times.parse_zone(zone), dt.datetime.now(dt.UTC), start)
+    moment = sdk.parse_time(text, sdk.parse_zone(zone), dt.datetime.now(dt.UTC), start)
     return int(moment.timestamp()) * 1000
 
 
 def encode_time(epoch_ms: int | None, zone: str) -> str:
     """Format a time for a form field; "" for None."""
     return "" if epoch_ms is None else f"{_in_zone(epoch_ms, zone):%Y-%m-%dT%H:%M}"
-
-
-def is_local(epoch_ms: int, zone: str) -> bool:
-    """Return whether a zone has the same UTC offset as the local zone at a given time."""
-    return _in_zone(epoch_ms, zone).utcoffset() == _in_zone(epoch_ms, local_zone()).utcoffset()
 
 
 def format_span(words: Words, start_ms: int | None, end_ms: int | None, zone: str) -> str:
@@ -65,8 +60,9 @@ def format_span(words: Words, start_ms: int | None, end_ms: int | None, zone: st
         parts.append(date + format_time(moment.time(), "short", locale=locale))
         day = moment.date()
     span = " \N{EN DASH} ".join(parts)
-    return span if is_local(start_ms, zone) else f"{span} ({zone})"
+    is_local = _in_zone(start_ms, zone).utcoffset() == _in_zone(start_ms, local_zone()).utcoffset()
+    return span if is_local else f"{span} ({zone})"
 
 
 def _in_zone(epoch_ms: int, zone: str) -> dt.datetime:
-    return dt.datetime.fromtimestamp(epoch_ms // 1000, times.parse_zone(zone).rules)
+    return dt.datetime.fromtimestamp(epoch_ms // 1000, sdk.parse_zone(zone).rules)

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 
 from lichen.apps.git.issues.view import IssuesView, PrivateIssuesView
 from lichen.apps.git.repos.view import (
@@ -32,8 +32,7 @@ async def update_repos(peer: Peer) -> AsyncIterator[None]:
         yield
     finally:
         task.cancel()
-        with suppress(asyncio.CancelledError):
-            await task
+        await asyncio.wait([task])
 
 
 async def _watch(peer: Peer) -> None:

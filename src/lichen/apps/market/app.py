@@ -36,6 +36,7 @@ _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES"))))
 _WATCHES = later(
     lambda: tuple(chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts"))))
 )
+_OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting)
 
 APP = App(
@@ -55,14 +56,7 @@ APP = App(
     on_sync=later("lichen.apps.market.accounts.replication:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
     kinds=(
-        Kind(
-            OFFER,
-            N_("Offer or need"),
-            title_of,
-            "market/offers/kind.html",
-            offer_path,
-            on_home=True,
-        ),
+        Kind(OFFER, N_("Offer or need"), title_of, _OFFER_CARD, offer_path, on_home=True),
         Kind("market/accept", N_("Deal"), title_of, path=deal_path),
     ),
 )

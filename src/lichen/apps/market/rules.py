@@ -230,7 +230,7 @@ def _check_resources(
     if action.implies == "all" and action.creates:  # what is produced goes to the receiver's stock
         source, target = None, source
     value = event.quantity.value if event.quantity else 0
-    # Whoever loses something must sign. A negative correction takes from the receiver.
+    # The agent who loses something must sign. A negative correction takes from the receiver.
     loser = event.receiver if value < 0 and target else event.provider
     if (source or target) and (event.author or event.provider) != loser:
         return Refused("not-theirs")

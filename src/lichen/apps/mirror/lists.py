@@ -12,11 +12,11 @@ from lichen.apps.mirror.view import TYPE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.sdk import BLOCKS, Peer, to_json
+from lichen.words.words import DAY_S
 
-DAY_MS = 86_400_000
-CLAIM_MS_MAX = 90 * DAY_MS
+CLAIM_MS_MAX = 90 * DAY_S * 1000
 """An older claim does not count as a copy: a mirror that is switched off cannot retract it."""
-RENEW_MS = 30 * DAY_MS
+RENEW_MS = 30 * DAY_S * 1000
 """The owner's claims are republished at this age, even if nothing has changed."""
 ENTRIES_PER_MESSAGE = 90
 """An entry has at most 75 characters, and a message 8,192."""
@@ -55,8 +55,7 @@ def is_blocked(peer: Peer, feed: FeedId) -> bool:
 
 def claims_by(peer: Peer, owner: FeedId) -> list[Claim]:
     """Return the claims in somebody's published list."""
-    ask = "SELECT * FROM mirror_lists WHERE owner = ? AND held NOT NULL ORDER BY feed LIMIT ?"
-    return _claims(peer.views.read(ask, (owner, FEEDS_MAX)))
+    return _claims(peer, "owner = ? AND held NOT NULL ORDER BY feed LIMIT ?", owner, FEEDS_MAX)
 
 
 def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Claim]:
@@ -65,17 +64,18 @@ def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Clai
     Only people within the owner's hops or ``chosen`` count, so that a followed list cannot add
     witnesses of its own.
     """
-    ask = "SELECT * FROM mirror_lists WHERE feed = ? AND held > 0 AND said_ms > ?"
+    since_ms = time.time() * 1000 - CLAIM_MS_MAX
     return [
         claim
-        for claim in _claims(peer.views.read(ask, (feed, time.time() * 1000 - CLAIM_MS_MAX)))
+        for claim in _claims(peer, "feed = ? AND held > 0 AND said_ms > ?", feed, since_ms)
         if claim.owner not in (feed, peer.id)
         and (claim.owner in chosen or peer.is_kept(claim.owner))
         and not is_blocked(peer, claim.owner)
     ]
 
 
-def _claims(rows: list[Any]) -> list[Claim]:
+def _claims(peer: Peer, where: str, *bindings: str | float) -> list[Claim]:
+    rows: list[Any] = peer.views.read(f"SELECT * FROM mirror_lists WHERE {where}", bindings)  # noqa: S608 (fixed texts)
     return [Claim(*row) for row in rows]
 
 

@@ -11,11 +11,10 @@ from lichen.feed.refs import is_feed_id
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.sdk import ApiError, feeds_named, to_json
 from lichen.sdk.forms import NAME_TYPED_MAX, number_in
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at, query_number
 from lichen.words import N_
 
 PAGE_FEEDS = 40
-"""The number of feeds on one page."""
 _UNITS = {"total": 10**6, "perFeed": 10**6, "feeds": 1}
 
 
@@ -23,12 +22,11 @@ async def show_mirror(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show what is mirrored, and the forms that change it."""
     peer = visit.peer
     entries, status = await queries.own_entries(peer, _part(visit)), await queries.status(peer)
+    news = await asyncio.to_thread(lists.unpublished, peer, peer.shared(Replicator).kept)
     data = {
         "status": to_json(status),
         "status_lines": texts.status_lines(visit.words, status),
-        "has_news": bool(
-            await asyncio.to_thread(lists.unpublished, peer, peer.shared(Replicator).kept)
-        ),
+        "has_news": bool(news),
         "fault": error,
         "typed": visit.form,
         "is_saved": "saved" in visit.query,
@@ -97,7 +95,7 @@ async def _chosen_feed(visit: Visit) -> str:
 
 def _part(visit: Visit) -> slice:
     """Return the slice of a page's entries plus one, which shows whether a next page exists."""
-    first = number_in(visit.query, "after") or 0
+    first = query_number(visit, "after") or 0
     return slice(first, first + PAGE_FEEDS + 1)
 
 

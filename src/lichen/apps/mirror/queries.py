@@ -16,11 +16,8 @@ async def status(peer: Peer) -> Status:
     """Return the mirror's usage and settings."""
     replicator = peer.shared(Replicator)
     await replicator.refresh()
-    chosen, used, former = (
-        lists.choices_of(peer),
-        replicator.used_bytes(),
-        replicator.former_bytes(),
-    )
+    chosen = lists.choices_of(peer)
+    used, former = replicator.used_bytes(), replicator.former_bytes()
     return Status(len(replicator.kept), used, former, chosen.quota, chosen.lists, chosen.is_daily)
 
 

@@ -21,6 +21,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId
 from lichen.sdk import ApiError, Peer, Stored, finish, log, to_json
 from lichen.words import N_
+from lichen.words.words import DAY_S
 
 TURN_S = 30.0
 """Blobs that nobody has sent within this time make way for other missing ones."""
@@ -120,11 +121,8 @@ class Replicator:
     async def on_sync(self) -> object:
         """Refresh, move on to blobs that were not requested yet, and return what is requested."""
         await self.refresh()
-        if (
-            self._blobs.has_unrequested
-            and self._blobs.requests == self._reported
-            and self._peer.neighbours()
-        ):
+        is_stalled = self._blobs.has_unrequested and self._blobs.requests == self._reported
+        if is_stalled and self._peer.neighbours():
             self._early_turns += 1
             await self.refresh()
         self._reported = self._blobs.requests
@@ -238,7 +236,7 @@ class Replicator:
 
     async def _publish_daily(self) -> None:
         peer, last_ms = self._peer, self._peer.note("published")
-        if isinstance(last_ms, int | float) and abs(time.time() * 1000 - last_ms) < lists.DAY_MS:
+        if isinstance(last_ms, int | float) and abs(time.time() - last_ms / 1000) < DAY_S:
             return
         if lists.choices_of(peer).is_daily and not peer.status().is_guarded:
             await self.publish()

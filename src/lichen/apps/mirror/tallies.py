@@ -57,7 +57,7 @@ class Tallies:
         """Write the file if enough was counted since the last write."""
         if self._unsaved_bytes > UNSAVED_BYTES_MAX:
             self._unsaved_bytes = 0
-            # Feeds that hit LIST_BLOBS_MAX get another chance at the next start.
+            # Feeds that hit LIST_BLOBS_MAX are counted again at the next start.
             whole = {
                 feed: tally
                 for feed, tally in self.of.items()

@@ -2,13 +2,13 @@
 
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import click
-import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
-from lichen.cli.session import text_member
 from lichen.feed.canonical import encode_compact
 from lichen.sdk import local_zone
 from lichen.sdk.cli import (
@@ -21,7 +21,6 @@ from lichen.sdk.cli import (
     Session,
     Since,
     _,
-    check_files,
     command,
     command_group,
     dry_run_option,
@@ -38,7 +37,7 @@ from lichen.sdk.cli import (
 )
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
-PUBLISHES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _OPTIONS = (
     click.option("--start", metavar="TIME", help=_("Date and time, such as 2031-05-17 18:30.")),
     click.option("--end", metavar="TIME", help=_("Date and time, or a time alone such as 21:00.")),
@@ -81,9 +80,7 @@ async def list_command(
     """
     async with session.client() as client:
         key = None if after is None else await resolve_id(client, after, MESSAGE)
-        request = msgspec.structs.asdict(api.List(which, limit, key))
-        page = await since.page(client, api.List.METHOD, request, "startMs")
-        found = msgspec.convert(page, list[api.Gathering])
+        found = await since.page(client, api.List(which, limit, key), field="startMs")
         await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
@@ -205,9 +202,6 @@ def _title(gathering: api.Gathering) -> str:
     return safe_line(gathering.title) or _("Untitled gathering")
 
 
-"""``gathering new``, ``edit``, ``attend`` and ``decline``."""
-
-
 def detail_options(function: Callable[..., object]) -> Callable[..., object]:
     """Add the options for the details of a gathering."""
     for option in reversed(_OPTIONS):
@@ -267,7 +261,7 @@ async def edit_command(
 @dry_run_option
 async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say publicly that you will attend a gathering."""
-    await _attend(session, api.Attend(gathering, True, is_dry_run))
+    await _publish(session, api.Attend(gathering, True, is_dry_run))
 
 
 @command("decline", examples=("lichen gathering decline %Kwa6Ey",), exits=PUBLISHES)
@@ -275,7 +269,7 @@ async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> 
 @dry_run_option
 async def decline_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say publicly that you cannot attend a gathering."""
-    await _attend(session, api.Attend(gathering, False, is_dry_run))
+    await _publish(session, api.Attend(gathering, False, is_dry_run))
 
 
 def _print_time(out: Output, published: api.Published) -> None:
@@ -287,39 +281,28 @@ def _print_time(out: Output, published: api.Published) -> None:
             out.info(f"{_('When')}: {span}")
 
 
-def _find_file(name: str | None) -> str:
-    """Return the absolute path of a file, or "" for no name. Raises ApiError."""
-    if not name:
-        return ""
-    check_files([Path(name)], ())
-    return str(Path(name).absolute())
-
-
 async def _write(session: Session, request: api.WriteRequest, encoding: str | None) -> None:
-    """Read the description and attach the picture that a request names, and publish it."""
-    path = _find_file(request.image)
+    """Check the picture and read the description that a request names, and publish it."""
+    if request.image:
+        check_files([Path(request.image)], ())
     if request.description == "-":
         request.description = read_stdin(encoding)
+    await _publish(session, request, request.image)
+
+
+async def _publish(
+    session: Session, request: api.WriteRequest | api.Attend, picture: str | None = None
+) -> None:
     async with session.client() as client:
-        if isinstance(request, api.Edit):
+        if isinstance(request, api.Edit | api.Attend):
             request.id = await resolve_id(client, request.id, MESSAGE)
-        if path:
-            request.image = text_member(await client.call("blobs.attach", {"path": path}), "link")
-        published = await request.call(client)
-    _print_result(session.out, published, request.dry_run)
-
-
-async def _attend(session: Session, request: api.Attend) -> None:
-    async with session.client() as client:
-        request.id = await resolve_id(client, request.id, MESSAGE)
-        published = await request.call(client)
-    _print_result(session.out, published, request.dry_run)
-
-
-def _print_result(out: Output, published: api.Published, is_dry_run: bool) -> None:
+        if picture:
+            attached: Any = await client.call("blobs.attach", {"path": str(Path.cwd() / picture)})
+            request = replace(request, image=attached["link"])
+        published, out = await request.call(client), session.out
     if not published.contents:
         out.value(published, _("Nothing to change; nothing was published."))
-    elif is_dry_run:
+    elif request.dry_run:
         lines = [encode_compact(content) for content in published.contents]
         out.value(published, "\n".join(lines))
         _print_time(out, published)
@@ -334,15 +317,6 @@ def _print_result(out: Output, published: api.Published, is_dry_run: bool) -> No
 gathering_command = command_group(
     "gathering",
     _("Gatherings: public events with a time, a place and attendees."),
-    list_command,
-    show_command,
-    reminders_command,
-    calendar_command,
-    new_command,
-    edit_command,
-    attend_command,
-    decline_command,
+    *(list_command, show_command, reminders_command, calendar_command),
+    *(new_command, edit_command, attend_command, decline_command),
 )
-
-
-"""``gathering list``, ``show``, ``reminders`` and ``calendar``."""

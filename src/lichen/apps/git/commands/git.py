@@ -1,6 +1,7 @@
 """The ``lichen git`` commands for repositories."""
 
 import asyncio
+import os
 import re
 import shutil
 import sysconfig
@@ -9,13 +10,12 @@ from pathlib import Path
 from typing import TypeVar
 
 import click
-import msgspec
 
 from lichen.apps.git import api
 from lichen.apps.git.commands import issue, pr
 from lichen.apps.git.commands.working_copy import (
     EXITS,
-    helper_environment,
+    before_option,
     local_git,
     print_phrases,
     resolve_feeds,
@@ -26,7 +26,7 @@ from lichen.apps.git.process import find_git
 from lichen.apps.git.remote.checks import check_version
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, StreamRequest
 from lichen.sdk.cli import (
     WORDS,
     Exit,
@@ -43,12 +43,9 @@ from lichen.sdk.cli import (
     usage_error,
 )
 
-Item = TypeVar("Item")
+Item = TypeVar("Item", bound=Repo | api.LoggedPush)
 _REMOTE_HELP = _("Name of the remote that is added to the current folder.")
 _no_remote = click.option("--no-remote", is_flag=True, help=_("Add no remote."))
-_before = click.option(
-    "--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page.")
-)
 
 
 @command(
@@ -79,8 +76,8 @@ async def create_command(
     adds_remote = not no_remote and _may_add(remote)
     if adds_remote:
         check_version()
-    if adds_remote and local_git("rev-parse", "--show-object-format") == "sha256":
-        raise usage_error(_("Only repositories with SHA-1 object ids can be published."))
+        if local_git("rev-parse", "--show-object-format") == "sha256":
+            raise usage_error(_("Only repositories with SHA-1 object ids can be published."))
     if name is None:
         name = Path(local_git("rev-parse", "--show-toplevel") or "").name
     async with session.client() as client:
@@ -111,10 +108,8 @@ def _may_add(remote: str) -> bool:
     remotes = local_git("remote")
     if remotes is None:
         return False
-    if (
-        remote in remotes.split()
-        or local_git("check-ref-format", f"refs/remotes/{remote}/x") is None
-    ):
+    is_valid = local_git("check-ref-format", f"refs/remotes/{remote}/x") is not None
+    if remote in remotes.split() or not is_valid:
         raise usage_error(
             _("The remote {name} exists already, or its name is not valid.").format(name=remote),
             _("Choose another name with --remote. Nothing was published."),
@@ -157,9 +152,12 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
             raise
     folder = folder or re.sub(r"[^\w.]+", "-", found.name).strip(".-") or "repo"
     home = ["--config", f"lichen.home={session.home.directory}"] if session.named_home else []
+    # Git must find the remote helper, and the helper this peer.
+    path = os.pathsep.join((sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)))
+    variables = {"PATH": path, "LICHEN_HOME": str(session.home.directory), "LICHEN_GIT_WAIT": "0"}
     git = await asyncio.create_subprocess_exec(
         *(find_git(), "clone", *home, "--", url, folder),
-        env=helper_environment(session) | {"LICHEN_GIT_WAIT": "0"},
+        env=os.environ | variables,
         stderr=asyncio.subprocess.PIPE if session.out.is_json else None,
     )
     _output, errors = await git.communicate()
@@ -176,10 +174,7 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
 @click.argument("words", metavar="[REPO] NAME", nargs=-1, required=True)
 async def name_command(session: Session, words: tuple[str, ...]) -> None:
     """Give a repository a name. All who can read the repository can read the name."""
-    *repo, name = words
-    if len(repo) > 1:
-        raise usage_error(_("Put a name with spaces in quotes."))
-    named = await api.Name(resolve_repo("".join(repo)), name).call(session)
+    named = await api.Name(*_repo_and_name(words)).call(session)
     session.out.value(named, safe_line(named.name))
 
 
@@ -191,32 +186,34 @@ async def name_command(session: Session, words: tuple[str, ...]) -> None:
 @click.argument("words", metavar="[[REPO] BRANCH]", nargs=-1)
 async def default_branch_command(session: Session, words: tuple[str, ...]) -> None:
     """Change the branch on which clones start. Without arguments, print it."""
-    *repo, branch = words or ("",)
-    if len(repo) > 1:
-        raise usage_error(_("Put a name with spaces in quotes."))
-    done = await api.DefaultBranch(resolve_repo("".join(repo)), branch).call(session)
+    done = await api.DefaultBranch(*_repo_and_name(words or ("",))).call(session)
     name = safe_line(done.branch or "")
     session.out.value(done, name or _("This repository has no branch yet"))
 
 
+def _repo_and_name(words: tuple[str, ...]) -> tuple[str, str]:
+    *repo, name = words
+    if len(repo) > 1:
+        raise usage_error(_("Put a name with spaces in quotes."))
+    return resolve_repo("".join(repo)), name
+
+
 async def _read_list(
-    session: Session,
-    request: api.List | api.Forks | api.Log,
-    kind: type[Item],
-    since: Since,
+    session: Session, request: StreamRequest[Item], since: Since
 ) -> tuple[list[Item], Names]:
     """Return a page of a list with the names of its people; with ``--json``, print it instead."""
-    field, person = ("pushedMs", "author") if kind is api.LoggedPush else ("createdMs", "owner")
+    field, person = (
+        ("pushedMs", "author") if isinstance(request, api.Log) else ("createdMs", "owner")
+    )
     async with session.client() as client:
         if isinstance(request, api.List) and request.owner:
             (request.owner,) = await resolve_feeds(client, [request.owner])
-        page = await since.page(client, request.METHOD, msgspec.structs.asdict(request), field)
-        items = [] if session.out.is_json else [msgspec.convert(each, kind) for each in page]
-        names = Names(client)
+        items, names = await since.page(client, request, field=field), Names(client)
+        if session.out.is_json:
+            for each in items:
+                session.out.line_of_json(each)
+            return [], names
         await names.learn(getattr(item, person) for item in items)
-    if session.out.is_json:
-        for each in page:
-            session.out.line_of_json(each)
     return items, names
 
 
@@ -233,14 +230,13 @@ def _end_page(
 @click.option("--by", "owner", metavar="WHO", help=_("Only those of this owner."))
 @click.option("--kept", is_flag=True, help=_("Only those that you made, cloned or starred."))
 @limit_option(50)
-@_before
+@before_option
 @since_option
 async def list_command(
     session: Session, since: Since, owner: FeedId | None, kept: bool, limit: int, before: int | None
 ) -> None:
     """List repositories, last received first."""
-    request = api.List(owner, kept, limit, before)
-    repos, names = await _read_list(session, request, api.ListedRepo, since)
+    repos, names = await _read_list(session, api.List(owner, kept, limit, before), since)
     rows = [
         (
             safe_line(repo.name, 40),
@@ -261,7 +257,7 @@ async def list_command(
 @click.argument("repo", required=False)
 async def forks_command(session: Session, repo: str | None) -> None:
     """Show a repository and the tree of its forks."""
-    forks, names = await _read_list(session, api.Forks(resolve_repo(repo)), api.ForkedRepo, Since())
+    forks, names = await _read_list(session, api.Forks(resolve_repo(repo)), Since())
     for fork in forks:
         cells = (fork.url, safe_line(fork.name, 40), names.name(fork.owner))
         session.out.text("  " * fork.depth + "  ".join(cells))
@@ -271,14 +267,14 @@ async def forks_command(session: Session, repo: str | None) -> None:
 @click.argument("repo", required=False)
 @click.option("--all", "is_all", is_flag=True, help=_("Pushes to all repositories."))
 @limit_option(20)
-@_before
+@before_option
 @since_option
 async def log_command(
     session: Session, since: Since, repo: str | None, is_all: bool, limit: int, before: int | None
 ) -> None:
     """List pushes, last received first, as their authors describe them."""
     request, out = api.Log(None if is_all else resolve_repo(repo), limit, before), session.out
-    pushes, names = await _read_list(session, request, api.LoggedPush, since)
+    pushes, names = await _read_list(session, request, since)
     for push in pushes:
         cells = [short_id(push.id), names.name(push.author), WORDS.moment(push.pushed_ms / 1000)]
         out.text(out.style("  ".join(cells + [safe_line(f"ssb://{push.repo}")] * is_all), "bold"))

@@ -5,21 +5,23 @@ import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from copy import copy
 from pathlib import Path
 from textwrap import indent
-from typing import Literal
+from typing import Any
 
 import click
-import msgspec
-from msgspec.structs import asdict
 
-from lichen.apps.git.commands.working_copy import EXITS, local_git, resolve_feeds, resolve_repo
+from lichen.apps.git.commands.working_copy import (
+    EXITS,
+    before_option,
+    local_git,
+    resolve_feeds,
+    resolve_repo,
+)
 from lichen.apps.git.issues import api
 from lichen.apps.git.issues.api import IssueWithRevisions
 from lichen.apps.git.issues.content import LIKE, Change
 from lichen.apps.git.issues.rules import Event, Issue, Revision
-from lichen.cli.command import LichenCommand
 from lichen.feed.texts import TextError, decode_text
 from lichen.sdk import ApiError
 from lichen.sdk.cli import (
@@ -136,14 +138,12 @@ async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, Nam
 
 
 def _state_of(issue: Issue) -> str:
-    """Return the translated state of an issue."""
     if issue.state == "open":
         return _("Draft") if issue.is_draft else _("Open")
     return _("Merged") if issue.state == "merged" else _("Closed")
 
 
 def _issue_lines(issue: IssueWithRevisions, names: Names) -> Iterator[str]:
-    """Yield the lines of an issue and its events."""
     yield f"{safe_line(issue.title)}  [{_state_of(issue)}]"
     yield _byline(issue.id, issue, names)
     if pull := issue.pull:
@@ -219,49 +219,31 @@ async def new_command(
 @click.option("--assignee", metavar="WHO", help=_("Only those assigned to this person."))
 @click.option("--search", help=_("Only those with these words in title or description."))
 @limit_option(50)
-@click.option("--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page."))
+@before_option
 @since_option
-async def list_command(
-    session: Session,
-    since: Since,
-    repo: str | None,
-    state: Literal["open", "closed", "merged", "all"] | None,
-    limit: int,
-    before: int | None,
-    **filters: str | None,
-) -> None:
+async def list_command(session: Session, since: Since, repo: str | None, **options: Any) -> None:
     """List issues or pull requests, last received first."""
     above, out = click.get_current_context().parent, session.out
     is_pulls = above is not None and above.info_name == "pr"
-    given = {name: text or "" for name, text in filters.items()}
-    request = api.List(
-        resolve_repo(repo), is_pulls, state or "open", **given, limit=limit, before=before
-    )
+    given = {name: value for name, value in options.items() if value is not None}
+    request = api.List(resolve_repo(repo), is_pulls, **given)
     async with session.client() as client:
         if request.assignee:
             request.assignee = await resolve_id(client, request.assignee, FEED)
-        page = await since.page(client, request.METHOD, asdict(request), "createdMs")
-        found = msgspec.convert(page, list[Issue])
-        names = Names(client)
+        found, names = await since.page(client, request, field="createdMs"), Names(client)
         await names.learn(each.author for each in found)
     if out.is_json:
         for each in found:
             out.line_of_json(each)
     elif found:
         rows = [
-            (
-                each.id[:9],
-                _state_of(each),
-                names.name(each.author),
-                ", ".join(each.labels),
-                each.title,
-            )
-            for each in found
+            (e.id[:9], _state_of(e), names.name(e.author), ", ".join(e.labels), e.title)
+            for e in found
         ]
         out.table(("ID", _("State"), _("Author"), _("Labels"), _("Title")), rows)
     else:
         out.info(_("Nothing found."))
-    if len(found) == limit:
+    if len(found) == request.limit:
         out.info(_("For more, add: --before {number}").format(number=found[-1].received_no))
 
 
@@ -346,22 +328,10 @@ async def react_command(
 
 
 SHARED = (
-    list_command,
-    show_command,
-    edit_command,
-    close_command,
-    reopen_command,
-    label_command,
-    assign_command,
-    react_command,
+    *(list_command, show_command, edit_command, close_command, reopen_command),
+    *(label_command, assign_command, react_command),
 )
-
-
-def for_pulls(shared: LichenCommand) -> LichenCommand:
-    """Return a shared command with the examples of ``git pr``."""
-    made = copy(shared)
-    made.examples = [each.replace("git issue", "git pr") for each in shared.examples]
-    return made
+"""The commands that ``git pr`` has too."""
 
 
 issue_command = command_group(

@@ -2,7 +2,8 @@
 
 import re
 import subprocess
-from typing import Literal
+from copy import copy
+from typing import Any
 
 import click
 
@@ -42,28 +43,18 @@ _revision = click.option(
 @issue.title_option
 @text_options
 async def new_command(
-    session: Session,
-    repo: str | None,
-    base: str,
-    head: str | None,
-    source: str | None,
-    draft: bool,
-    title: str | None,
-    text: str | None,
-    encoding: str | None,
+    session: Session, repo: str | None, source: str | None, encoding: str | None, **members: Any
 ) -> None:
     """Open a pull request for a branch that you have pushed, and print its id.
 
     In a clone of a fork, REPO is by default the upstream.
     """
-    head = head or local_git("branch", "--show-current")
-    if not head:
+    members["head"] = members["head"] or local_git("branch", "--show-current")
+    if not members["head"]:
         raise usage_error(_("Name the branch with --head."))
     fork = await Get(resolve_repo(source or repo)).call(session)
     target = resolve_repo(repo) if repo else fork.upstream or resolve_repo(None)
-    request = api.Create(
-        target, title, pulls=True, base=base, head_repo=fork.id, head=head, draft=draft, text=text
-    )
+    request = api.Create(target, pulls=True, head_repo=fork.id, **members)
     await issue.publish_titled(session, request, encoding)
 
 
@@ -75,15 +66,10 @@ async def new_command(
 @_revision
 @text_options
 async def comment_command(
-    session: Session,
-    key: str,
-    line: str | None,
-    revision: str,
-    text: str | None,
-    encoding: str | None,
+    session: Session, key: str, line: str | None, encoding: str | None, **members: Any
 ) -> None:
     """Publish a comment."""
-    request = api.Comment(key, revision=revision, text=text)
+    request = api.Comment(key, **members)
     if line is not None:
         if not (found := re.fullmatch(r"(.+):(-?)([0-9]{1,9})", line)):
             raise usage_error(_("Give a line as FILE:N, for example main.c:12."))
@@ -97,18 +83,12 @@ async def comment_command(
 @click.argument("verdict", type=click.Choice(["approve", "changes"]))
 @_revision
 @text_options
-async def review_command(
-    session: Session,
-    key: str,
-    verdict: Literal["approve", "changes"],
-    revision: str,
-    text: str | None,
-    encoding: str | None,
-) -> None:
+async def review_command(session: Session, key: str, encoding: str | None, **members: Any) -> None:
     """Approve a revision, or request changes."""
-    if verdict == "approve":
-        text = text or ""
-    await issue.publish_comment(session, api.Comment(key, verdict, revision, text=text), encoding)
+    request = api.Comment(key, **members)
+    if request.verdict == "approve":
+        request.text = request.text or ""
+    await issue.publish_comment(session, request, encoding)
 
 
 @command("ready", examples=("lichen git pr ready %Kwa6Ey",), exits=EXITS)
@@ -174,10 +154,14 @@ async def merge_command(session: Session, key: str, revision: str) -> None:
     session.out.value(done, "\n".join(lines))
 
 
+_SHARED = [copy(each) for each in issue.SHARED]
+for _each in _SHARED:
+    _each.examples = [line.replace("git issue", "git pr") for line in _each.examples]
+
 pr_command = command_group(
     "pr",
     _("Pull requests. ID is an id or its beginning."),
     *(new_command, comment_command, review_command, ready_command),
     *(diff_command, checkout_command, merge_command),
-    *map(issue.for_pulls, issue.SHARED),
+    *_SHARED,
 )

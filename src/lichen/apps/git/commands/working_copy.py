@@ -1,10 +1,10 @@
 """Helpers for the git commands: the working copy, its remotes, and warnings."""
 
-import os
 import subprocess
-import sysconfig
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
+
+import click
 
 from lichen.apps.git.process import find_git
 from lichen.feed.canonical import JsonValue
@@ -18,28 +18,22 @@ if TYPE_CHECKING:
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
 
 
+before_option = click.option(
+    "--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page.")
+)
+
+
 def local_git(*arguments: str) -> str | None:
     """Run git in the current folder and return its output; None if it fails."""
     done = subprocess.run([find_git(), *arguments], capture_output=True, check=False)  # noqa: S603 (the user's git)
     return None if done.returncode else done.stdout.decode("utf-8", "replace").strip()
 
 
-def helper_environment(session: Session) -> dict[str, str]:
-    """Return an environment in which git finds the remote helper, and the helper this peer."""
-    path = os.pathsep.join((sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)))
-    return {**os.environ, "PATH": path, "LICHEN_HOME": str(session.home.directory)}
-
-
-def ssb_remotes() -> dict[str, str]:
-    """Return the ``ssb:`` remotes of the current folder, with their URLs."""
-    output = local_git("config", "--get-regexp", r"^remote\..*\.url$", "^ssb:") or ""
-    rows = (line.partition(" ") for line in output.splitlines())
-    return {key.removeprefix("remote.").removesuffix(".url"): url for key, _space, url in rows}
-
-
 def resolve_repo(given: str | None) -> str:
     """Resolve the argument REPO, which may name a remote or be absent. Raises ApiError."""
-    remotes = ssb_remotes()
+    output = local_git("config", "--get-regexp", r"^remote\..*\.url$", "^ssb:") or ""
+    rows = (line.partition(" ") for line in output.splitlines())
+    remotes = {key.removeprefix("remote.").removesuffix(".url"): url for key, _space, url in rows}
     if given:
         return remotes.get(given, given)
     for name in ("origin", "ssb", *remotes):

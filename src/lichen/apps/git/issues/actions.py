@@ -87,8 +87,7 @@ async def comment(peer: Peer, issue: Issue, request: api.Comment) -> MsgId:
     members: Content = {"type": "post", "text": text, "root": issue.id}
     members |= {"branch": [*rules.latest_of(issue)], "issue": issue.id, "repo": issue.repo.id}
     if request.verdict or request.path:
-        pulls.pull_of(issue)
-        revision = pulls.pick(await pulls.revisions(peer, issue), request.revision)
+        revision = await pulls.open_revision(peer, issue, request.revision)
         if request.verdict:
             if issue.author == peer.id:
                 raise ApiError("refused", N_("You cannot review your own pull request."))
@@ -147,17 +146,14 @@ def _difference(issue: Issue, request: api.Edit, text: str) -> Change:
         raise ApiError("usage", N_("A label has between 1 and {most} characters.", most=most))
     title = issue.title if request.title is None else content.checked_title(request.title)
     labels = {content.label_of(name): is_set for name, is_set in request.labels.items()}
+    people = request.assignees.items()
     return Change(
         open=None if request.open == (issue.state == "open") else request.open,
         draft=None if request.draft == issue.is_draft else request.draft,
         title=None if title == issue.title else title,
         text=None if request.text is None or text == issue.text else text,
         labels={name: value for name, value in labels.items() if value != (name in issue.labels)},
-        assignees={
-            who: value
-            for who, value in request.assignees.items()
-            if value != (who in issue.assignees)
-        },
+        assignees={who: value for who, value in people if value != (who in issue.assignees)},
     )
 
 
@@ -165,11 +161,8 @@ async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
     """Set the owner's reaction to an issue or one of its comments. An empty emoji removes it."""
     request.check_recps(issue.repo)
     start = "%" + request.comment.removeprefix("%").partition("…")[0]
-    keys = (
-        [each.id for each in issue.events if each.id.startswith(start)]
-        if request.comment
-        else [issue.id]
-    )
+    comments = [each.id for each in issue.events if each.id.startswith(start)]
+    keys = comments if request.comment else [issue.id]
     if len(keys) != 1:
         raise ApiError(
             "not-found", N_("No single comment begins with {id}.", id=clean_line(start, 60))
@@ -179,11 +172,8 @@ async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
     given = await asyncio.to_thread(queries.reactions_on, peer, issue.repo, keys[0])
     if request.emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
         return None
-    vote: Content = {
-        "link": keys[0],
-        "value": int(bool(request.emoji)),
-        "expression": request.emoji or "Unlike",
-    }
+    emoji = request.emoji
+    vote: Content = {"link": keys[0], "value": int(bool(emoji)), "expression": emoji or "Unlike"}
     return (await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key
 
 

@@ -23,7 +23,6 @@ from lichen.apps.git.viewer.objects import text_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
 from lichen.sdk import EVERYTHING, ApiError, Opened, Peer
-from lichen.sdk.mentions import Options
 from lichen.sdk.web import (
     Answer,
     FormState,
@@ -41,7 +40,6 @@ from lichen.sdk.web import (
 from lichen.text.lines import split_commas
 
 ISSUES_SHOWN_MAX = 50
-"""The number of issues on one page."""
 EVENTS_SHOWN_MAX = 100
 """The number of events on one page, since each text is rendered."""
 NOTES_SHOWN_MAX = 300
@@ -102,12 +100,6 @@ async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
     }
 
 
-def events_shown(visit: Visit, issue: Issue) -> tuple[int, int]:
-    """Return the range of events to show; by default the last page."""
-    end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
-    return max(0, end - EVENTS_SHOWN_MAX), end
-
-
 async def show_files(visit: Visit) -> Shown:
     """Show commits and changes of a revision; with ``?since`` the range-diff."""
     peer, issue, query = visit.peer, await issue_at(visit), visit.query
@@ -159,6 +151,9 @@ async def watch_revision(visit: Visit) -> JsonValue:
     return {"version": "waiting"}
 
 
+Fields = Mapping[str, JsonValue]
+
+
 class FormPage(msgspec.Struct, frozen=True):
     """A page with a text form. ``publish`` returns the path of what it published."""
 
@@ -166,7 +161,7 @@ class FormPage(msgspec.Struct, frozen=True):
     path: str
     template: str
     blank: Mapping[str, str]
-    publish: Callable[[Options], Awaitable[str]]
+    publish: Callable[[Fields], Awaitable[str]]
     data: Mapping[str, object] = {}
     issue: Issue | None = None
 
@@ -185,10 +180,8 @@ class FormPage(msgspec.Struct, frozen=True):
         if self.issue:
             data |= await describe(visit.peer, self.issue)
         people = (*data.pop("faces"), *data.get("involved", ()))
-        mirror, status = (
-            await open_mirror(visit.peer, self.repo),
-            400 if error or typed.fault else 200,
-        )
+        mirror = await open_mirror(visit.peer, self.repo)
+        status = 400 if error or typed.fault else 200
         return await show_in_repo(visit, mirror, self.template, data, people, status)
 
 
@@ -220,9 +213,9 @@ async def new_form(is_pull: bool, visit: Visit) -> FormPage:
         data["bases"] = [name.removeprefix(HEADS) for name in mirror.refs if name.startswith(HEADS)]
         data["heads"] = await _heads(peer, repo, mirror.refs.get(mirror.head))
 
-    async def publish(fields: Options) -> str:
+    async def publish(fields: Fields) -> str:
         source, _, head = str(fields.get("source", "")).partition(" ")
-        more: Options = {"headRepo": source, "head": head, "draft": bool(fields.get("stage"))}
+        more: Fields = {"headRepo": source, "head": head, "draft": bool(fields.get("stage"))}
         request = api.Create.parse([{**fields, **more, "repo": repo.id, "pulls": is_pull}])
         return issue_path(await actions.create(peer, repo, request))
 
@@ -248,14 +241,15 @@ async def comment_form(visit: Visit) -> FormPage:
     issue, seen = await issue_at(visit), visit.form.get("seen") or visit.query.get("seen", "")
     path = issue_path(issue.id)
 
-    async def publish(fields: Options) -> str:
+    async def publish(fields: Fields) -> str:
         request = api.Comment.parse([{**fields, "id": issue.id, "revision": seen}])
         key = await actions.comment(visit.peer, issue, request)
         return f"{path}#m-{segment_of(key)}"
 
+    end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
     data = {
         "seen": seen,
-        "span": events_shown(visit, issue),
+        "span": (max(0, end - EVENTS_SHOWN_MAX), end),
         "is_proposed": "proposed" in visit.query,
         "is_writing": "text" in visit.form,
     }
@@ -269,7 +263,7 @@ async def edit_form(visit: Visit) -> FormPage:
     issue = await issue_at(visit)
     path, blank = issue_path(issue.id), {"title": issue.title, "text": issue.text}
 
-    async def publish(fields: Options) -> str:
+    async def publish(fields: Fields) -> str:
         await actions.edit(visit.peer, api.Edit.parse([{**fields, "id": issue.id}]))
         return path
 
@@ -283,37 +277,24 @@ async def line_form(visit: Visit) -> FormPage:
     issue, place = await issue_at(visit), visit.path["place"]
     try:
         commit, side, number, coded = place.split("-")
-        line = {
-            "revision": commit,
-            "side": side,
-            "line": number,
-            "path": bytes.fromhex(coded).decode(),
-        }
+        file = bytes.fromhex(coded).decode()
     except ValueError:
         raise ApiError("not-found", NO_PAGE) from None
-    path, revision = (
+    path, line = (
         issue_path(issue.id),
-        pulls.pick(await pulls.revisions(visit.peer, issue), commit),
+        {"revision": commit, "side": side, "line": number, "path": file},
     )
+    revision = pulls.pick(await pulls.revisions(visit.peer, issue), commit)
 
-    async def publish(fields: Options) -> str:
+    async def publish(fields: Fields) -> str:
         request = api.Comment.parse([{**fields, **line, "id": issue.id}])
         key = await actions.comment(visit.peer, issue, request)
         return f"{path}/files?revision={revision.number}#m-{segment_of(key)}"
 
+    here, blank = f"{path}/line/{place}", {"text": ""}
     return FormPage(
-        issue.repo,
-        f"{path}/line/{place}",
-        "git/issues/write.html",
-        {"text": ""},
-        publish,
-        {"line": line},
-        issue,
+        issue.repo, here, "git/issues/write.html", blank, publish, {"line": line}, issue
     )
-
-
-async def _refused(visit: Visit, error: ApiError) -> Shown:
-    return await (await comment_form(visit)).show(visit, error=error)
 
 
 async def change(visit: Visit) -> Answer:
@@ -329,7 +310,7 @@ async def change(visit: Visit) -> Answer:
     try:
         await actions.edit(visit.peer, api.Edit.parse([{**members, "id": key}]))
     except ApiError as error:
-        return await _refused(visit, error)
+        return await (await comment_form(visit)).show(visit, error=error)
     return Moved(issue_path(key))
 
 
@@ -348,7 +329,7 @@ async def merge(visit: Visit) -> Answer:
     try:
         await actions.merge(visit.peer, issue, visit.form.get("revision", ""))
     except ApiError as error:
-        return await _refused(visit, error)
+        return await (await comment_form(visit)).show(visit, error=error)
     return Moved(issue_path(issue.id) + "?proposed" * ((await issue_at(visit)).state == "open"))
 
 

@@ -61,12 +61,10 @@ def read_revisions(peer: Peer, issues: Iterable[Issue]) -> dict[MsgId, list[Revi
     for issue in issues:
         if issue.pull and (head := head_of(peer, issue)):
             if head.id not in updates:
-                messages = queries.messages_in(
-                    peer, head, queries.keys_of(peer, head, "git-update")
-                )
+                keys = queries.keys_of(peer, head, "git-update")
                 updates[head.id] = in_order(
                     parse_update(each.key, each.author, each.sequence, each.shown_ms, each.content)
-                    for each in messages
+                    for each in queries.messages_in(peer, head, keys)
                 )
             found[issue.id] = revisions_of(
                 issue, updates[head.id], queries.trust_of(peer, head).counted
@@ -87,15 +85,19 @@ def pick(known: Sequence[Revision], wanted: str = "") -> Revision:
             N_("The branch of this pull request is not here."),
             N_("The feed of its repository's owner may be missing, or the repository is private."),
         )
-    if (
-        len(wanted) > 6
-        and len({each.commit for each in known if each.commit.startswith(wanted)}) > 1
-    ):
+    commits = {each.commit for each in known if len(wanted) > 6 and each.commit.startswith(wanted)}
+    if len(commits) > 1:
         raise ApiError("usage", N_("Several ids begin with {text}.", text=wanted))
     for each in reversed(known):
-        if wanted in {"", str(each.number)} or (len(wanted) > 6 and each.commit.startswith(wanted)):
+        if wanted in {"", str(each.number)} or each.commit in commits:
             return each
     raise ApiError("not-found", N_("There is no revision {name}.", name=clean_line(wanted, 40)))
+
+
+async def open_revision(peer: Peer, issue: Issue, wanted: str) -> Revision:
+    """Return a revision as ``pick`` does. Raises ApiError, also for an issue."""
+    pull_of(issue)
+    return pick(await revisions(peer, issue), wanted)
 
 
 async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 0) -> Mirror:
@@ -106,13 +108,9 @@ async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 
         if builder_of(peer, repo.id).record.whole.get(revision.commit) == "commit":
             return mirror
         if not (mirror.fetch.wanted and peer.neighbours()) or time.monotonic() >= end:
-            raise ApiError(
-                "unreachable",
-                N_("The commits of this revision are not here yet."),
-                N_(
-                    "Run: {command}", command=f"lichen git sync {repo.url} --from {revision.author}"
-                ),
-            )
+            command = f"lichen git sync {repo.url} --from {revision.author}"
+            words = N_("The commits of this revision are not here yet.")
+            raise ApiError("unreachable", words, N_("Run: {command}", command=command))
         await asyncio.sleep(POLL_S)
 
 
@@ -126,10 +124,8 @@ async def compare(
     if wait_s:
         base = await open_mirror(peer, issue.repo)
     with bare.scratch(base.path, head.path) as path:
-        tips = _tips(peer, base, pull_of(issue).base)
-        yield Comparison(
-            path, base, head, revision.commit, await _start(path, tips, revision.commit)
-        )
+        start = await _start(path, _tips(peer, base, pull_of(issue).base), revision.commit)
+        yield Comparison(path, base, head, revision.commit, start)
 
 
 def _tips(peer: Peer, base: Mirror, branch: str) -> list[str]:

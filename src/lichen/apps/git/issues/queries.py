@@ -22,7 +22,6 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 ROWS_AT_ONCE = 200
-"""The number of rows per query."""
 REACTION_CHARACTERS_MAX = 16
 """The longest emoji has ten characters."""
 
@@ -133,15 +132,9 @@ def reactions_on(peer: Peer, repo: Repo, target: MsgId) -> dict[str, list[FeedId
     """Return the people who reacted to a message, by emoji. Each person's latest vote counts."""
     latest = {}
     for message in sorted(_answers(peer, repo, target), key=lambda each: each.sequence):
-        vote = message.content.get("vote")
-        if (
-            message.content["type"] == "vote"
-            and isinstance(vote, dict)
-            and vote.get("link") == target
-        ):
-            latest[message.author] = emoji_of(text_in(vote, "expression")) * is_star(
-                message.content
-            )
+        content, vote = message.content, message.content.get("vote")
+        if content["type"] == "vote" and isinstance(vote, dict) and vote.get("link") == target:
+            latest[message.author] = emoji_of(text_in(vote, "expression")) * is_star(content)
     found: dict[str, list[FeedId]] = {}
     hidden = network_of(peer, peer.id).hidden
     for author, emoji in sorted(latest.items()):

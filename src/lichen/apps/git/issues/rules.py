@@ -126,9 +126,8 @@ def encode_change(issue: Issue, change: Change) -> Content:
 def _ordered(issue: MsgId, answers: Iterable[Message]) -> list[Message]:
     by_key, steps = {message.key: message for message in answers}, []
     for message in by_key.values():
-        links = content.item_about(issue, message.content).get("branch") or message.content.get(
-            "branch"
-        )
+        item = content.item_about(issue, message.content)
+        links = item.get("branch") or message.content.get("branch") or message.content.get("branch")
         after = tuple(link for link in listed(links) if is_msg_id(link))
         steps.append(
             Update(message.key, message.author, message.sequence, message.claimed_ms, after=after)
@@ -188,12 +187,12 @@ def revisions_of(
     name = HEADS + pull.head
     updates = [each for each in updates if each.author in people and each.refs.get(name)]
     pushes = [(str(each.refs[name]), each.author, each.claimed_ms) for each in updates]
+
     # Order by the author's feed: a false date must not take over a revision's number.
-    before = list(
-        takewhile(
-            lambda each: each.author != issue.author or each.sequence < pull.sequence, updates
-        )
-    )
+    def is_earlier(update: Update) -> bool:
+        return update.author != issue.author or update.sequence < pull.sequence
+
+    before = list(takewhile(is_earlier, updates))
     commits = [each.refs[name] for each in before]
     earlier = sum(
         each.author == issue.author or each.claimed_ms <= issue.created_ms for each in before

@@ -71,8 +71,7 @@ async def _diff(peer: Peer, request: api.Diff) -> AsyncIterator[api.DiffPiece]:
 
 async def _locate(peer: Peer, request: api.Locate) -> api.Located:
     issue = await queries.open_issue(peer, request.id)
-    pulls.pull_of(issue)
-    revision = pulls.pick(await pulls.revisions(peer, issue), request.revision)
+    revision = await pulls.open_revision(peer, issue, request.revision)
     mirror = await pulls.fetched(peer, issue, revision, WAIT_S)
     return api.Located(**asdict(revision), id=issue.id, path=str(mirror.path))
 

@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
+from lichen.apps.git.pages.frame import repo_path, show_in_repo
 from lichen.apps.git.pages.smart_http import clone_url
 from lichen.apps.git.process import read_git
 from lichen.apps.git.repos.mirror import Mirror
@@ -16,10 +16,9 @@ from lichen.apps.git.viewer.markup import highlight, render_markdown
 from lichen.apps.git.viewer.objects import Item, file_text
 from lichen.node.attachments.kinds import OTHER, media_type
 from lichen.sdk import ApiError
-from lichen.sdk.web import Answer, Download, Sent, Visit
+from lichen.sdk.web import Answer, Download, Sent, Visit, query_number
 
 ITEMS_MAX = 2_000
-"""The number of a folder's entries on one page."""
 SHOWN_BYTES_MAX = 1 << 20
 """Larger files are only offered for download."""
 SHOWN_LINES_MAX = 20_000
@@ -61,7 +60,7 @@ async def show_code(visit: Visit, mirror: Mirror) -> Answer:
 async def _folder(
     visit: Visit, mirror: Mirror, commit: str, item: Item, path: str
 ) -> dict[str, object]:
-    skip = number_in(visit.query, "skip")
+    skip = query_number(visit, "skip") or 0
     items = await objects.read_folder(mirror.path, item.sha, skip, ITEMS_MAX + 1)
     return {
         "entries": items[:ITEMS_MAX],

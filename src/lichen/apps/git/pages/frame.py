@@ -1,7 +1,6 @@
 """What the pages of a repository share: its lookup, and the data of ``git/repo.html``."""
 
 import asyncio
-import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 
 import msgspec
@@ -76,12 +75,6 @@ async def show_in_repo(
     faces = await peer.faces({repo.owner, *people})
     frame = {"repo": repo, "root": repo_path(repo), "heading": heading, "faces": faces}
     return Shown(template, {**frame, **data}, status)
-
-
-def number_in(fields: Mapping[str, str], name: str) -> int:
-    """Return a number from a query or form; 0 for anything else."""
-    text = fields.get(name, "").strip()
-    return int(text) if re.fullmatch("[0-9]{1,9}", text) else 0
 
 
 def in_repo(

@@ -3,7 +3,7 @@
 import asyncio
 
 from lichen.apps.git.content import HEADS
-from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
+from lichen.apps.git.pages.frame import repo_path, show_in_repo
 from lichen.apps.git.process import run_git
 from lichen.apps.git.remote.actions import set_default_branch
 from lichen.apps.git.repos.mirror import Mirror
@@ -17,7 +17,7 @@ from lichen.apps.git.viewer.objects import (
     read_commits,
 )
 from lichen.sdk import EVERYTHING
-from lichen.sdk.web import Answer, Moved, Visit
+from lichen.sdk.web import Answer, Moved, Visit, query_number
 
 PAGE_ITEMS = 50
 """The number of commits or pushes on one page."""
@@ -28,7 +28,7 @@ PAGE_REFS = 200
 async def show_commits(visit: Visit, mirror: Mirror) -> Answer:
     """List the commits of a revision, or those that changed ``path``."""
     at, path = visit.query.get("at", ""), checked_path(visit.query.get("path", ""))
-    skip = number_in(visit.query, "skip")
+    skip = min(query_number(visit, "skip") or 0, 10**9)  # git reads it as a 32-bit number
     data: dict[str, object] = {"at": at or mirror.head, "path": path, "commits": [], "next": 0}
     if at or mirror.head in mirror.refs:
         tip = await find_commit(mirror, at)
@@ -72,7 +72,7 @@ async def show_comparison(visit: Visit, mirror: Mirror) -> Answer:
 
 async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
     """List conflicts, branches, proposals and tags, each with who pushed it."""
-    resolved, skip = mirror.resolved, number_in(visit.query, "skip")
+    resolved, skip = mirror.resolved, query_number(visit, "skip") or 0
     refs = sorted(resolved.chosen.items(), key=lambda each: (each[0] != mirror.head, each[0]))
     tags = newest_first(ref for ref in resolved.chosen if not ref.startswith(HEADS))
     lists = {
@@ -105,7 +105,7 @@ async def choose_default_branch(visit: Visit, mirror: Mirror) -> Answer:
 
 async def show_activity(visit: Visit, mirror: Mirror) -> Answer:
     """List pushes, last received first."""
-    before = number_in(visit.query, "before") or EVERYTHING
+    before = query_number(visit, "before") or EVERYTHING
     found = await asyncio.to_thread(pushes_of, visit.peer, mirror.repo, PAGE_ITEMS + 1, before)
     pushes = [
         {

@@ -1,17 +1,11 @@
 """The pages that list and manage repositories: forks, stars, people and releases."""
 
 import asyncio
+import re
 from contextlib import suppress
 
 from lichen.apps.git.content import Repo
-from lichen.apps.git.pages.frame import (
-    NO_PAGE,
-    number_in,
-    repo_of,
-    repo_path,
-    show_in_repo,
-    state_of,
-)
+from lichen.apps.git.pages.frame import NO_PAGE, repo_of, repo_path, show_in_repo, state_of
 from lichen.apps.git.repos import actions, queries
 from lichen.apps.git.repos.actions import change_trust
 from lichen.apps.git.repos.mirror import Mirror, builders_of, has_new_packs
@@ -25,20 +19,17 @@ from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import RefError, extract_ref, is_feed_id, is_msg_id
 from lichen.sdk import EVERYTHING, ApiError, Peer, feeds_named, network_of
-from lichen.sdk.web import Answer, Moved, Shown, Visit, message_of, segment_of
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_of, query_number, segment_of
 from lichen.text.lines import clean_line, split_commas
 from lichen.words import N_
 
 PAGE_REPOS = 50
-"""The number of repositories on one page."""
 FORKS_MAX = 200
 """The number of direct and indirect forks on one page."""
 NAMES_MAX = 100
 """The number of repositories that one page may ask about."""
 PEOPLE_MAX = 100
-"""The number of people in one list."""
 PAGE_RELEASES = 20
-"""The number of releases on one page."""
 
 
 async def show_repos(visit: Visit, error: ApiError | None = None) -> Answer:
@@ -47,7 +38,7 @@ async def show_repos(visit: Visit, error: ApiError | None = None) -> Answer:
     if is_msg_id(key := extract_ref(search)):
         return Moved(f"/git/{segment_of(key)}")
     await queries.folded(peer)
-    is_kept, before = bool(visit.query.get("kept")), number_in(visit.query, "before") or EVERYTHING
+    is_kept, before = bool(visit.query.get("kept")), query_number(visit, "before") or EVERYTHING
     repos, after = await asyncio.to_thread(_page, peer, search.casefold(), is_kept, before)
     data = {"repos": repos, "next": after, "q": search, "is_kept": is_kept, "typed": visit.form}
     faces = await peer.faces({repo.owner for repo in repos})
@@ -108,10 +99,9 @@ async def star(visit: Visit) -> Answer:
 
 async def open_message(visit: Visit) -> Answer:
     """Redirect from a message to the page of its repository that shows it."""
-    try:
+    message = None
+    with suppress(RefError):
         message = queries.get_message(visit.peer, message_of(visit.path["message"]))
-    except RefError:
-        message = None
     if message is None:
         raise ApiError("not-found", NO_PAGE)
     page = {
@@ -197,7 +187,10 @@ async def show_people(visit: Visit, mirror: Mirror, error: ApiError | None = Non
 
 async def change_people(visit: Visit, mirror: Mirror) -> Answer:
     """Add or remove maintainers, or set the threshold."""
-    threshold = number_in(visit.form, "threshold") if "threshold" in visit.form else None
+    typed = visit.form.get("threshold")
+    threshold = (
+        None if typed is None else int(typed) if re.fullmatch(r"\s*\d{1,9}\s*", typed) else 0
+    )
     try:
         add, remove = await people_in(visit, "add"), await people_in(visit, "remove")
         await change_trust(visit.peer, mirror.repo, add, remove, threshold)
@@ -220,7 +213,7 @@ async def keep_repo(visit: Visit, mirror: Mirror) -> Answer:
 
 async def show_releases(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
     """List releases, newest first."""
-    peer, skip = visit.peer, number_in(visit.query, "skip")
+    peer, skip = visit.peer, query_number(visit, "skip") or 0
     if mirror.repo.is_private:
         await peer.private.folded(PrivateReleasesView.name)
     else:

@@ -51,9 +51,8 @@ async def publish_push(
     async def run() -> Push:
         async with peer.lock(f"git.push {repo.id}"):
             await queries.folded(peer)
-            push = Push(
-                await keep(peer, repo), path, {}, {}, {**(options or {})}, {**(members or {})}
-            )
+            mirror = await keep(peer, repo)
+            push = Push(mirror, path, {}, options={**(options or {})}, members={**(members or {})})
             for name, sha in refs.items():
                 (push.requests if name.startswith(REQUESTS) else push.refs)[name] = sha
             with bare.disk_errors():
@@ -127,18 +126,14 @@ def _set_head(peer: Peer, push: Push, refs: Refs, current: str) -> None:
     elif push.mirror.head not in names or push.mirror.head not in push.mirror.refs:
         is_pushed = current.startswith(HEADS) and current in names
         head = rules.choose_head(current if is_pushed else f"{HEADS}main", names)
-        if (
-            head in names
-            and push.mirror.trust.sets_head(peer.id)
-            and not push.mirror.resolved.behind
-        ):
+        may_set = push.mirror.trust.sets_head(peer.id) and not push.mirror.resolved.behind
+        if head in names and may_set:
             push.members["head"] = head
-            push.notes.append(
-                N_(
-                    "Clones start on {name}. To change that, see lichen git default-branch --help.",
-                    name=head.removeprefix(HEADS),
-                )
+            note = N_(
+                "Clones start on {name}. To change that, see lichen git default-branch --help.",
+                name=head.removeprefix(HEADS),
             )
+            push.notes.append(note)
 
 
 async def _restate(push: Push, own: FeedId) -> None:

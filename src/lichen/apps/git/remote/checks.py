@@ -52,10 +52,8 @@ def is_cloning() -> bool:
 def lfs_warnings(*place: str, environment: Mapping[str, str] | None = None) -> Iterator[str]:
     """Yield a warning if ``HEAD`` uses Git LFS without a server of its own."""
 
-    def has(pattern: str, file: str) -> bool:
-        return bool(
-            ask_git(*place, "grep", "-lE", pattern, "HEAD", "--", file, environment=environment)
-        )
+    def has(pattern: str, file: str) -> str:
+        return ask_git(*place, "grep", "-lE", pattern, "HEAD", "--", file, environment=environment)
 
     if has("^[^#]*filter=lfs", ":(top,glob)**/.gitattributes") and not (
         ask_git("config", "lfs.url") or has("url *=", ":(top).lfsconfig")
@@ -78,10 +76,8 @@ def clone_warnings(path: Path, environment: Mapping[str, str]) -> Iterator[str]:
         "url$",
         "^ssb:",
     )
-    if (
-        ask_git(place, *modules, environment=environment)
-        and ask_git("config", "protocol.ssb.allow") != "always"
-    ):
+    has_modules = ask_git(place, *modules, environment=environment)
+    if has_modules and ask_git("config", "protocol.ssb.allow") != "always":
         yield N_(
             "This repository has submodules with ssb:// URLs. To let git fetch them: {command}",
             command=ALLOW_SUBMODULES,

@@ -206,9 +206,8 @@ class Hook:
     def _read(self) -> list[str]:
         lines = []
         while size := int(self._incoming.read(4) or b"0", 16):
-            lines.append(
-                self._incoming.read(size - 4).decode("utf-8", "surrogateescape").rstrip("\n")
-            )
+            data = self._incoming.read(size - 4)
+            lines.append(data.decode("utf-8", "surrogateescape").rstrip("\n"))
         return lines
 
 
@@ -218,12 +217,8 @@ def receive_pack(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
     (incoming, to_us), (from_us, outgoing) = os.pipe(), os.pipe()
     _write_hook(path, "proc-receive", f"cat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}")
     _write_hook(path, "update", "exit 1")
-    command = [
-        "git",
-        *(word for each in _SETTINGS for word in ("-c", each)),
-        "receive-pack",
-        str(path),
-    ]
+    options = (word for each in _SETTINGS for word in ("-c", each))
+    command = ["git", *options, "receive-pack", str(path)]
     with (
         subprocess.Popen(command, env=environment, pass_fds=(to_us, from_us)),  # noqa: S603 (our path)
         os.fdopen(incoming, "rb") as reader,

@@ -49,7 +49,6 @@ class Push(msgspec.Struct):
     callbacks: list[Callable[[], Awaitable[None]]] = []
     """Callbacks that run after the updates are published, even if there were none."""
     published: list[MsgId] = []
-    """The updates, in order."""
     is_proposal: bool = False
     """The push does not move the refs by itself."""
 
@@ -65,21 +64,14 @@ class Basis(msgspec.Struct, frozen=True):
 def basis_of(mirror: Mirror, own: FeedId, refs: Refs) -> Basis:
     """Return the objects that a push of these refs need not publish, and the updates to link."""
     seen = _seen(mirror, own)
-    shared = {
-        own,
-        *(feed for each in mirror.lineage for feed in (each.trust.owner, *each.trust.named)),
-    }
+    trusts = [each.trust for each in mirror.lineage]
+    shared = {own, *(feed for each in trusts for feed in (each.owner, *each.named))}
     places = {update.key: place for place, update in enumerate(seen) if update.author in shared}
     pushed = [claim for each in mirror.resolved.pushed.values() for claim in each.values()]
     claims = [each for each in (*mirror.resolved.chosen.values(), *pushed) if each.update in places]
     values = set(refs.values())
     claims.sort(
-        key=lambda each: (
-            each.name == mirror.head,
-            each.sha in values,
-            each.name in refs,
-            places[each.update],
-        ),
+        key=lambda c: (c.name == mirror.head, c.sha in values, c.name in refs, places[c.update]),
         reverse=True,
     )
     needs = list(dict.fromkeys(claim.update for claim in claims))[:LINKS_MAX]

@@ -25,7 +25,6 @@ from lichen.words import N_
 COMMITS_MAX = 20
 """The number of commits that a message lists for timelines. The rest are counted."""
 TITLE_CHARACTERS_MAX = 200
-"""The length of each commit's title."""
 
 
 async def send(peer: Peer, push: Push) -> None:

@@ -32,19 +32,17 @@ async def create_repo(
     content: Content = {"type": "git-repo", "name": _checked(name)}
     if description:
         content["description"] = description
-    return await _create(
-        peer, content, () if recps is None else [*dict.fromkeys([*recps, peer.id])]
-    )
+    readers = () if recps is None else [*dict.fromkeys([*recps, peer.id])]
+    return await _create(peer, content, readers)
 
 
 async def fork_repo(peer: Peer, upstream: Repo, name: str = "") -> Repo:
     """Publish a fork for the same readers, by default with the original name. Raises ApiError."""
     content: Content = {"type": "git-repo", "upstream": upstream.id}
+    message = get_message(peer, upstream.id)
     if name:
         content["name"] = _checked(name)
-    elif (message := get_message(peer, upstream.id)) and isinstance(
-        first := message.content.get("name"), str
-    ):
+    elif message and isinstance(first := message.content.get("name"), str):
         content["name"] = clean_line(first, NAME_CHARACTERS_MAX)
     return await _create(peer, {**content, "repoOwner": upstream.owner}, upstream.recps)
 
@@ -103,10 +101,9 @@ async def change_trust(
             raise ApiError("refused", N_("You can only remove people whom you added."))
         if peer.id in repo.recps and not {*add} <= {*repo.recps}:
             raise ApiError("refused", N_("Only readers of a private repository can push to it."))
+        dropped = {*remove, repo.owner}
         people = tuple(
-            each
-            for each in dict.fromkeys((*before.people, *add))
-            if each not in {*remove, repo.owner}
+            each for each in dict.fromkeys((*before.people, *add)) if each not in dropped
         )
         if len(people) > MAINTAINERS_MAX:
             raise ApiError("limit", N_("You can add at most {most} people.", most=MAINTAINERS_MAX))
@@ -115,10 +112,10 @@ async def change_trust(
             raise ApiError("usage", N_("The threshold must be between 1 and {most}.", most=most))
         after = MaintainerList(people, threshold or before.threshold)
         if after != before:
-            content: Content = {
-                "type": "git-maintainers",
+            members: Content = {
                 "repo": repo.id,
                 "maintainers": [*people],
+                "threshold": after.threshold,
             }
-            await publish_to(peer, repo, {**content, "threshold": after.threshold})
+            await publish_to(peer, repo, {"type": "git-maintainers", **members})
             await folded(peer)

@@ -77,23 +77,16 @@ def stored_repos(peer: Peer) -> dict[MsgId, Path]:
 
 def make_bare(path: Path) -> None:
     """Create a bare repository that only the current user can access, unless it exists."""
-    for folder in (
-        path,
-        path / "refs",
-        path / "objects",
-        path / "objects/pack",
-        path / "objects/info",
-    ):
-        folder.mkdir(mode=0o700, exist_ok=True)
+    for folder in ("", "refs", "objects", "objects/pack", "objects/info"):
+        (path / folder).mkdir(mode=0o700, exist_ok=True)
     _replace(path / "config", _CONFIG)
     write_refs(path, {}, "refs/heads/main")
 
 
 def write_refs(path: Path, refs: Mapping[str, str], head: str) -> None:
     """Replace all refs."""
-    _replace(
-        path / "packed-refs", "".join(f"{refs[name]} {name}\n" for name in sorted(refs)).encode()
-    )
+    lines = (f"{refs[name]} {name}\n" for name in sorted(refs))
+    _replace(path / "packed-refs", "".join(lines).encode())
     _replace(path / "HEAD", f"ref: {head}\n".encode())
 
 

@@ -126,13 +126,10 @@ def _move(source: Path, target: Path, bytes_max: int) -> str | None:
 
 async def repack(path: Path) -> None:
     """Join many packs into one. Unreachable objects stay, since later pushes may need them."""
-    if await asyncio.to_thread(_count_packs, path) > limits.PACK_FILES_MAX:
+    packs = await asyncio.to_thread(lambda: list(path.glob("objects/pack/*.pack")))
+    if len(packs) > limits.PACK_FILES_MAX:
         options = ("-adknq", "--window=0", "--no-write-bitmap-index")
         await run_git(path, "repack", *options, cpu_s=limits.PACKING_S_MAX)
-
-
-def _count_packs(path: Path) -> int:
-    return len(list(path.glob("objects/pack/*.pack")))
 
 
 async def types_of(path: Path, shas: Collection[str]) -> dict[str, str]:

@@ -144,11 +144,7 @@ class MirrorBuilder:
                     self._updates[key] = update if queries.belongs(each, message) else None
             lineage.append((each, queries.trust_of(peer, each), keys))
         authors = {update.author for update in self._updates.values() if update}
-        is_kept = (
-            self.record.is_cloned
-            or repo.owner == peer.id
-            or peer.id in queries.stars_of(peer, repo)
-        )
+        is_kept = self.record.is_cloned or queries.is_owned_or_starred(peer, repo)
         relations = {author: peer.real_relation(author) for author in authors}
         return _Inputs(lineage, relations, is_kept, bare.quota_of(peer))
 

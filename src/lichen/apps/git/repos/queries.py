@@ -45,7 +45,6 @@ DESCRIPTION_CHARACTERS_MAX = 300
 VOTES_MAX = 5_000
 """The number of a repository's newest votes that are read."""
 NAMES_MAX = 500
-"""The number of a repository's names that are read."""
 SEARCHED_MAX = 10_000
 """The number of newest repositories searched for a name. The main network has about 1,000."""
 SHOWN_MAX = 5
@@ -145,13 +144,7 @@ def list_repos(
     peer: Peer, *, owner: FeedId | None = None, limit: int = 100, before: int = EVERYTHING
 ) -> list[Repo]:
     """Return repositories, last received first; ``before`` is a ``received_no``."""
-    sql = (
-        "SELECT received_no, key FROM git_repos WHERE owner = ?1 AND received_no < ?2"
-        " ORDER BY received_no DESC LIMIT ?3"
-        if owner
-        else "SELECT received_no, key FROM git_repos WHERE received_no < ?2"
-        " ORDER BY received_no DESC LIMIT ?3"
-    )
+    sql = _newest("received_no, key FROM git_repos", "owner = ?1" if owner else "TRUE")
     found: list[Repo] = []
     while len(found) < limit and (rows := read_both(peer, sql, owner, before, limit)):
         rows = sorted(rows, reverse=True)[:limit]
@@ -165,6 +158,10 @@ def forks_of(peer: Peer, repo: Repo, limit: int = 200) -> list[Repo]:
     sql = "SELECT received_no, key FROM git_repos WHERE upstream = ? ORDER BY received_no LIMIT ?"
     forks = _repos(peer, sorted(read_both(peer, sql, repo.id, limit)))
     return [fork for fork in forks if fork.may_include(repo)]
+
+
+def _newest(what: str, where: str) -> str:
+    return f"SELECT {what} WHERE {where} AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
 
 
 def _repos(peer: Peer, rows: Rows) -> list[Repo]:
@@ -199,13 +196,8 @@ def pushes_of(
     peer: Peer, repo: Repo | None, limit: int = 50, before: int = EVERYTHING
 ) -> list[Message]:
     """Return the updates with refs of one repository or of all, last received first."""
-    sql = (
-        "SELECT received_no, key, repo FROM git_messages WHERE repo = ?1 AND type = 'git-update'"
-        " AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
-        if repo
-        else "SELECT received_no, key, repo FROM git_messages WHERE type = 'git-update'"
-        " AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
-    )
+    where = "repo = ?1 AND type = 'git-update'" if repo else "type = 'git-update'"
+    sql = _newest("received_no, key, repo FROM git_messages", where)
     found: list[Message] = []
     only = repo.id if repo else None
     while len(found) < limit and (rows := read_both(peer, sql, only, before, limit)):
@@ -244,12 +236,16 @@ def stars_of(peer: Peer, repo: Repo) -> list[FeedId]:
     if repo.is_private:
         keys = keys_of(peer, repo, "vote", VOTES_MAX)
     else:
-        keys = [
-            each.key for each in peer.views.by_link(repo.id, LogPage(VOTES_MAX), rel="vote.link")
-        ]
+        found = peer.views.by_link(repo.id, LogPage(VOTES_MAX), rel="vote.link")
+        keys = [each.key for each in found]
     votes = (each for each in messages_in(peer, repo, keys[::-1]) if each.content["type"] == "vote")
     latest = {each.author: is_star(each.content) for each in votes}
     return [author for author, is_given in latest.items() if is_given]
+
+
+def is_owned_or_starred(peer: Peer, repo: Repo) -> bool:
+    """Return whether the viewer created or starred a repository."""
+    return repo.owner == peer.id or peer.id in stars_of(peer, repo)
 
 
 async def open_repo(peer: Peer, text: object, *, allows_blocked: bool = False) -> Repo:
@@ -312,11 +308,8 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
         words = N_("{id} is private, and you are not one of its readers.", id=key)
         return ApiError("refused", words, N_("It is by {who}.", who=name_people(peer, stored.feed)))
     words = N_("The repository {id} is not here: the feed of its owner is missing.", id=key)
-    linking = [
-        message
-        for each in peer.views.by_link(key, LogPage(20))
-        if (message := get_message(peer, each.key))
-    ]
+    found = (get_message(peer, each.key) for each in peer.views.by_link(key, LogPage(20)))
+    linking = [message for message in found if message]
     for message in linking:
         if is_feed_id(owner := message.content.get("repoOwner")):
             hint = N_(

@@ -72,10 +72,8 @@ class RefResolver:
         for history in lineage:
             await self._apply(history, resolved)
         for name, above in rules.clashing(resolved.chosen).items():
-            claim = resolved.chosen[name]
-            resolved.conflicts.append(
-                Conflict(rules.conflict_ref(claim), resolved.chosen[above], claim)
-            )
+            upper, claim = resolved.chosen[above], resolved.chosen[name]
+            resolved.conflicts.append(Conflict(rules.conflict_ref(claim), upper, claim))
         resolved.chosen |= {each.ref: each.other for each in resolved.conflicts}
         for name in rules.clashing(resolved.chosen):
             del resolved.chosen[name]

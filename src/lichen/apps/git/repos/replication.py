@@ -171,11 +171,7 @@ class Updater:
             repo
             for repo in sorted(filter(None, found), key=lambda repo: -repo.received_no)
             if not queries.is_blocked(peer, repo.owner)
-            and (
-                repo.id in cloned
-                or repo.owner == peer.id
-                or peer.id in queries.stars_of(peer, repo)
-            )
+            and (repo.id in cloned or queries.is_owned_or_starred(peer, repo))
         ]
 
     async def refresh(self) -> None:

@@ -7,8 +7,7 @@ from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import SHOWN_MAX, name_people
 from lichen.feed.canonical import JsonValue
-from lichen.node.values import phrase_json
-from lichen.sdk import Peer
+from lichen.sdk import Peer, to_json
 from lichen.words import N_, N_many, Phrase
 
 QUOTA_HINT = N_("Raise the quota with lichen git quota, or make room with lichen git forget.")
@@ -17,7 +16,7 @@ _REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, check
 
 def encode_phrases(texts: Iterable[str]) -> list[JsonValue]:
     """Return phrases as JSON, for the caller to translate."""
-    return [phrase_json(text) or text for text in texts]
+    return [to_json(text.to_json()) if isinstance(text, Phrase) else text for text in texts]
 
 
 def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:

@@ -41,13 +41,13 @@ def needed_by(ordered: Sequence[Update], first: Collection[MsgId]) -> set[MsgId]
 
 def pack_sets_of(ordered: Sequence[Update], needed: Collection[MsgId]) -> list[PackSet]:
     """Return the packs of each push, oldest first. Pushes whose refs are missing are skipped."""
-    begun: dict[tuple[FeedId, MsgId], list[File]] = {}
+    partial: dict[tuple[FeedId, MsgId], list[File]] = {}
     found = []
     for update in ordered:
-        packs = [pack for link in update.needs for pack in begun.pop((update.author, link), ())]
+        packs = [pack for link in update.needs for pack in partial.pop((update.author, link), ())]
         packs += update.packs
         if update.is_partial and not update.refs:
-            begun[update.author, update.key] = packs
+            partial[update.author, update.key] = packs
         elif packs:
             found.append(PackSet(update.key, update.author, tuple(packs), update.key in needed))
     return found

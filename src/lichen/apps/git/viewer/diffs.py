@@ -12,7 +12,6 @@ from lichen.apps.git.process import read_git, run_git
 from lichen.apps.git.viewer.objects import READ_S_MAX, path_bytes, path_text, text_of
 
 FILES_MAX = 1_000
-"""The number of changed files that one page lists."""
 LINES_MAX = 3_000
 """Changed lines on one page. Files beyond that get a page of their own."""
 FILE_LINES_MAX = 20_000

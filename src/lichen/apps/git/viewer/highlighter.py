@@ -7,24 +7,18 @@ from pygments.lexers import get_lexer_for_filename
 from pygments.token import Token
 from pygments.util import ClassNotFound
 
-_CLASSES = (
-    (Token.Comment.Preproc, "k"),
-    (Token.Comment, "c"),
-    (Token.Keyword, "k"),
-    (Token.Operator.Word, "k"),
-    (Token.Name.Tag, "k"),
-    (Token.String, "s"),
-    (Token.Generic.Inserted, "s"),
-    (Token.Number, "n"),
-    (Token.Generic.Deleted, "n"),
-    (Token.Name.Function, "f"),
-    (Token.Name.Class, "f"),
-    (Token.Name.Builtin, "f"),
-    (Token.Name.Attribute, "f"),
-    (Token.Name.Decorator, "f"),
-    (Token.Generic.Heading, "f"),
-    (Token.Generic.Subheading, "f"),
-)
+_CLASSES = {
+    "k": (Token.Comment.Preproc, Token.Keyword, Token.Operator.Word, Token.Name.Tag),
+    "c": (Token.Comment,),
+    "s": (Token.String, Token.Generic.Inserted),
+    "n": (Token.Number, Token.Generic.Deleted),
+    "f": (
+        *(Token.Name.Function, Token.Name.Class, Token.Name.Builtin, Token.Name.Attribute),
+        *(Token.Name.Decorator, Token.Generic.Heading, Token.Generic.Subheading),
+    ),
+}
+"""The kinds of tokens that get each CSS class. The first class that matches applies."""
+_MARKS = [(parent, mark) for mark, parents in _CLASSES.items() for parent in parents]
 
 
 def highlight(name: str, text: str) -> str:
@@ -37,7 +31,7 @@ def highlight(name: str, text: str) -> str:
         return ""
     pieces = []
     for kind, value in tokens:
-        mark = next((mark for parent, mark in _CLASSES if kind in parent), "")
+        mark = next((mark for parent, mark in _MARKS if kind in parent), "")
         lines = html.escape(value).split("\n")
         marked = (f'<span class="{mark}">{each}</span>' if mark else each for each in lines)
         pieces.append("\n".join(marked).replace(f'<span class="{mark}"></span>', ""))

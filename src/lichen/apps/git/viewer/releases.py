@@ -77,9 +77,8 @@ def _release(peer: Peer, message: Message) -> Release:
             name = shown_name(text_in(each, "name"))
             link = f"{blob}?unbox={unbox}" if unbox else blob
             files.append(Asset(name, link, facts.size if facts else None))
-    tag, commit, title, text = (
-        text_in(message.content, n) for n in ("tag", "commit", "title", "text")
-    )
+    names = ("tag", "commit", "title", "text")
+    tag, commit, title, text = (text_in(message.content, name) for name in names)
     title = clean_line(title, LINE_CHARACTERS_MAX) or tag
     return Release(message.key, message.author, message.shown_ms, tag, commit, title, text, files)
 

@@ -153,7 +153,7 @@ def _viable(peer: Peer, entries: Sequence[Entry]) -> list[Entry]:
 
 
 async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> MsgId:
-    """Confirm an entry, and withdraw the owner's rivals of it."""
+    """Confirm an entry, and withdraw the owner's conflicting ones."""
     if entry.author == peer.id:
         raise ApiError("refused", N_("Only the other person can confirm your entry."))
     advice = (await asyncio.to_thread(queries.advice_for, peer, [entry])).get(entry.id)
@@ -196,7 +196,7 @@ async def _claim(
     own = [each for each in earlier if each.is_open and each.author == peer.id]
     _check_people(account, {payer: -amount, payee: amount})
     await _check_limit(peer, account, payer, amount, own)
-    # Answer withdrawn entries too: only that shows that the new entry is not their rival.
+    # Answer withdrawn entries too: only that shows that the new entry does not conflict.
     theirs = [each for each in earlier if each.state != "confirmed" and each.author != peer.id]
     answers = await asyncio.to_thread(queries.signed, peer, theirs)
     for each in (*own, *(each.entry for each in answers if each.disputed == inf)):

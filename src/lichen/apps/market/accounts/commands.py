@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from decimal import Decimal
+from typing import Any
 
 import click
 from msgspec.structs import replace
@@ -10,15 +11,13 @@ from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
+from lichen.apps.market.offers.commands import FINDS, PUBLISHES
 from lichen.cli.private_groups import find_group
-from lichen.cli.session import text_member
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
-    DATA_EXITS,
     FEED,
     MESSAGE,
     WORDS,
-    Exit,
     Names,
     Session,
     Since,
@@ -32,16 +31,6 @@ from lichen.sdk.cli import (
     warn_if_incomplete,
 )
 
-FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
-PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
-_Change = (
-    api.AgreeToAccount
-    | api.LeaveAccount
-    | api.EntryRequest
-    | api.ConfirmEntry
-    | api.DisputeEntry
-    | api.CorrectEntry
-)
 _STATES = {
     "claimed": _("claimed"),
     "confirmed": _("confirmed"),
@@ -52,7 +41,11 @@ _account = click.argument("key", metavar="ACCOUNT")
 _entry = click.argument("key", metavar="ENTRY")
 _note = click.argument("note", default="")
 _person = click.option(
-    "--with", "person", metavar="PERSON", help=_("In a common account, name the other person.")
+    "--with",
+    "person",
+    default="",
+    metavar="PERSON",
+    help=_("In a common account, name the other person."),
 )
 
 
@@ -61,7 +54,8 @@ async def list_command(session: Session) -> None:
     """List your accounts and those proposed to you."""
     async with session.client() as client:
         accounts = await api.ListAccounts().call(client)
-        own, names = FeedId(text_member(await client.call("whoami"), "id")), Names(client)
+        identity: Any = await client.call("whoami")
+        own, names = identity["id"], Names(client)
         await names.learn(feed for each in accounts for feed in each.balances)
         await warn_if_incomplete(session.out, client)
     if not accounts:
@@ -144,8 +138,8 @@ async def new_command(
     """
     async with session.client() as client:
         feeds = [FeedId(await resolve_id(client, each, FEED)) for each in people]
-        group = text_member(await find_group(client, group), "id") if group else ""
-        request = api.ProposeAccount(limit, feeds, group, name or "", WORDS.language)
+        found: Any = await find_group(client, group) if group else {"id": ""}
+        request = api.ProposeAccount(limit, feeds, found["id"], name or "", WORDS.language)
         published = await request.call(client)
     session.out.value(published, published.id)
 
@@ -170,11 +164,9 @@ async def leave_command(session: Session, key: MsgId) -> None:
 @click.argument("amount")
 @_note
 @_person
-async def pay_command(
-    session: Session, key: MsgId, amount: str, note: str, person: str | None
-) -> None:
+async def pay_command(session: Session, key: MsgId, amount: str, note: str, person: str) -> None:
     """Pay for something that you got. Your balance goes down."""
-    await _publish(session, api.Pay(key, amount, note, person or "", WORDS.language))
+    await _publish(session, api.Pay(key, amount, note, person, WORDS.language))
 
 
 @command("charge", examples=('lichen market account charge %Kwa6Ey 2h "Roof"',), exits=PUBLISHES)
@@ -182,11 +174,9 @@ async def pay_command(
 @click.argument("amount")
 @_note
 @_person
-async def charge_command(
-    session: Session, key: MsgId, amount: str, note: str, person: str | None
-) -> None:
+async def charge_command(session: Session, key: MsgId, amount: str, note: str, person: str) -> None:
     """Charge for something that you gave. Your balance goes up."""
-    await _publish(session, api.Charge(key, amount, note, person or "", WORDS.language))
+    await _publish(session, api.Charge(key, amount, note, person, WORDS.language))
 
 
 @command("confirm", examples=("lichen market account confirm %p0Lm2c",), exits=PUBLISHES)
@@ -213,12 +203,12 @@ async def correct_command(session: Session, key: MsgId, amount: str, note: str) 
     await _publish(session, api.CorrectEntry(key, amount, note, WORDS.language))
 
 
-async def _publish(session: Session, request: _Change) -> None:
+async def _publish(session: Session, request: api.Change[Any]) -> None:
     """Send a request whose ids are still as they were typed, and print the result."""
     async with session.client() as client:
-        request = replace(request, id=await resolve_id(client, request.id, MESSAGE))
+        request.id = MsgId(await resolve_id(client, request.id, MESSAGE))
         if isinstance(request, api.EntryRequest) and request.person:
-            request = replace(request, person=await resolve_id(client, request.person, FEED))
+            request.person = await resolve_id(client, request.person, FEED)
         published = await request.call(client)
     session.out.value(published, published.id)
     if isinstance(published, api.Correction) and published.state == "confirmed":
@@ -268,19 +258,9 @@ def _amount(account: Account, value: Decimal | None) -> str:
     return "-" if value is None else format_amount(account.amount(value), WORDS)
 
 
-COMMANDS = (
-    command_group(
-        "account",
-        _("Keep count of hours, credit or money with neighbours."),
-        list_command,
-        show_command,
-        new_command,
-        agree_command,
-        leave_command,
-        pay_command,
-        charge_command,
-        confirm_command,
-        dispute_command,
-        correct_command,
-    ),
+account_command = command_group(
+    "account",
+    _("Keep count of hours, credit or money with neighbours."),
+    *(list_command, show_command, new_command, agree_command, leave_command),
+    *(pay_command, charge_command, confirm_command, dispute_command, correct_command),
 )

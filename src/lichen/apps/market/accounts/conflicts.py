@@ -15,6 +15,7 @@ from msgspec import Struct
 
 from lichen.apps.market.accounts.rules import ZERO, Advice, Entry, corrected_amount
 from lichen.feed.message import MsgId
+from lichen.words.words import DAY_S
 
 RIVAL = "rival"
 """The other entry is the one to confirm."""
@@ -24,7 +25,7 @@ VOID = "void"
 """Neither entry can be confirmed; a new one can."""
 DOUBLE = "double"
 """It may duplicate the other entry, or both are already confirmed."""
-TWIN_MS_MAX = 7 * 86_400_000
+TWIN_MS_MAX = 7 * DAY_S * 1000
 """Equal payments that are entered further apart than this count as two payments."""
 
 
@@ -57,7 +58,7 @@ class Signed(Struct, frozen=True):
             other.is_confirmed and (other.sequence if is_own else other.confirmed) < self.sequence
         )
 
-    def is_beside(self, other: "Signed") -> bool:
+    def is_concurrent(self, other: "Signed") -> bool:
         """Return whether the other entry is confirmed, and neither builds on the other."""
         is_other = other.is_confirmed and other.entry.id != self.entry.id
         return is_other and not (self.follows(other) or other.follows(self))
@@ -76,8 +77,8 @@ def on_correction(one: Signed, first: Entry, corrections: Sequence[Signed]) -> A
         return Advice(DONE, done.entry.id) if done else _beaten(one, corrections)
     if not one.is_confirmed or any(each.is_confirmed and each.follows(one) for each in corrections):
         return None
-    beside = (each for each in corrections if one.is_beside(each) and each.beats(one))
-    twin = overlooked or next(beside, None)
+    concurrent = (each for each in corrections if one.is_concurrent(each) and each.beats(one))
+    twin = overlooked or next(concurrent, None)
     if twin is None:
         return None
     now = corrected_amount(first, [each.entry for each in corrections])

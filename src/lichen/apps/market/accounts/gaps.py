@@ -42,7 +42,9 @@ async def open_statement(
     """Return a page of an account with all its gaps, including ``unanswered``."""
     await folded(peer)
     statement = await asyncio.to_thread(queries.statement_of, peer, account, after, count)
-    gaps = await asyncio.to_thread(lambda: gaps_of(peer, account) + _unanswered(peer, account))
+    others = [feed for feed in account.balances if feed != peer.id]
+    gaps = await asyncio.to_thread(gaps_of, peer, account)
+    gaps += await asyncio.to_thread(_asked_for, peer, "unanswered", account, others, peer.id)
     return replace(statement, gaps=gaps)
 
 
@@ -56,7 +58,7 @@ def gaps_of(peer: Peer, account: Account) -> list[Gap]:
     left = (feed for feed in account.traders if feed not in account.people)
     return [
         *islice((each for each in blocks if each.person != each.other), GAPS_MAX),
-        *_asked_for(peer, "missing", _MISSING, account, members),
+        *_asked_for(peer, "missing", account, members),
         *(Gap("left", feed) for feed in left),
     ]
 
@@ -84,14 +86,9 @@ def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
     return found
 
 
-def _unanswered(peer: Peer, account: Account) -> list[Gap]:
-    """Return the people whose answer to another member's entry has not arrived."""
-    others = [feed for feed in account.balances if feed != peer.id]
-    return _asked_for(peer, "unanswered", _UNANSWERED, account, others, peer.id)
-
-
 def _asked_for(
-    peer: Peer, kind: str, sql: str, account: Account, feeds: list[FeedId], *more: str
+    peer: Peer, kind: str, account: Account, feeds: list[FeedId], *more: str
 ) -> list[Gap]:
+    sql = _MISSING if kind == "missing" else _UNANSWERED
     rows = peer.private.views.read(sql, (account.book, as_list(feeds), GAPS_MAX, *more))
     return [Gap(kind, FeedId(str(feed))) for (feed,) in rows]

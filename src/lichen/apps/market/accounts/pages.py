@@ -133,8 +133,10 @@ async def answer_entry(visit: Visit) -> Answer:
 
 async def watch_waiting(visit: Visit) -> JsonValue:
     """Return the number of proposals and entries that wait for the owner."""
-    await queries.folded(visit.peer)
-    return await asyncio.to_thread(queries.waiting_count, visit.peer)
+    await queries.folded(peer := visit.peer)
+    return await asyncio.to_thread(
+        lambda: sum(queries.waiting_in(peer, each) for each in queries.accounts_of(peer))
+    )
 
 
 async def watch_version(visit: Visit) -> JsonValue:

@@ -237,11 +237,6 @@ def waiting_in(peer: Peer, account: Account) -> int:
     return len(asked) - beaten + int(_read(peer, sql, account.book, peer.id)[0][0] or 0)
 
 
-def waiting_count(peer: Peer) -> int:
-    """Count what waits for the owner in all accounts."""
-    return sum(waiting_in(peer, account) for account in accounts_of(peer))
-
-
 def _equal(peer: Peer, entry: Entry) -> list[Entry]:
     """Return equal payments that the other person entered at about the same time."""
     return _entries(peer, _EQUAL, entry.id, TWIN_MS_MAX, NEAR_ENTRIES_MAX, EQUAL_ENTRIES_MAX)

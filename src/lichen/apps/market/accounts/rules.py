@@ -125,6 +125,7 @@ class Statement(Struct, frozen=True):
     older: MsgId | None
     """The entry after which the next page starts."""
     advice: dict[MsgId, Advice] = {}
+    """The conflicts of entries, by the id of the entry."""
     gaps: list[Gap] = []
 
 

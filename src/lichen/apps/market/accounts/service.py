@@ -1,7 +1,6 @@
 """The methods for accounts; ``api.py`` describes them."""
 
 import asyncio
-from decimal import Decimal
 
 from msgspec.structs import asdict
 
@@ -48,15 +47,21 @@ async def _leave(peer: Peer, request: api.LeaveAccount) -> api.Published:
 
 
 async def _pay(peer: Peer, request: api.Pay) -> api.Published:
-    other, amount = await _other_and_amount(peer, request)
-    key = await actions.record(peer, request.id, peer.id, other, amount, request.note)
-    return api.Published(key)
+    return await _record(peer, request)
 
 
 async def _charge(peer: Peer, request: api.Charge) -> api.Published:
-    other, amount = await _other_and_amount(peer, request)
-    key = await actions.record(peer, request.id, other, peer.id, amount, request.note)
-    return api.Published(key)
+    return await _record(peer, request)
+
+
+async def _record(peer: Peer, request: api.EntryRequest) -> api.Published:
+    account, named = await queries.open_account(peer, request.id), FeedId(request.person)
+    others = [named] if named else [feed for feed in account.everybody if feed != peer.id]
+    if len(others) != 1:
+        raise ApiError("usage", N_("In a common account, name the other person."))
+    amount = actions.read_value(*_as_typed("amount", request.amount, request.language), account)
+    payer, payee = (peer.id, others[0]) if isinstance(request, api.Pay) else (others[0], peer.id)
+    return api.Published(await actions.record(peer, account.id, payer, payee, amount, request.note))
 
 
 async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Published:
@@ -73,15 +78,6 @@ async def _correct(peer: Peer, request: api.CorrectEntry) -> api.Correction:
     amount = actions.read_value(*_as_typed("amount", request.amount, request.language), account)
     key = await actions.correct(peer, entry.id, amount, request.note)
     return api.Correction(key, (await queries.open_entry(peer, key)).state)
-
-
-async def _other_and_amount(peer: Peer, request: api.EntryRequest) -> tuple[FeedId, Decimal]:
-    account, named = await queries.open_account(peer, request.id), FeedId(request.person)
-    others = [named] if named else [feed for feed in account.everybody if feed != peer.id]
-    if len(others) != 1:
-        raise ApiError("usage", N_("In a common account, name the other person."))
-    typed = _as_typed("amount", request.amount, request.language)
-    return others[0], actions.read_value(*typed, account)
 
 
 def _as_typed(name: str, given: str | api.ExactAmount, language: str) -> tuple[str, str]:

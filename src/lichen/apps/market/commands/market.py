@@ -9,8 +9,10 @@ from lichen.sdk.cli import _, command_group
 market_command = command_group(
     "market",
     _("Market: offers, needs, deals and accounts."),
-    *offers.COMMANDS,
-    *deals.COMMANDS,
-    *accounts.COMMANDS,
-    *export.COMMANDS,
+    *(offers.nearby_command, offers.offer_command, offers.have_command, offers.need_command),
+    *(offers.renew_command, offers.withdraw_command),
+    *(deals.accept_command, deals.deal_command, deals.pay_command),
+    *(deals.mine_command, deals.history_command),
+    accounts.account_command,
+    export.export_command,
 )

@@ -45,9 +45,7 @@ async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
         terms = _terms(peer.id, offer, request, _day(request.due, now))
-        message = content.encode_accept(
-            terms, check_line(request.text, content.TEXT_CHARACTERS_MAX)
-        )
+        message = content.encode_accept(terms, _note(request.text))
         if content.parse_terms(message, peer.id) is None:
             most = content.WITNESSES_MAX
             raise ApiError("usage", N_("Choose up to {most} other people as witnesses.", most=most))
@@ -86,12 +84,9 @@ async def take_step(
         if act not in case.acts:
             raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
         day = _extension(deal, peer.id, day) if act == "extend" else None
-        message = content.encode_step(
-            act, deal.id, check_line(text, content.TEXT_CHARACTERS_MAX), day
-        )
-        step = (
-            [] if act in queries.PUBLIC_ACTS else [_addressed(message, deal.terms, deal.is_public)]
-        )
+        message = content.encode_step(act, deal.id, _note(text), day)
+        message = _addressed(message, deal.terms, deal.is_public)
+        step = [] if act in queries.PUBLIC_ACTS else [message]
         marks: list[Content] = []
         if deal.owner == peer.id and case.offer and case.warning != "unfit":
             marks = await asyncio.to_thread(_marks, peer, case.offer, deal, act)
@@ -228,26 +223,16 @@ def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) ->
         hint = N_("Left: {left}", left=phrase_of(offer.left)) if offer.left else ""
         raise ApiError("usage", N_("Name the price for this quantity."), hint)
     giver, taker = (offer.author, own) if offer.side == "have" else (own, offer.author)
-    return Terms(
-        offer.id,
-        giver,
-        taker,
-        offer.title,
-        things.mode_of(offer),
-        secrets.token_hex(16),
-        quantity,
-        price,
-        due,
-        tuple(dict.fromkeys(request.witnesses)),
-    )
+    mode, salt = things.mode_of(offer), secrets.token_hex(16)
+    witnesses = tuple(dict.fromkeys(request.witnesses))
+    return Terms(offer.id, giver, taker, offer.title, mode, salt, quantity, price, due, witnesses)
 
 
 def _price(
     text: str, language: str, offered: Amount | None, quantity: Amount | None
 ) -> Amount | None:
-    price = require_amount(
-        parse_price(text.strip() or "0", language, quantity, may_be_zero=True), language
-    )
+    found = parse_price(text.strip() or "0", language, quantity, may_be_zero=True)
+    price = require_amount(found, language)
     if not price.value:
         return None
     if price.unit != "one":
@@ -255,6 +240,10 @@ def _price(
     if offered is None or offered.unit == "min":  # minutes are shown as hours, too
         raise ApiError("usage", N_("Write the price with its unit, such as 20 EUR or 2 h."))
     return Amount(price.value, offered.unit)
+
+
+def _note(text: str) -> str:
+    return check_line(text, content.TEXT_CHARACTERS_MAX)
 
 
 def _addressed(message: Content, terms: Terms, is_public: bool) -> Content:

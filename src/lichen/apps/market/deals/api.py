@@ -5,7 +5,7 @@ from decimal import Decimal
 
 from msgspec import Struct
 
-from lichen.apps.market.accounts.api import Confidential, Published
+from lichen.apps.market.accounts.api import Published
 from lichen.apps.market.accounts.rules import Advice, Entry
 from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.deals.things import Thing
@@ -63,7 +63,7 @@ class StepTaken(Struct, frozen=True):
     """The step was taken before, so nothing was published."""
 
 
-class AcceptOffer(Confidential, Request[Published]):
+class AcceptOffer(Request[Published]):
     """Ask the author of an offer or need for a deal, and return the id of the deal.
 
     Refuses the owner's own offer, one that is not open, a second request, and blocked people.
@@ -87,7 +87,7 @@ class AcceptOffer(Confidential, Request[Published]):
     """The language in which amounts are typed."""
 
 
-class TakeStep(Confidential, Request[StepTaken]):
+class TakeStep(Request[StepTaken]):
     """Take a step in a deal, and update the public marks of its offer.
 
     Refuses a step that is not among the ``acts`` of ``market.deal``, unless it was taken before.
@@ -116,7 +116,10 @@ class PayForDeal(Request[Entry]):
 
 
 class GetDeal(Request[CaseWithPayments]):
-    """Return a deal with its payments, and mark it as read."""
+    """Return a deal with its payments, and mark it as read.
+
+    ``deal.due`` is the due date in force; ``deal.terms.due`` stays the first one.
+    """
 
     METHOD = "market.deal"
     IS_PRIVATE = True

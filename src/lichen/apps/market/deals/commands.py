@@ -1,5 +1,7 @@
 """``market accept``, ``deal``, ``pay``, ``mine`` and ``history``."""
 
+from typing import Any
+
 import click
 from msgspec.structs import replace
 
@@ -9,13 +11,12 @@ from lichen.apps.market.amounts import Amount, format_amount
 from lichen.apps.market.deals import api, wording
 from lichen.apps.market.deals.content import Terms
 from lichen.apps.market.deals.things import Move
+from lichen.apps.market.offers.commands import FINDS, PUBLISHES, given_options
 from lichen.feed.message import FeedId
 from lichen.sdk.cli import (
-    DATA_EXITS,
     FEED,
     MESSAGE,
     WORDS,
-    Exit,
     Names,
     Session,
     Since,
@@ -28,8 +29,6 @@ from lichen.sdk.cli import (
     usage_error,
 )
 
-FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
-PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _note_option = click.option(
     "--note", "text", metavar="TEXT", help=_("A note for the other person.")
 )
@@ -57,14 +56,7 @@ _note_option = click.option(
 @click.option("--public", is_flag=True, help=_("Everybody can read this deal."))
 @_note_option
 async def accept_command(
-    session: Session,
-    offer: str,
-    quantity: str | None,
-    price: str | None,
-    due: str | None,
-    witnesses: tuple[str, ...],
-    public: bool,
-    text: str | None,
+    session: Session, offer: str, witnesses: tuple[str, ...], **options: Any
 ) -> None:
     """Answer an offer or need, and print the id of the deal.
 
@@ -73,10 +65,10 @@ async def accept_command(
     async with session.client() as client:
         key = await resolve_id(client, offer, MESSAGE)
         feeds = [FeedId(await resolve_id(client, each, FEED)) for each in witnesses]
-        request = api.AcceptOffer(
-            key, quantity or "", price, due or "", text or "", feeds, public, WORDS.language
+        given = given_options(options)
+        deal = await api.AcceptOffer(key, witnesses=feeds, language=WORDS.language, **given).call(
+            client
         )
-        deal = await request.call(client)
     session.out.value(deal, deal.id)
     session.out.info(_("Show the deal: lichen market deal {id}").format(id=deal.id))
 
@@ -148,10 +140,8 @@ async def pay_command(session: Session, deal: str, account: str | None, may_roun
 async def mine_command(session: Session, since: Since, has_past: bool) -> None:
     """List your requests, promises and loans."""
     async with session.client() as client:
-        cases, names = (
-            [each async for each in api.ListDeals(has_past).stream(client)],
-            Names(client),
-        )
+        names = Names(client)
+        cases = [each async for each in api.ListDeals(has_past).stream(client)]
         cases = [each for each in cases if any(since.includes(s.at_ms) for s in each.deal.steps)]
         await names.learn(feed for case in cases for feed in case.deal.terms.people)
     for case in cases:
@@ -241,6 +231,3 @@ def _payment(payment: api.Payment) -> str:
 
 def _amount(amount: Amount | None) -> str:
     return format_amount(amount, WORDS) if amount else ""
-
-
-COMMANDS = (accept_command, deal_command, pay_command, mine_command, history_command)

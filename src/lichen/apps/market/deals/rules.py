@@ -82,13 +82,8 @@ class Deal(Struct, frozen=True, rename="camel"):
 
     @property
     def promise(self) -> str:
-        """Return the text of its public mark."""
-        return promise_of(self.id, self.terms)
-
-
-def promise_of(key: MsgId, terms: Terms) -> str:
-    """Return the public mark of a deal. Its id would reveal who asked."""
-    return hashlib.sha256(f"{key} {terms.salt}".encode()).hexdigest()[:32]
+        """Return the text of its public mark. Its id would reveal who asked."""
+        return hashlib.sha256(f"{self.id} {self.terms.salt}".encode()).hexdigest()[:32]
 
 
 def settle(accept: Step, terms: Terms, steps: Iterable[Step], *, is_public: bool = False) -> Deal:

@@ -4,7 +4,10 @@ from lichen.sdk import StreamRequest
 
 
 class ExportMarket(StreamRequest[str]):
-    """Stream a file in pieces of text. It contains private deals and accounts, unencrypted."""
+    """Stream a file in pieces of text, which the caller joins.
+
+    It contains private deals and accounts, unencrypted.
+    """
 
     METHOD = "market.export"
     IS_PRIVATE = True

@@ -2,14 +2,13 @@
 
 from collections.abc import Iterator
 
+from lichen.apps.market.accounts.view import TIME_MS_MAX
 from lichen.apps.market.export.records import Records
 from lichen.sdk.web import segment_of
 from lichen.text.calendars import encode_line, encode_text, encode_time
 
 ALARM = "-PT15H"
 """Nine in the morning of the day before."""
-_TIME_MS_MAX = 1 << 42
-"""The year 2109: some calendars cannot hold later times."""
 
 
 def encode_due_dates(records: Records) -> Iterator[str]:
@@ -28,7 +27,8 @@ def _lines(records: Records) -> Iterator[str]:
         template = records.words.gettext("Due: {title}, from {giver} to {taker}")
         summary = encode_text(template.format(title=terms.title, giver=giver, taker=taker))
         yield from ("BEGIN:VEVENT", f"UID:{segment_of(deal.id)}@ssb")
-        yield f"DTSTAMP:{encode_time(min(max(agree.at_ms, 0), _TIME_MS_MAX))}"
+        # Some calendars cannot hold a time after the year 2109.
+        yield f"DTSTAMP:{encode_time(min(max(agree.at_ms, 0), TIME_MS_MAX))}"
         yield f"DTSTART;VALUE=DATE:{deal.due:%Y%m%d}"
         if days := (deal.due - terms.due).days:  # calendars move an event only if this grows
             yield f"SEQUENCE:{days}"

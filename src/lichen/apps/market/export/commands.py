@@ -6,18 +6,9 @@ from pathlib import Path
 import click
 
 from lichen.apps.market.export.api import ExportMarket
+from lichen.apps.market.offers.commands import FINDS
 from lichen.cli.files import atomic_file, refuse_existing
-from lichen.sdk.cli import (
-    DATA_EXITS,
-    MESSAGE,
-    WORDS,
-    Exit,
-    Session,
-    _,
-    command,
-    resolve_id,
-    warn_if_incomplete,
-)
+from lichen.sdk.cli import MESSAGE, WORDS, Session, _, command, resolve_id, warn_if_incomplete
 
 
 @command(
@@ -27,7 +18,7 @@ from lichen.sdk.cli import (
         "lichen market export due due.ics",
         "lichen market export all",
     ),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+    exits=FINDS,
 )
 @click.argument("what", type=click.Choice(["entries", "deals", "due", "all"], case_sensitive=False))
 @click.argument("file", type=click.Path(path_type=Path, dir_okay=False), required=False)
@@ -59,6 +50,3 @@ async def export_command(
             async for piece in pieces:
                 session.out.document(piece)
         await warn_if_incomplete(session.out, client)
-
-
-COMMANDS = (export_command,)

@@ -2,11 +2,13 @@
 
 import datetime as dt
 import re
+import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
 from lichen.apps.market import amounts
-from lichen.apps.market.offers.api import AddOffer, OfferChange
+from lichen.apps.market.amounts import Unreadable
+from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import (
     DAY_MS,
     KINDS,
@@ -54,25 +56,23 @@ async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
     return OfferChange(published[0].key, contents)
 
 
-async def renew(
-    peer: Peer, key: object, days: str, now_ms: float, *, is_dry_run: bool = False
-) -> OfferChange:
+async def renew(peer: Peer, request: RenewOffer) -> OfferChange:
     """List an offer for some days from now, even if it is closed or expired. Raises ApiError."""
     async with peer.lock(LOCK):
-        old = await open_own(peer, key)
-        expires_ms = max(_expiry(old, days, now_ms), 0 if days else old.expires_ms)
+        old, days = await open_own(peer, request.id), request.days
+        expires_ms = max(_expiry(old, days, time.time() * 1000), 0 if days else old.expires_ms)
         contents = [encode_state(old.id, "open", expires_ms, old.left)]
-        if not is_dry_run:
+        if not request.dry_run:
             await peer.publish(contents)
     return OfferChange(old.id, contents)
 
 
-async def withdraw(peer: Peer, key: object, *, is_dry_run: bool = False) -> OfferChange:
+async def withdraw(peer: Peer, request: WithdrawOffer) -> OfferChange:
     """Close an offer of the owner; its promises remain. Raises ApiError."""
     async with peer.lock(LOCK):
-        old = await open_own(peer, key)
+        old = await open_own(peer, request.id)
         contents = [_encode_closed(old)] if old.state == "open" else []
-        if contents and not is_dry_run:
+        if contents and not request.dry_run:
             await peer.publish(contents)
     return OfferChange(old.id, contents)
 
@@ -86,7 +86,6 @@ async def open_own(peer: Peer, key: object) -> Offer:
 
 
 def _encode_closed(offer: Offer) -> Content:
-    """Return the content that closes an offer."""
     return encode_state(offer.id, "closed", offer.expires_ms, offer.left)
 
 
@@ -141,11 +140,7 @@ def _amount(
     found = parse(text, language) if text else None
     if found is None or isinstance(found, amounts.Amount):
         return found
-    hint = (
-        found.reason
-        if isinstance(found, amounts.Unreadable)
-        else amounts.question_of(found, language)
-    )
+    hint = found.reason if isinstance(found, Unreadable) else amounts.question_of(found, language)
     raise ApiError("usage", N_("Check the amount “{text}”.", text=clean_line(text, 30)), hint)
 
 

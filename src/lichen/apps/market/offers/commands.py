@@ -6,13 +6,10 @@ from pathlib import Path
 from typing import Any
 
 import click
-import msgspec
-from msgspec.structs import asdict, replace
 
 from lichen.apps.market.offers import api
 from lichen.apps.market.offers.content import KINDS, WAYS, Offer
 from lichen.apps.market.offers.wording import describe_offer
-from lichen.cli.session import text_member
 from lichen.feed.canonical import encode_compact
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -100,9 +97,8 @@ async def nearby_command(
     out = session.out
     async with session.client() as client:
         key = "" if after is None else await resolve_id(client, after, MESSAGE)
-        request = api.ListOffers(words=" ".join(words), after=key, **_given(options))
-        page = await since.page(client, request.METHOD, asdict(request), "createdMs")
-        found, names = msgspec.convert(page, list[api.ListedOffer]), Names(client)
+        request = api.ListOffers(words=" ".join(words), after=key, **given_options(options))
+        found, names = await since.page(client, request, field="createdMs"), Names(client)
         due = [each async for each in api.ListExpiring().stream(client)]
         await names.learn([each.author for each in found])
         await warn_if_incomplete(out, client)
@@ -178,9 +174,7 @@ async def need_command(session: Session, line: Sequence[str], **options: Any) ->
 @dry_run_option
 async def renew_command(session: Session, key: str, days: str | None, is_dry_run: bool) -> None:
     """List your offer or need for longer, or again."""
-    async with session.client() as client:
-        request = api.RenewOffer(await resolve_id(client, key, MESSAGE), days or "", is_dry_run)
-        _report(session, await request.call(client), is_dry_run)
+    await _publish(session, api.RenewOffer(key, days or "", is_dry_run))
 
 
 @command("withdraw", examples=("lichen market withdraw %Kwa6Ey",), exits=PUBLISHES)
@@ -188,29 +182,35 @@ async def renew_command(session: Session, key: str, days: str | None, is_dry_run
 @dry_run_option
 async def withdraw_command(session: Session, key: str, is_dry_run: bool) -> None:
     """Take your offer or need off the lists. What you promised still stands."""
-    async with session.client() as client:
-        request = api.WithdrawOffer(await resolve_id(client, key, MESSAGE), is_dry_run)
-        _report(session, await request.call(client), is_dry_run)
+    await _publish(session, api.WithdrawOffer(key, is_dry_run))
 
 
 async def _add(
     session: Session, side: str, line: Sequence[str], is_dry_run: bool, **options: Any
 ) -> None:
     request = api.AddOffer(
-        side, " ".join(line), language=WORDS.language, dry_run=is_dry_run, **_given(options)
+        side, " ".join(line), language=WORDS.language, dry_run=is_dry_run, **given_options(options)
     )
     if request.image:
         check_files([Path(request.image)], ())
     async with session.client() as client:
         if options["replaces"] is not None:
-            request = replace(request, replaces=await resolve_id(client, request.replaces, MESSAGE))
+            request.replaces = await resolve_id(client, request.replaces, MESSAGE)
         if request.image:
-            attached = await client.call("blobs.attach", {"path": str(Path.cwd() / request.image)})
-            request = replace(request, image=text_member(attached, "link"))
+            path = str(Path.cwd() / request.image)
+            attached: Any = await client.call("blobs.attach", {"path": path})
+            request.image = attached["link"]
         _report(session, await request.call(client), is_dry_run)
 
 
-def _given(options: dict[str, Any]) -> dict[str, Any]:
+async def _publish(session: Session, request: api.RenewOffer | api.WithdrawOffer) -> None:
+    async with session.client() as client:
+        request.id = await resolve_id(client, request.id, MESSAGE)
+        _report(session, await request.call(client), request.dry_run)
+
+
+def given_options(options: dict[str, Any]) -> dict[str, Any]:
+    """Return the options that were given, as members of a request."""
     return {name: value for name, value in options.items() if value is not None}
 
 
@@ -234,23 +234,7 @@ def _describe(offer: Offer) -> dict[str, str]:
 def _summary(offer: Offer, names: Names) -> str:
     texts = _describe(offer)
     end = texts["status"] or _("until {day}").format(day=texts["end"])
-    facts = (
-        texts["way"],
-        texts["quantity"],
-        texts["price"],
-        offer.area,
-        names.name(offer.author),
-        end,
-    )
+    author = names.name(offer.author)
+    facts = (texts["way"], texts["quantity"], texts["price"], offer.area, author, end)
     head = f"{short_id(offer.id)}  {texts['side']}: {offer.title}"
     return f"{head}\n    {' · '.join(filter(None, facts))}"
-
-
-COMMANDS = (
-    nearby_command,
-    offer_command,
-    have_command,
-    need_command,
-    renew_command,
-    withdraw_command,
-)

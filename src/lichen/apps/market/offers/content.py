@@ -16,6 +16,7 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.people.abouts import link_of
 from lichen.text.lines import clean_line
+from lichen.words.words import DAY_S
 
 OFFER, STATE, PROMISED = "market/offer", "market/offer-state", "market/promised"
 SIDES = ("have", "need")
@@ -28,7 +29,7 @@ TEXT_CHARACTERS_MAX = 2_000
 """The longest description. It fits into a message even if every character is escaped."""
 EPOCH_MS_MAX = 32_503_680_000_000
 """The start of the year 3000; any earlier time can be formatted in every time zone."""
-DAY_MS = 86_400_000
+DAY_MS = 1000 * DAY_S
 _CENT = Decimal("0.01")
 
 Content = dict[str, JsonValue]
@@ -45,6 +46,7 @@ class Terms(msgspec.Struct, frozen=True, rename="camel"):
     area: str = ""
     image: BlobId | None = None
     quantity: Amount | None = None
+    """The quantity as it was published. Deals do not reduce it."""
     price: Amount | None = None
     from_ms: int | None = None
     counted: str = ""
@@ -62,7 +64,7 @@ class Offer(Terms, frozen=True, kw_only=True):
     promises: tuple[str, ...] = ()
     """The marks of its unreleased promises. More than one means a double promise."""
     left: Amount | None = None
-    """The quantity that remains after deals; None if its author has published none."""
+    """What remains after deals; None unless its author has published less than ``quantity``."""
 
     @property
     def rest(self) -> tuple[Amount | None, Amount | None]:

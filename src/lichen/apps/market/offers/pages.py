@@ -9,7 +9,7 @@ import msgspec
 
 from lichen.apps.market import amounts
 from lichen.apps.market.offers import actions
-from lichen.apps.market.offers.api import AddOffer, OfferChange
+from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
 from lichen.apps.market.offers.queries import cause_of, due_offers, folded, open_offer, read_offers
 from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
@@ -65,7 +65,7 @@ async def show_nearby(visit: Visit) -> Answer:
 async def show_one(visit: Visit) -> Answer:
     """Show an offer and its matches."""
     peer, now_ms = visit.peer, visit.now * 1000
-    offer = await open_offer(peer, parse_key(visit.path["offer"]))
+    offer = await open_offer(peer, _key(visit))
     matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
     cause, shown = cause_of(network_of(peer, peer.id), offer), [offer, *matches]
     named = cause.named if cause else ()
@@ -89,7 +89,7 @@ async def show_form(visit: Visit) -> Answer:
     """Show the form, prefilled from the offer being edited or with the last area used."""
     peer, now_ms = visit.peer, visit.now * 1000
     if "offer" in visit.path:
-        old = await actions.open_own(peer, parse_key(visit.path["offer"]))
+        old = await actions.open_own(peer, _key(visit))
         return _form(_prefill(old, visit.words.language, now_ms))
     await folded(peer)
     last = await asyncio.to_thread(list_offers, peer, Filter("own"), now_ms, 1)
@@ -108,22 +108,19 @@ async def save(visit: Visit) -> Answer:
             typed["image"] = await peer.blobs.add(picture, is_shared=False)
         fields = {name: typed.get(name, "") for name in FORM_FIELDS}
         request = msgspec.convert({**fields, "language": visit.words.language}, AddOffer)
-        return _redirect(await actions.add(peer, request, visit.now * 1000))
+        return _redirect(visit, await actions.add(peer, request, visit.now * 1000))
     except ApiError as error:
         return _form(typed, error)
 
 
 async def renew(visit: Visit) -> Answer:
     """Renew an offer of the owner."""
-    key = parse_key(visit.path["offer"])
-    written = await actions.renew(visit.peer, key, "", visit.now * 1000)
-    return Moved("/market") if visit.form.get("back") else _redirect(written)
+    return _redirect(visit, await actions.renew(visit.peer, RenewOffer(_key(visit))))
 
 
 async def withdraw(visit: Visit) -> Answer:
     """Close an offer of the owner."""
-    written = await actions.withdraw(visit.peer, parse_key(visit.path["offer"]))
-    return Moved("/market") if visit.form.get("back") else _redirect(written)
+    return _redirect(visit, await actions.withdraw(visit.peer, WithdrawOffer(_key(visit))))
 
 
 async def watch_due(visit: Visit) -> JsonValue:
@@ -198,12 +195,11 @@ def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
     left_ms = offer.expires_ms - max(now_ms, offer.from_ms or 0)
     # A lent thing comes back, so all of it remains on offer.
     quantity, price = (offer.quantity, offer.price) if offer.way == "lend" else offer.rest
+    how_many = f"{amounts.typed(quantity, language)} {offer.counted}" if quantity else ""
     return {
         **{name: getattr(offer, name) for name in ("side", "title", "way", "kind", "text", "area")},
         "image": offer.image or "",
-        "quantity": f"{amounts.typed(quantity, language)} {offer.counted}".strip()
-        if quantity
-        else "",
+        "quantity": how_many.strip(),
         "price": amounts.typed(price, language, is_price=True) if price else "",
         "from": str(day_of(offer.from_ms)) if offer.from_ms and offer.from_ms > now_ms else "",
         "days": str(max(1, round(left_ms / DAY_MS)) if left_ms > 0 else actions.DAYS),
@@ -211,9 +207,13 @@ def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
     }
 
 
-def _redirect(written: OfferChange) -> Answer:
+def _key(visit: Visit) -> str:
+    return parse_key(visit.path["offer"]) or ""
+
+
+def _redirect(visit: Visit, written: OfferChange) -> Answer:
     assert written.id, "a page makes no dry run"
-    return Moved(offer_path(written.id))
+    return Moved("/market" if visit.form.get("back") else offer_path(written.id))
 
 
 PAGES = (

@@ -45,16 +45,6 @@ async def _add(peer: Peer, request: api.AddOffer) -> api.OfferChange:
     return await finish(actions.add(peer, request, _now_ms()))
 
 
-async def _renew(peer: Peer, request: api.RenewOffer) -> api.OfferChange:
-    return await actions.renew(
-        peer, request.id, request.days, _now_ms(), is_dry_run=request.dry_run
-    )
-
-
-async def _withdraw(peer: Peer, request: api.WithdrawOffer) -> api.OfferChange:
-    return await actions.withdraw(peer, request.id, is_dry_run=request.dry_run)
-
-
 def _listed(offer: Offer) -> api.ListedOffer:
     return api.ListedOffer(**asdict(offer), status_now=offer.status(_now_ms()))
 
@@ -63,4 +53,4 @@ def _now_ms() -> float:
     return time.time() * 1000
 
 
-METHODS = method_table(_nearby, _get, _expiring, _add, _renew, _withdraw)
+METHODS = method_table(_nearby, _get, _expiring, _add, actions.renew, actions.withdraw)

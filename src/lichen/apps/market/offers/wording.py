@@ -21,33 +21,24 @@ _SIDE_LABELS = {"have": N_("On offer"), "need": N_("Needed")}
 _STATUS_LABELS = {"promised": N_("Promised"), "expired": N_("Expired"), "closed": N_("Closed")}
 
 
-def _describe_terms(terms: Terms, words: Words) -> dict[str, str]:
-    """Return the terms as display texts; absent ones are empty."""
-    return {
-        "side": words.translate(_SIDE_LABELS[terms.side]),
-        "way": words.translate(WAY_LABELS[terms.way]),
-        "kind": words.translate(KIND_LABELS.get(terms.kind, "")),
-        "quantity": _format_quantity(terms, words),
-        "price": format_amount(terms.price, words) if terms.price else "",
-        "start": _format_day(terms.from_ms, words) if terms.from_ms else "",
-    }
-
-
 def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
-    """Return the display texts of the terms, the expiry and, unless it is open, the status."""
-    status = words.translate(_STATUS_LABELS.get(offer.status(now_ms), ""))
+    """Return the display texts of an offer. Absent ones are empty, as is the status open."""
     facts = {
-        **_describe_terms(offer, words),
-        "status": status,
+        "side": words.translate(_SIDE_LABELS[offer.side]),
+        "way": words.translate(WAY_LABELS[offer.way]),
+        "kind": words.translate(KIND_LABELS.get(offer.kind, "")),
+        "quantity": _format_quantity(offer, words),
+        "price": format_amount(offer.price, words) if offer.price else "",
+        "start": _format_day(offer.from_ms, words) if offer.from_ms else "",
+        "status": words.translate(_STATUS_LABELS.get(offer.status(now_ms), "")),
         "end": _format_day(offer.expires_ms, words),
     }
     if offer.left and offer.quantity and offer.state == "open":
         left, whole = format_amount(offer.left, words), facts["quantity"]
         facts["quantity"] = words.translate(N_("{left} left of {whole}", left=left, whole=whole))
         if offer.price:
-            facts["price"] = words.translate(
-                N_("{price} for {whole}", price=facts["price"], whole=whole)
-            )
+            price = N_("{price} for {whole}", price=facts["price"], whole=whole)
+            facts["price"] = words.translate(price)
     return facts
 
 

@@ -121,12 +121,8 @@ async def copies_command(session: Session, who: str | None) -> None:
         await names.learn(holder.id for holder in copies.holders)
     lines = [texts.copies_text(WORDS, copies)]
     for each in copies.holders:
-        parts = (
-            names.name(each.id),
-            texts.messages_text(WORDS, each.messages),
-            local_time(each.time),
-        )
-        lines.append(indented("  ".join(parts)))
+        count = texts.messages_text(WORDS, each.messages)
+        lines.append(indented(f"{names.name(each.id)}  {count}  {local_time(each.time)}"))
     session.out.value(copies, "\n".join(lines))
     session.out.flush()
     session.out.info(_("Copies elsewhere are claims from published lists. They are not verified."))
