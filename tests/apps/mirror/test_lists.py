@@ -12,7 +12,7 @@ import pytest
 from commanding import run_command
 
 from lichen.api.client import OfflineClient
-from lichen.apps.mirror import lists, tallies
+from lichen.apps.mirror import lists, replicator
 from lichen.apps.mirror.app import APP, mirroring
 from lichen.apps.mirror.replicator import Replicator
 from lichen.apps.mirror.view import HELD_MAX, ListsView
@@ -155,7 +155,7 @@ def test_saved_sizes_are_used_if_the_log_agrees(
         anna.write(type="post", text=f"&{'A' * 43}=.sha256")
         await house.receive(anna)
         await house.call("mirror.add", {"ids": [anna.id]})
-        file, size = peer.folder() / tallies.FILE, len(anna.messages[0].data)
+        file, size = peer.folder() / replicator.FILE, len(anna.messages[0].data)
         saved = json.loads(file.read_text())[anna.id] | {"size": 7}
         for changes in ({}, {"key": "AAAA"}, {"sequence": 2}, {"has_blobs": False}, {"size": ""}):
             file.write_text(json.dumps({anna.id: saved | changes}))
@@ -164,7 +164,7 @@ def test_saved_sizes_are_used_if_the_log_agrees(
             assert restarted.size(anna.id) == (size if changes else 7)
             assert len(restarted.usage(anna.id).missing) == 1
 
-    monkeypatch.setattr(tallies, "UNSAVED_BYTES_MAX", 0)
+    monkeypatch.setattr(replicator, "UNSAVED_BYTES_MAX", 0)
     visit(scene)
 
 

@@ -4,8 +4,9 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 
-from lichen.apps.git.issues.view import IssuesView, PrivateIssuesView
 from lichen.apps.git.repos.view import (
+    IssuesView,
+    PrivateIssuesView,
     PrivateReleasesView,
     PrivateReposView,
     ReleasesView,
@@ -105,5 +106,5 @@ APP = App(
         *_REPO_KINDS,
     ),
     work=update_repos,
-    ties=later("lichen.apps.git.ties:ties_with"),
+    ties=later("lichen.apps.git.pages.frame:ties_with"),
 )

@@ -52,8 +52,8 @@ APP = App(
     ties=later("lichen.apps.market.ties:ties_with"),
     watches=later(lambda: (_WAITING, *_WATCHES)),
     places=(NavItem("/market", N_("Market"), "basket", 36, watch=_WAITING.name),),
-    work=later("lichen.apps.market.accounts.replication:replicate_while_running"),
-    on_sync=later("lichen.apps.market.accounts.replication:request_feeds"),
+    work=later("lichen.apps.market.accounts.gaps:replicate_while_running"),
+    on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
     kinds=(
         Kind(OFFER, N_("Offer or need"), title_of, _OFFER_CARD, offer_path, on_home=True),

@@ -13,8 +13,7 @@ from commanding import run_command
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
-from lichen.apps.market.accounts.gaps import open_in_group
-from lichen.apps.market.accounts.replication import request_feeds
+from lichen.apps.market.accounts.gaps import open_in_group, request_feeds
 from lichen.feed.message import RawMessage
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings

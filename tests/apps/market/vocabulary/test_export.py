@@ -26,7 +26,7 @@ from lichen.apps.market.accounts.content import (
 )
 from lichen.apps.market.amounts import Amount
 from lichen.apps.market.deals.content import Terms, encode_accept, encode_step
-from lichen.apps.market.export.spreadsheets import encode_row
+from lichen.apps.market.export.formats import encode_row
 from lichen.apps.market.offers import content as offers
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.refs import blob_id_from_bytes

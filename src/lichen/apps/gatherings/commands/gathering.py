@@ -21,6 +21,7 @@ from lichen.sdk.cli import (
     Session,
     Since,
     _,
+    check_files,
     command,
     command_group,
     dry_run_option,

@@ -8,7 +8,6 @@ from lichen.apps.git.issues import api, content, pulls, queries, rules
 from lichen.apps.git.issues.content import ISSUE, PULL, Change, Line, Review
 from lichen.apps.git.issues.push_hook import merged_item, publish_item
 from lichen.apps.git.issues.rules import Issue
-from lichen.apps.git.issues.view import PrivateIssuesView
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.process import read_git, run_git
 from lichen.apps.git.remote.actions import publish_push, pushable_refs
@@ -18,6 +17,7 @@ from lichen.apps.git.repos.checks import contains
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.replication import wait_until_indexed
+from lichen.apps.git.repos.view import PrivateIssuesView
 from lichen.apps.git.viewer.objects import checked_path, path_bytes
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id

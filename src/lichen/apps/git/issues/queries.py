@@ -8,10 +8,9 @@ from itertools import islice
 from lichen.apps.git.content import Message, Repo, is_star, text_in
 from lichen.apps.git.issues.content import LIKE, label_of
 from lichen.apps.git.issues.rules import Issue, resolve_issue
-from lichen.apps.git.issues.view import IssuesView, PrivateIssuesView
 from lichen.apps.git.repos import queries as repos
 from lichen.apps.git.repos.queries import SHOWN_MAX, open_repo
-from lichen.apps.git.repos.view import read, read_both
+from lichen.apps.git.repos.view import IssuesView, PrivateIssuesView, read, read_both
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref

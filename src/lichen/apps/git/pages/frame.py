@@ -1,4 +1,4 @@
-"""What the pages of a repository share: its lookup, and the data of ``git/repo.html``."""
+"""What a repository's pages share: its lookup, links to it, and the data of ``git/repo.html``."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
@@ -9,13 +9,18 @@ from lichen.apps.git.content import Repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import get_repo, keys_of, open_repo, stars_of
 from lichen.apps.git.repos.status import warnings_of
+from lichen.apps.git.repos.view import read_both
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
-from lichen.sdk import ApiError, Peer
+from lichen.sdk import ApiError, Peer, Tie
 from lichen.sdk.web import Answer, Shown, Visit, digest_of, message_of, segment_of
 from lichen.words import N_
 
 NO_PAGE = N_("This page does not exist.")
+REPOS_MAX = 1_000
+"""The number of repositories listed for one person, who can create any number."""
+_OWNED = "SELECT key FROM git_repos WHERE owner = ? LIMIT ?"
+_PUSHED = "SELECT DISTINCT repo FROM git_messages WHERE author = ? AND type = 'git-update' LIMIT ?"
 
 
 class Heading(msgspec.Struct, frozen=True):
@@ -92,3 +97,10 @@ def in_repo(
             return await show_in_repo(visit, mirror, "git/repo.html", {"missing": error}, (), 404)
 
     return show
+
+
+def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
+    """Return the repositories that would lack commits without a feed."""
+    rows = [row for sql in (_PUSHED, _OWNED) for row in read_both(peer, sql, feed, REPOS_MAX)]
+    repos = filter(None, (get_repo(peer, key) for (key,) in dict.fromkeys(rows)))
+    return [Tie("repository", N_("Repository"), repo.name, repo_path(repo)) for repo in repos]

@@ -1,7 +1,7 @@
 """The routes and watches of all pages of the git app."""
 
 from lichen.apps.git.issues import pages as issues
-from lichen.apps.git.pages import code, history, repos, smart_http
+from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
 from lichen.sdk.web import Page, Watch
 
@@ -10,8 +10,8 @@ PAGES = (
     Page("/git", repos.show_repos),
     Page("/git", repos.create, "POST"),
     Page("/git/message/{message}", repos.open_message),
-    Page("/git/{repo}.git/info/refs", smart_http.advertise, is_fetch=True),
-    Page("/git/{repo}.git/git-upload-pack", smart_http.upload, "POST", is_fetch=True),
+    Page("/git/{repo}.git/info/refs", code.advertise, is_fetch=True),
+    Page("/git/{repo}.git/git-upload-pack", code.upload, "POST", is_fetch=True),
     Page("/git/{repo}", in_repo(code.show_code)),
     Page("/git/{repo}/raw", in_repo(code.send_file)),
     Page("/git/{repo}/source.zip", in_repo(code.send_archive)),

@@ -14,9 +14,9 @@ import msgspec
 
 from lichen.apps.git import limits, rules
 from lichen.apps.git.content import Repo, Update, parse_update
-from lichen.apps.git.repos import bare, checks, queries, wants
+from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.refs import History, RefResolver, ResolvedRefs
-from lichen.apps.git.repos.wants import PackSet
+from lichen.apps.git.rules import PackSet
 from lichen.feed.boxes.blobs import BLOB_BYTES_MAX
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.net.blobs import PINNED, UNSENT
@@ -170,13 +170,13 @@ class MirrorBuilder:
             for update in history.updates
             if update.author in history.trust.counted or update.author in asked
         ]
-        needed = wants.needed_by(updates, first)
+        needed = rules.needed_by(updates, first)
         unknown = sorted(needed - self._updates.keys())
         fetch.unknown = peer.log.missing([*filter(None, [inputs.lineage[0][0].upstream]), *unknown])
         own = {update.key for update in lineage[-1].updates}
         chosen: list[PackSet] = []
         others: list[PackSet] = []
-        for each in wants.pack_sets_of(updates, needed):
+        for each in rules.pack_sets_of(updates, needed):
             relation = inputs.relations[each.author]
             if each.is_needed or (each.key in own and relation != -1):
                 is_free = inputs.is_kept and (each.is_needed or relation == 1)
@@ -187,7 +187,7 @@ class MirrorBuilder:
         received = (key for _repo, _trust, keys in inputs.lineage for key in reversed(keys))
         places = {key: place for place, key in enumerate(received)}
         others.sort(key=lambda each: (not each.is_needed, places[each.key]))
-        allowed = wants.within_allowance(others, peer.blobs.size, self.record.refused)
+        allowed = rules.within_allowance(others, peer.blobs.size, self.record.refused)
         settled = self.record.taken | {each.key for each in allowed}
         fetch.withheld = sorted({each.author for each in others if each.key not in settled})
         return sorted([*chosen, *allowed], key=lambda each: not each.is_needed)

@@ -1,20 +1,25 @@
-"""Why members may see different balances, and what is unsettled when one leaves a group.
+"""Why members may see different balances, and the settling of a former group member's balance.
 
 A block stops messages in both directions, and the blocked person often never receives it. They
 notice only a confirmation whose entry is missing, or an answer that never comes.
 """
 
 import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 from itertools import islice
+from math import inf
 
 from msgspec.structs import replace
 
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
+from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.message import FeedId
+from lichen.node.errors import store_errors
 from lichen.people.network import public_blockers
-from lichen.sdk import BLOCKS, Peer, as_list
+from lichen.sdk import BLOCKS, ApiError, Peer, as_list
 from lichen.words import N_, Phrase
 
 GAPS_MAX = 5
@@ -28,6 +33,8 @@ _UNANSWERED = """
 SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
     WHERE book = ?1 AND asked = j.value AND state = 0 AND author != ?4) LIMIT ?3
 """
+POLL_S = 5.0
+"""How often a running peer checks whether accounts or groups have changed."""
 
 
 async def folded(peer: Peer) -> None:
@@ -92,3 +99,44 @@ def _asked_for(
     sql = _MISSING if kind == "missing" else _UNANSWERED
     rows = peer.private.views.read(sql, (account.book, as_list(feeds), GAPS_MAX, *more))
     return [Gap(kind, FeedId(str(feed))) for (feed,) in rows]
+
+
+async def request_feeds(peer: Peer) -> set[FeedId] | None:
+    """Request these feeds and return them, or return None while the view is unreadable."""
+    with suppress(ApiError), store_errors():
+        await queries.folded(peer)
+        feeds = await asyncio.to_thread(_feeds_to_settle, peer)
+        peer.replication.fetch_feeds(dict.fromkeys(feeds, inf), is_private=True)
+        return feeds
+    return None
+
+
+@asynccontextmanager
+async def replicate_while_running(peer: Peer) -> AsyncIterator[None]:
+    """Update the requested feeds in the background while the peer runs."""
+    task = asyncio.create_task(_poll(peer))
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
+
+
+async def _poll(peer: Peer) -> None:
+    seen = None
+    while True:
+        with suppress(ApiError):
+            version = [peer.private.views.changes(name) for name in (AccountsView.name, "groups")]
+            if version != seen and await request_feeds(peer) is not None:
+                seen = version
+        await asyncio.sleep(POLL_S)
+
+
+def _feeds_to_settle(peer: Peer) -> set[FeedId]:
+    """Return the feeds that a former member's balance needs and the group does not replicate."""
+    feeds: set[FeedId] = set()
+    for account in queries.accounts_of(peer):
+        if account.group and peer.id in account.traders:
+            is_member = peer.id in account.people
+            feeds.update(f for f in account.traders if not (is_member and f in account.people))
+    return feeds - {peer.id}

@@ -14,7 +14,7 @@ from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.amounts import Amount, encode_value
 from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.deals.things import MODE_ACTIONS, ONE, events_of, mode_of
-from lichen.apps.market.export.records import Records
+from lichen.apps.market.export.formats import Records
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.units import UNITS
 from lichen.feed.canonical import JsonValue

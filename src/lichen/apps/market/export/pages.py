@@ -5,7 +5,7 @@ from functools import partial
 
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.queries import PRIVATE, PUBLIC
-from lichen.apps.market.export.records import read_records
+from lichen.apps.market.export.formats import read_records
 from lichen.apps.market.export.service import FORMATS, Format
 from lichen.sdk.web import Answer, Download, Page, Shown, Visit, message_of
 from lichen.words import words_for

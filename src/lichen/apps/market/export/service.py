@@ -7,10 +7,14 @@ from itertools import islice
 from msgspec import Struct
 
 from lichen.apps.market.export.api import ExportMarket
-from lichen.apps.market.export.calendar import encode_due_dates
+from lichen.apps.market.export.formats import (
+    Records,
+    encode_deals,
+    encode_due_dates,
+    encode_entries,
+    read_records,
+)
 from lichen.apps.market.export.jsonld import encode_graph
-from lichen.apps.market.export.records import Records, read_records
-from lichen.apps.market.export.spreadsheets import encode_deals, encode_entries
 from lichen.sdk import ApiError, Peer, method_table
 from lichen.words import N_, choose_language, words_for
 

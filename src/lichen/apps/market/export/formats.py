@@ -1,0 +1,169 @@
+"""The data of an export, and its encoding as CSV (RFC 4180) and iCalendar.
+
+A spreadsheet evaluates a cell that looks like a formula, and reformats one that looks like a number
+or date. Such text is prefixed with an apostrophe. Numbers use the reader's decimal separator.
+"""
+
+import asyncio
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import date
+from decimal import Decimal
+
+from msgspec import Struct
+
+from lichen.apps.market.accounts import queries as accounts
+from lichen.apps.market.accounts.queries import all_entries
+from lichen.apps.market.accounts.rules import Account
+from lichen.apps.market.accounts.view import TIME_MS_MAX
+from lichen.apps.market.amounts import Amount, decimal_mark, encode_value
+from lichen.apps.market.deals import queries as deals
+from lichen.apps.market.deals.rules import Deal
+from lichen.apps.market.offers.content import Offer
+from lichen.apps.market.offers.queries import own_offers, read_offers
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.uris import to_uri
+from lichen.sdk import Peer
+from lichen.sdk.web import segment_of
+from lichen.text.calendars import encode_line, encode_text, encode_time
+from lichen.words import Words
+
+Cell = str | Decimal | date | None
+_ENTRIES = "date account payer payee amount unit state my_change note reason"
+_DEALS = "date title mode giver taker quantity unit price price_unit due state"
+_CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]+")
+_LOOKS_LIKE_VALUE = re.compile(
+    r"[\W\d]|[^\W\d]{3,9}[ ./-]*\d[\d ,./-]*$|(true|false|wahr|falsch|vrai|faux|falso)$",
+    re.IGNORECASE,
+)
+_INNER_FORMULA = re.compile(r'([,;][ "]*)(?=[=@]|[+-].*[(|])')
+"""A program that expects the other separator would start a new cell here."""
+ALARM = "-PT15H"
+"""Nine in the morning of the day before."""
+
+
+class Records(Struct, frozen=True):
+    """The owner's offers, deals and accounts, and the offers that these deals name.
+
+    Entries can be numerous, so the formats read them as they write.
+    """
+
+    peer: Peer
+    words: Words
+    offers: Mapping[MsgId, Offer]
+    deals: list[Deal]
+    accounts: list[Account]
+    names: Mapping[FeedId, str]
+    """Public names only: an export may be passed on."""
+
+    def name(self, feed: FeedId) -> str:
+        """Return a person's public name, or their id."""
+        return self.names.get(feed) or feed
+
+
+async def read_records(peer: Peer, words: Words, account: object = None) -> Records:
+    """Return the data to export, with all accounts or only one. Raises ApiError."""
+    await deals.folded(peer)
+    await accounts.folded(peer)
+    if account:
+        kept = [await accounts.open_account(peer, account)]
+    else:
+        kept = await asyncio.to_thread(accounts.accounts_of, peer)
+    offers, mine = await asyncio.to_thread(_offers_and_deals, peer)
+    people = {peer.id, *(offer.author for offer in offers.values())}
+    people.update((deal.other(peer.id) for deal in mine), *(each.balances for each in kept))
+    names = {feed: face.public_name or "" for feed, face in (await peer.faces(people)).items()}
+    return Records(peer, words, offers, mine, kept, names)
+
+
+def _offers_and_deals(peer: Peer) -> tuple[dict[MsgId, Offer], list[Deal]]:
+    mine = [deal for deal in deals.my_deals(peer) if deal.is_party(peer.id)]
+    named = read_offers(peer, sorted({deal.terms.offer for deal in mine}))
+    return {offer.id: offer for offer in own_offers(peer)} | named, mine
+
+
+def encode_entries(records: Records) -> Iterator[str]:
+    """Yield the entries of each account, newest first."""
+    peer, words = records.peer, records.words
+    yield _head(f"{_ENTRIES} id account_id payer_id payee_id corrects deal", words)
+    for account in records.accounts:
+        for each in all_entries(peer, account):
+            people = (each.payer, each.payee)
+            change = each.change_for(peer.id) if each.state == "confirmed" else None
+            cells: list[Cell] = [_day(each.at_ms), account.name, *map(records.name, people)]
+            cells += [each.amount, each.unit, each.state, change, each.note, each.reason]
+            cells += _uris(each.id, account.id, *people, each.corrects, each.deal)
+            yield encode_row(cells, words)
+
+
+def encode_deals(records: Records) -> Iterator[str]:
+    """Yield the deals, newest first."""
+    yield _head(f"{_DEALS} id offer giver_id taker_id", records.words)
+    for deal in records.deals:
+        terms = deal.terms
+        cells: list[Cell] = [_day(deal.steps[0].at_ms), terms.title, terms.mode]
+        cells += [records.name(terms.giver), records.name(terms.taker)]
+        cells += [*_amount(terms.quantity), *_amount(terms.price), deal.due, deal.state]
+        cells += _uris(deal.id, terms.offer, terms.giver, terms.taker)
+        yield encode_row(cells, records.words)
+
+
+def encode_row(cells: Iterable[Cell], words: Words) -> str:
+    """Return one line. Where the comma is the decimal separator, cells are split by semicolons."""
+    mark = decimal_mark(words.language)
+    return (";" if mark == "," else ",").join(_cell(cell, mark) for cell in cells) + "\r\n"
+
+
+def _head(names: str, words: Words) -> str:
+    return "\ufeff" + encode_row(names.split(), words)  # Excel needs the BOM to read UTF-8
+
+
+def _cell(cell: Cell, mark: str) -> str:
+    if isinstance(cell, Decimal):
+        return encode_value(cell).replace(".", mark)
+    if not cell or isinstance(cell, date):
+        return str(cell or "")
+    text = _INNER_FORMULA.sub(r"\1'", _CONTROLS.sub(" ", cell)).replace('"', '""')
+    return f'"\'{text}"' if _LOOKS_LIKE_VALUE.match(text) else f'"{text}"'
+
+
+def _amount(amount: Amount | None) -> tuple[Cell, Cell]:
+    return (amount.value, amount.unit) if amount else (None, None)
+
+
+def _uris(*ids: str | None) -> list[Cell]:
+    return [each and to_uri(each) for each in ids]
+
+
+def _day(claimed_ms: float) -> date | None:
+    try:
+        return date.fromtimestamp(claimed_ms / 1000)  # noqa: DTZ012 (local, as on the pages)
+    except (ValueError, OverflowError, OSError):
+        return None
+
+
+def encode_due_dates(records: Records) -> Iterator[str]:
+    """Yield a calendar with an all-day event for each deal that is agreed and not over."""
+    return map(encode_line, _calendar_lines(records))
+
+
+def _calendar_lines(records: Records) -> Iterator[str]:
+    yield from ("BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Lichen//Market//EN")
+    for deal in records.deals:
+        terms, agree = deal.terms, deal.step("agree")
+        if terms.due is None or deal.due is None or agree is None or deal.is_over:
+            continue
+        people = (terms.taker, terms.giver) if terms.mode == "lend" else (terms.giver, terms.taker)
+        giver, taker = map(records.name, people)
+        template = records.words.gettext("Due: {title}, from {giver} to {taker}")
+        summary = encode_text(template.format(title=terms.title, giver=giver, taker=taker))
+        yield from ("BEGIN:VEVENT", f"UID:{segment_of(deal.id)}@ssb")
+        # Some calendars cannot hold a time after the year 2109.
+        yield f"DTSTAMP:{encode_time(min(max(agree.at_ms, 0), TIME_MS_MAX))}"
+        yield f"DTSTART;VALUE=DATE:{deal.due:%Y%m%d}"
+        if days := (deal.due - terms.due).days:  # calendars move an event only if this grows
+            yield f"SEQUENCE:{days}"
+        yield from (f"SUMMARY:{summary}", "CLASS:PRIVATE", "TRANSP:TRANSPARENT")
+        yield from ("BEGIN:VALARM", "ACTION:DISPLAY", f"DESCRIPTION:{summary}")
+        yield from (f"TRIGGER:{ALARM}", "END:VALARM", "END:VEVENT")
+    yield "END:VCALENDAR"
