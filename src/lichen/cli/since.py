@@ -78,8 +78,9 @@ class Since(NamedTuple):
             from lichen.sdk.requests import result_type  # noqa: PLC0415 (few commands need it)
 
             asked = dict(zip(method.__struct_encode_fields__, structs.astuple(method), strict=True))
-            page = await self.page(client, method.METHOD, asked, field)
-            return [convert(each, result_type(type(method))) for each in page]
+            kind: Any = type(method)
+            page = await self.page(client, kind.METHOD, asked, field)
+            return [convert(each, result_type(kind)) for each in page]
 
         async def read(options: Asked) -> list[JsonValue]:
             return [each async for each in client.source(method, options)]

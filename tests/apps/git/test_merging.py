@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.apps.git.app import APP, issue_path
-from lichen.apps.git.commands.pr import escape_patch
+from lichen.apps.git.commands.issue import escape_patch
 from lichen.apps.git.issues import pulls, queries
 from lichen.apps.git.issues.pages import path_of_message
 from lichen.apps.git.issues.rules import Revision

@@ -12,7 +12,7 @@ from lichen.api.tokens import create_token
 from lichen.apps.git.issues.pages import PAGES as ISSUE_PAGES
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.pages.routes import PAGES
-from lichen.apps.git.viewer import diffs, markup, readme
+from lichen.apps.git.viewer import diffs, objects, readme
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
@@ -32,7 +32,7 @@ async def shown(house: Any, path: str, status: int = 200) -> str:
 
 
 def test_every_file_opens_by_its_link(visit: Any, project: Any, monkeypatch: Any) -> None:
-    monkeypatch.setattr(markup, "FORMAT_S_MAX", 60)  # also on a busy machine
+    monkeypatch.setattr(objects, "FORMAT_S_MAX", 60)  # also on a busy machine
 
     async def scene(house: Any) -> None:
         names = [HOSTILE, "a.json", "line\nbreak", "\\x41", "-x #?%41+&", ":(top)*"]
@@ -69,11 +69,11 @@ def test_changes_have_numbers_and_a_limit(visit: Any, project: Any, monkeypatch:
 
 def test_a_file_that_stalls_the_lexer_is_plain_text(visit: Any, monkeypatch: Any) -> None:
     async def scene(_house: Any) -> None:
-        monkeypatch.setattr(markup, "FORMAT_S_MAX", 1)
+        monkeypatch.setattr(objects, "FORMAT_S_MAX", 1)
         text = "a " * 120_000
-        assert [type(line) for line in await markup.highlight("A.java", text)] == [str]
-        monkeypatch.delattr(markup, "run_limited")  # the second time needs no process
-        assert await markup.highlight("A.java", text) == [text]
+        assert [type(line) for line in await objects.highlight("A.java", text)] == [str]
+        monkeypatch.delattr(objects, "run_limited")  # the second time needs no process
+        assert await objects.highlight("A.java", text) == [text]
 
     visit(scene)
 
@@ -94,7 +94,7 @@ def test_a_readme_links_into_its_repository_and_loads_nothing_else() -> None:
 def test_a_readme_may_be_a_link_within_the_repository(
     visit: Any, project: Any, monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr(markup, "FORMAT_S_MAX", 60)  # also on a busy machine
+    monkeypatch.setattr(objects, "FORMAT_S_MAX", 60)  # also on a busy machine
     inside = {"near": "../docs/intro", "chain": "../near/README.md", "through": ".././shelf//intro"}
     outside = {"root": "/docs/intro", "above": "../../docs/intro", "loop": "README.md"}
     outside |= {"folder": "../docs/", "gone": "none", "below": "../docs/intro/x"}

@@ -10,20 +10,10 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from urllib.parse import quote
 
-from lichen.apps.gatherings import actions, icalendar, reminders, times
+from lichen.apps.gatherings import actions, icalendar, queries, reminders, times
 from lichen.apps.gatherings.api import Attend, Gathering
 from lichen.apps.gatherings.app import path_of
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX
-from lichen.apps.gatherings.queries import (
-    LISTS,
-    attendees_of,
-    cause_of,
-    folded,
-    host_version,
-    list_gatherings,
-    open_gathering,
-    read_gatherings,
-)
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.attachments.files import label_of
@@ -64,56 +54,54 @@ def key_in(segment: str) -> MsgId | None:
 
 async def gathering_at(visit: Visit) -> Gathering:
     """Return the gathering that the path names. Raises ApiError."""
-    return await open_gathering(visit.peer, key_in(visit.path["gathering"]))
+    return await queries.open_gathering(visit.peer, key_in(visit.path["gathering"]))
 
 
 async def show_list(visit: Visit) -> Answer:
     """Show the reminders that are due, and a page of a list."""
     peer, query, now_ms = visit.peer, visit.query, visit.now * 1000
-    which = query["list"] if query.get("list") in LISTS else "upcoming"
-    await folded(peer)
-    after = await open_gathering(peer, key_in(query["after"])) if "after" in query else None
-    found = await asyncio.to_thread(list_gatherings, peer, which, now_ms, PAGE_ROWS + 1, after)
-    due = await asyncio.to_thread(reminders.due, peer, now_ms)
-    return Shown(
-        "gatherings/all.html",
-        {
-            "which": which,
-            "gatherings": found[:PAGE_ROWS],
-            "has_more": len(found) > PAGE_ROWS,
-            "due": due,
-            "spans": await asyncio.to_thread(_spans, visit.words, [*found, *due]),
-            "faces": await peer.faces(each.host for each in found),
-        },
+    which = query["list"] if query.get("list") in queries.LISTS else "upcoming"
+    await queries.folded(peer)
+    after = await queries.open_gathering(peer, key_in(query["after"])) if "after" in query else None
+    found = await asyncio.to_thread(
+        queries.list_gatherings, peer, which, now_ms, PAGE_ROWS + 1, after
     )
+    due = await asyncio.to_thread(reminders.due, peer, now_ms)
+    data = {
+        "which": which,
+        "gatherings": found[:PAGE_ROWS],
+        "has_more": len(found) > PAGE_ROWS,
+        "due": due,
+        "spans": await asyncio.to_thread(_spans, visit.words, [*found, *due]),
+        "faces": await peer.faces(each.host for each in found),
+    }
+    return Shown("gatherings/all.html", data)
 
 
 async def show_one(visit: Visit) -> Answer:
     """Show a gathering and who attends."""
     peer, words, now_ms = visit.peer, visit.words, visit.now * 1000
     one = await gathering_at(visit)
-    attendees = (await asyncio.to_thread(attendees_of, peer, one.id))[:ATTENDEES_SHOWN_MAX]
+    attendees = (await asyncio.to_thread(queries.attendees_of, peer, one.id))[:ATTENDEES_SHOWN_MAX]
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
-    cause = cause_of(network_of(peer, peer.id), one)
+    cause = queries.cause_of(network_of(peer, peer.id), one)
     named = cause.named if cause else ()
-    hosts = await asyncio.to_thread(host_version, peer, one)
-    return Shown(
-        "gatherings/one.html",
-        {
-            "gathering": one,
-            "spans": await asyncio.to_thread(_spans, words, [one]),
-            "local_span": times.format_span(words, one.start_ms, one.end_ms, times.local_zone()),
-            "hosts": hosts,
-            "hosts_span": times.format_span(words, hosts.start_ms, hosts.end_ms, hosts.zone),
-            "picture": _picture(visit, one),
-            "attendees": attendees,
-            "is_due": any(each.id == one.id for each in due),
-            "is_blocked": peer.relation(one.host) == BLOCKS,
-            "cause": cause,
-            "version": digest_of([one]),
-            "faces": await peer.faces([one.host, *one.editors, *attendees, *named]),
-        },
-    )
+    hosts = await asyncio.to_thread(queries.host_version, peer, one)
+    data = {
+        "gathering": one,
+        "spans": await asyncio.to_thread(_spans, words, [one]),
+        "local_span": times.format_span(words, one.start_ms, one.end_ms, times.local_zone()),
+        "hosts": hosts,
+        "hosts_span": times.format_span(words, hosts.start_ms, hosts.end_ms, hosts.zone),
+        "picture": _picture(visit, one),
+        "attendees": attendees,
+        "is_due": any(each.id == one.id for each in due),
+        "is_blocked": peer.relation(one.host) == BLOCKS,
+        "cause": cause,
+        "version": digest_of([one]),
+        "faces": await peer.faces([one.host, *one.editors, *attendees, *named]),
+    }
+    return Shown("gatherings/one.html", data)
 
 
 async def watch_one(visit: Visit) -> JsonValue:
@@ -136,7 +124,7 @@ async def watch_lines(visit: Visit) -> JsonValue:
 
 async def _requested(visit: Visit) -> list[Gathering]:
     keys = set(filter(None, map(key_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
-    return list((await asyncio.to_thread(read_gatherings, visit.peer, keys)).values())
+    return list((await asyncio.to_thread(queries.read_gatherings, visit.peer, keys)).values())
 
 
 def _picture(visit: Visit, one: Gathering) -> str:
@@ -247,7 +235,7 @@ async def watch_due(visit: Visit) -> JsonValue:
 async def send_feed(which: str, visit: Visit) -> Answer:
     """Send a list as a calendar."""
     peer, now_ms = visit.peer, visit.now * 1000
-    await folded(peer)
+    await queries.folded(peer)
     text = await asyncio.to_thread(icalendar.encode_feed, peer, which, now_ms, visit.words)
     return Sent(text.encode(), MEDIA_TYPE, _DOWNLOAD)
 

@@ -4,15 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 
-from lichen.apps.git.repos.view import (
-    IssuesView,
-    PrivateIssuesView,
-    PrivateReleasesView,
-    PrivateReposView,
-    ReleasesView,
-    ReposView,
-    read_both,
-)
+from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.sdk import App, Kind, NavItem, Opened, Peer, later, log
@@ -43,7 +35,7 @@ async def _watch(peer: Peer) -> None:
         try:
             if updater is not None:
                 await updater.refresh()
-            elif read_both(peer, "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"):
+            elif view.read_both(peer, "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"):
                 from lichen.apps.git.repos.replication import Updater  # noqa: PLC0415 (not until needed)
 
                 updater = Updater(peer)
@@ -88,8 +80,8 @@ def _private_path(peer: Peer, opened: Opened) -> str | None:
 APP = App(
     name="git",
     package="lichen.apps.git",
-    views=(ReposView(), IssuesView(), ReleasesView()),
-    private_views=(PrivateReposView(), PrivateIssuesView(), PrivateReleasesView()),
+    views=(view.ReposView(), view.IssuesView(), view.ReleasesView()),
+    private_views=(view.PrivateReposView(), view.PrivateIssuesView(), view.PrivateReleasesView()),
     methods=later("lichen.apps.git.service:METHODS"),
     pages=_PAGES,
     # Listed one by one, so that a public token can still read public repositories as JSON.

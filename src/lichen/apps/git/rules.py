@@ -16,7 +16,6 @@ import msgspec
 
 from lichen.apps.git import limits
 from lichen.apps.git.content import HEADS, PROPOSALS, File, Update
-from lichen.feed.boxes.blobs import BLOB_BYTES_MAX
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import feed_key_bytes, msg_key_bytes
 
@@ -234,7 +233,7 @@ def pack_sets_of(ordered: Sequence[Update], needed: Collection[MsgId]) -> list[P
 
 
 def within_allowance(
-    pack_sets: Sequence[PackSet], size_of: Sizes, refused: Collection[MsgId]
+    pack_sets: Sequence[PackSet], size_of: Sizes, refused: Collection[MsgId], blob_bytes_max: int
 ) -> list[PackSet]:
     """Return the strangers' pushes to fetch. A refused pack uses up its author's allowance."""
     spent: Counter[FeedId] = Counter()
@@ -242,7 +241,7 @@ def within_allowance(
     sizes = {each.key: [size_of(pack.link) for pack in each.packs] for each in pack_sets}
     allowed, total = [], 0
     for each in sorted(pack_sets, key=lambda each: None in sizes[each.key]):
-        cost = sum(BLOB_BYTES_MAX if size is None else size for size in sizes[each.key])
+        cost = sum(blob_bytes_max if size is None else size for size in sizes[each.key])
         spent[each.author] += cost
         counts[each.author] += len(each.packs)
         if (

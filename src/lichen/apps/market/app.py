@@ -1,4 +1,4 @@
-"""The market app: the views, methods and pages of its parts."""
+"""The market app: the views, methods and pages of its parts, and the paths of its pages."""
 
 from itertools import chain
 from pkgutil import resolve_name
@@ -8,9 +8,9 @@ from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import OffersView
-from lichen.apps.market.paths import deal_path, offer_path
+from lichen.feed.message import MsgId
 from lichen.sdk import App, Kind, NavItem, Opened, Peer, later
-from lichen.sdk.web import Visit, Watch
+from lichen.sdk.web import Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
 PARTS = ("offers", "deals", "accounts", "export")
@@ -30,6 +30,29 @@ async def _count_waiting(visit: Visit) -> int:
     """Return the number for the menu: the sum of the watches ``market.PART.waiting``."""
     counts = [await each.function(visit) for each in _WATCHES if each.name.endswith(".waiting")]
     return sum(counts)
+
+
+def offer_path(key: str) -> str:
+    """Return the path of an offer or need."""
+    return f"/market/offers/{segment_of(key)}"
+
+
+def deal_path(key: str) -> str:
+    """Return the path of a deal."""
+    return f"/market/deals/{segment_of(key)}"
+
+
+def account_path(key: str) -> str:
+    """Return the path of an account."""
+    return f"/market/accounts/{segment_of(key)}"
+
+
+def parse_key(segment: str) -> MsgId | None:
+    """Return the message id in a path segment, or None if it is malformed."""
+    try:
+        return message_of(segment)
+    except ValueError:
+        return None
 
 
 _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES"))))

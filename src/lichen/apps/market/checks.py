@@ -1,7 +1,7 @@
 """The checks that offers, deals and accounts make before they publish. They raise ApiError."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
 
 from lichen.apps.market.amounts import Ambiguous, Amount, Reading, Unreadable, question_of
@@ -38,16 +38,18 @@ def check_line(text: str, most: int) -> str:
 async def lock_when_folded(
     peer: Peer,
     lock: str,
+    private: str,
     folded: Callable[[Peer], Awaitable[None]],
-    is_folded_to: Callable[[Peer, int], bool],
     refusal: Phrase,
+    public: Sequence[str] = (),
 ) -> AsyncIterator[None]:
-    """Hold a lock, and enter once the views cover the whole log; refuse if that takes too long."""
+    """Hold a lock, and enter once the named views cover the log; refuse if that takes too long."""
     async with peer.lock(lock):
         newest = peer.log.last_no
         await folded(peer)
         for _ in range(10 * INDEXING_S_MAX):
-            if not newest or is_folded_to(peer, newest):
+            views = (peer.private.views.folded(private), *map(peer.views.folded, public))
+            if not newest or all(any(a <= 1 and newest <= b for a, b in parts) for parts in views):
                 yield
                 return
             await asyncio.sleep(0.1)

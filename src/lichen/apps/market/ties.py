@@ -1,8 +1,8 @@
 """The accounts and deals that the owner has with somebody."""
 
 from lichen.apps.market.accounts.queries import accounts_of
+from lichen.apps.market.app import account_path, deal_path
 from lichen.apps.market.deals.queries import my_deals
-from lichen.apps.market.paths import account_path, deal_path
 from lichen.feed.message import FeedId
 from lichen.sdk import Peer, Tie
 from lichen.words import N_

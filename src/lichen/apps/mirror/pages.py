@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 
-from lichen.apps.mirror import api, lists, queries, service, texts
+from lichen.apps.mirror import api, lists, service, texts
 from lichen.apps.mirror.replicator import Replicator
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
@@ -21,7 +21,7 @@ _UNITS = {"total": 10**6, "perFeed": 10**6, "feeds": 1}
 async def show_mirror(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show what is mirrored, and the forms that change it."""
     peer = visit.peer
-    entries, status = await queries.own_entries(peer, _part(visit)), await queries.status(peer)
+    entries, status = await service.own_entries(peer, _part(visit)), await service.status(peer)
     news = await asyncio.to_thread(lists.unpublished, peer, peer.shared(Replicator).kept)
     data = {
         "status": to_json(status),
@@ -38,8 +38,8 @@ async def show_mirror(visit: Visit, error: ApiError | None = None) -> Answer:
 async def show_feed(visit: Visit) -> Answer:
     """Show who holds somebody's feed, and the list that they have published."""
     peer, feed = visit.peer, feed_at(visit)
-    entries = await queries.published_entries(peer, feed, _part(visit))
-    copies, choices = (await queries.copies_of(peer, [feed]))[feed], lists.choices_of(peer)
+    entries = await service.published_entries(peer, feed, _part(visit))
+    copies, choices = (await service.copies_of(peer, [feed]))[feed], lists.choices_of(peer)
     data = {
         "feed": feed,
         "copies": copies,

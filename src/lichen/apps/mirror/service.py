@@ -1,13 +1,16 @@
-"""The ``mirror.*`` methods of the local API. ``api.py`` documents them."""
+"""The ``mirror.*`` methods of the local API, which ``api.py`` documents, and their queries."""
 
-from collections.abc import AsyncIterator
+import asyncio
+import time
+from collections.abc import AsyncIterator, Collection, Iterable
 
 from msgspec.structs import asdict, replace
 
-from lichen.apps.mirror import api, lists, queries
+from lichen.apps.mirror import api, lists
 from lichen.apps.mirror.replicator import Replicator
 from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX, LISTS_MAX
 from lichen.apps.mirror.texts import STATES
+from lichen.apps.mirror.view import ListsView
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, Peer, method_table
@@ -47,16 +50,16 @@ async def remove(peer: Peer, request: api.Remove) -> api.Changed:
 
 async def _list(peer: Peer, request: api.List) -> AsyncIterator[api.Entry]:
     if request.id is None:
-        found = await queries.own_entries(peer, slice(None))
+        found = await own_entries(peer, slice(None))
     else:
-        found = await queries.published_entries(peer, _feed(request.id), slice(None))
+        found = await published_entries(peer, _feed(request.id), slice(None))
     for entry in found:
         yield entry
 
 
-async def _copies(peer: Peer, request: api.GetCopies) -> api.Copies:
+async def _get_copies(peer: Peer, request: api.GetCopies) -> api.Copies:
     feed = _feed(request.id or peer.id)
-    return (await queries.copies_of(peer, [feed]))[feed]
+    return (await copies_of(peer, [feed]))[feed]
 
 
 async def set_quota(peer: Peer, request: api.SetQuota) -> api.Status:
@@ -68,7 +71,7 @@ async def set_quota(peer: Peer, request: api.SetQuota) -> api.Status:
             raise ApiError("usage", text)
     if given:
         lists.choose(peer, quota=replace(lists.choices_of(peer).quota, **given))
-    return await queries.status(peer)
+    return await status(peer)
 
 
 async def publish(peer: Peer, request: api.Publish) -> api.Published:
@@ -100,4 +103,75 @@ def _feeds(peer: Peer, request: api.ChangeRequest) -> list[FeedId]:
     return [_feed(each) for each in request.ids]
 
 
-METHODS = method_table(add, remove, _list, _copies, set_quota, publish)
+async def status(peer: Peer) -> api.Status:
+    """Return the mirror's usage and settings."""
+    replicator = peer.shared(Replicator)
+    await replicator.refresh()
+    chosen = lists.choices_of(peer)
+    used, former = replicator.used_bytes(), replicator.former_bytes()
+    return api.Status(
+        len(replicator.kept), used, former, chosen.quota, chosen.lists, chosen.is_daily
+    )
+
+
+async def own_entries(peer: Peer, part: slice) -> list[api.Entry]:
+    """Return a slice of the feeds on the owner's list and on followed lists."""
+    replicator = peer.shared(Replicator)
+    await replicator.refresh()
+    listed = dict([*replicator.listed.items()][part])
+    copies = await copies_of(peer, listed)
+    return [
+        api.Entry(
+            feed,
+            owner,
+            peer.log.received(feed),
+            copies[feed],
+            _state(peer, feed),
+            replicator.size(feed) if feed in replicator.kept else 0,
+            replicator.usage(feed).count,
+            len(replicator.usage(feed).missing),
+        )
+        for feed, owner in listed.items()
+    ]
+
+
+def _state(peer: Peer, feed: FeedId) -> str:
+    replicator = peer.shared(Replicator)
+    if feed not in replicator.kept:
+        return "blocked" if lists.is_blocked(peer, feed) else "no-place"
+    if replicator.is_full(feed):
+        return "full"
+    return "kept" if peer.log.received(feed) else "waiting"
+
+
+async def published_entries(peer: Peer, owner: FeedId, part: slice) -> list[api.Entry]:
+    """Return a slice of somebody's published list."""
+    await peer.folded(ListsView.name)
+    claims = await asyncio.to_thread(lists.claims_by, peer, owner)
+    held = dict([(claim.feed, claim.held) for claim in claims if claim.is_listed][part])
+    copies = await copies_of(peer, held)
+    return [api.Entry(feed, owner, count, copies[feed]) for feed, count in held.items()]
+
+
+async def copies_of(peer: Peer, feeds: Iterable[FeedId]) -> dict[FeedId, api.Copies]:
+    """Return the known copies of each feed."""
+    await peer.folded(ListsView.name)
+    choices, kept = lists.choices_of(peer), peer.shared(Replicator).kept
+    chosen = {*choices.feeds, *choices.lists}
+    return await asyncio.to_thread(
+        lambda: {feed: _copies(peer, feed, chosen, is_mirrored=feed in kept) for feed in feeds}
+    )
+
+
+def _copies(
+    peer: Peer, feed: FeedId, chosen: Collection[FeedId], *, is_mirrored: bool
+) -> api.Copies:
+    claims, here = lists.claims_on(peer, feed, chosen), peer.log.received(feed)
+    holders = [api.Holder(claim.owner, claim.held, claim.claimed_ms) for claim in claims]
+    if here and feed != peer.id and (is_mirrored or peer.is_kept(feed)):
+        holders.insert(0, api.Holder(peer.id, here, round(time.time() * 1000)))
+    newest = here if feed == peer.id else max([here, *(claim.held for claim in claims)])
+    return api.Copies(len(holders), sum(holder.messages >= newest for holder in holders), holders)
+
+
+METHODS = method_table(add, remove, _list, _get_copies, set_quota, publish)

@@ -12,7 +12,7 @@ from typing import TypeVar
 import click
 
 from lichen.apps.git import api
-from lichen.apps.git.commands import issue, pr
+from lichen.apps.git.commands import issue
 from lichen.apps.git.commands.working_copy import (
     EXITS,
     before_option,
@@ -443,5 +443,5 @@ git_command = command_group(
     *(list_command, forks_command, log_command, who_command),
     *(sync_command, star_command, forget_command, quota_command),
     issue.issue_command,
-    pr.pr_command,
+    issue.pr_command,
 )

@@ -19,7 +19,6 @@ from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.replication import wait_until_indexed
 from lichen.apps.git.repos.view import PrivateIssuesView
 from lichen.apps.git.viewer.objects import checked_path, path_bytes
-from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, LinkedText, Peer, link_text, to_json
 from lichen.sdk.web import segment_of
@@ -30,21 +29,28 @@ _VERDICTS = {"approve": "Approved.", "changes": "Changes requested."}
 """The default text of a review, since other apps show only the text."""
 
 
+async def _open(peer: Peer, request: api.Comment | api.Edit | api.React) -> Issue:
+    issue = await queries.open_issue(peer, request.id)
+    request.check_recps(issue.repo)
+    return issue
+
+
 async def _link(peer: Peer, request: api.TextRequest) -> LinkedText:
     text = (request.text or "").replace("\r\n", "\n").strip("\n").rstrip()
     return await link_text(peer, text, {"people": {**request.people}})
 
 
-async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText) -> MsgId:
+async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText) -> api.Published:
     if linked.mentions:
         members["mentions"] = linked.mentions
     stored = await publish_to(peer, repo, members)
     linked.share(peer)
-    return stored.key
+    return api.Published(stored.key)
 
 
-async def create(peer: Peer, repo: Repo, request: api.Create) -> MsgId:
+async def create(peer: Peer, request: api.Create) -> api.Published:
     """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
+    repo = await open_repo(peer, request.repo)
     request.check_recps(repo)
     linked = await _link(peer, request)
     members: Content = {"type": ISSUE, "project": repo.id}
@@ -77,10 +83,9 @@ async def _pull(peer: Peer, repo: Repo, request: api.Create) -> Content:
     return content.encode_pull(repo.id, base, source.id, head, commit) | {"draft": request.draft}
 
 
-async def comment(peer: Peer, issue: Issue, request: api.Comment) -> MsgId:
+async def comment(peer: Peer, request: api.Comment) -> api.Published:
     """Publish a comment. On a pull request it may refer to a line, or have a verdict."""
-    request.check_recps(issue.repo)
-    linked = await _link(peer, request)
+    issue, linked = await _open(peer, request), await _link(peer, request)
     text = linked.said.text or _VERDICTS.get(request.verdict)
     if not text:
         raise ApiError("usage", N_("A comment needs a text."))
@@ -110,15 +115,14 @@ async def _line(one: pulls.Comparison, request: api.Comment) -> Line:
     return Line(one.commit, path, request.line, request.side)
 
 
-async def edit(peer: Peer, request: api.Edit) -> MsgId | None:
-    """Publish what differs from the current state. Return None if nothing does."""
+async def edit(peer: Peer, request: api.Edit) -> api.Published:
+    """Publish what differs from the current state."""
     linked = await _link(peer, request)
     async with peer.lock("git.issues"):
-        issue = await queries.open_issue(peer, request.id)
-        request.check_recps(issue.repo)
+        issue = await _open(peer, request)
         change = _difference(issue, request, linked.said.text)
         if change == Change():
-            return None
+            return api.Published(already=True)
         if issue.state == "merged" and change.open:
             raise ApiError("refused", N_("A merged pull request cannot be reopened."))
         is_maintainer = peer.id in trust_of(peer, issue.repo).counted
@@ -157,9 +161,9 @@ def _difference(issue: Issue, request: api.Edit, text: str) -> Change:
     )
 
 
-async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
+async def react(peer: Peer, request: api.React) -> api.Published:
     """Set the owner's reaction to an issue or one of its comments. An empty emoji removes it."""
-    request.check_recps(issue.repo)
+    issue = await _open(peer, request)
     start = "%" + request.comment.removeprefix("%").partition("…")[0]
     comments = [each.id for each in issue.events if each.id.startswith(start)]
     keys = comments if request.comment else [issue.id]
@@ -171,10 +175,10 @@ async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
         raise ApiError("usage", N_("A reaction is one emoji."))
     given = await asyncio.to_thread(queries.reactions_on, peer, issue.repo, keys[0])
     if request.emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
-        return None
+        return api.Published(already=True)
     emoji = request.emoji
     vote: Content = {"link": keys[0], "value": int(bool(emoji)), "expression": emoji or "Unlike"}
-    return (await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key
+    return api.Published((await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key)
 
 
 async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:

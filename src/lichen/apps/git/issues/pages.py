@@ -217,7 +217,7 @@ async def new_form(is_pull: bool, visit: Visit) -> FormPage:
         source, _, head = str(fields.get("source", "")).partition(" ")
         more: Fields = {"headRepo": source, "head": head, "draft": bool(fields.get("stage"))}
         request = api.Create.parse([{**fields, **more, "repo": repo.id, "pulls": is_pull}])
-        return issue_path(await actions.create(peer, repo, request))
+        return issue_path(str((await actions.create(peer, request)).id))
 
     return FormPage(
         repo, f"{repo_path(repo)}/{tab}/new", "git/issues/new.html", blank, publish, data
@@ -243,8 +243,7 @@ async def comment_form(visit: Visit) -> FormPage:
 
     async def publish(fields: Fields) -> str:
         request = api.Comment.parse([{**fields, "id": issue.id, "revision": seen}])
-        key = await actions.comment(visit.peer, issue, request)
-        return f"{path}#m-{segment_of(key)}"
+        return f"{path}#m-{segment_of(str((await actions.comment(visit.peer, request)).id))}"
 
     end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
     data = {
@@ -288,8 +287,8 @@ async def line_form(visit: Visit) -> FormPage:
 
     async def publish(fields: Fields) -> str:
         request = api.Comment.parse([{**fields, **line, "id": issue.id}])
-        key = await actions.comment(visit.peer, issue, request)
-        return f"{path}/files?revision={revision.number}#m-{segment_of(key)}"
+        key = (await actions.comment(visit.peer, request)).id
+        return f"{path}/files?revision={revision.number}#m-{segment_of(str(key))}"
 
     here, blank = f"{path}/line/{place}", {"text": ""}
     return FormPage(
@@ -316,11 +315,9 @@ async def change(visit: Visit) -> Answer:
 
 async def react(visit: Visit) -> Answer:
     """Set or remove a reaction."""
-    issue = await issue_at(visit)
-    request = api.React(issue.id, visit.form.get("comment", ""), visit.form.get("emoji", ""))
-    await actions.react(visit.peer, issue, request)
-    target = request.comment if is_msg_id(request.comment) else issue.id
-    return Moved(f"{issue_path(issue.id)}#m-{segment_of(target)}")
+    key, comment = message_at(visit), visit.form.get("comment", "")
+    await actions.react(visit.peer, api.React(key, comment, visit.form.get("emoji", "")))
+    return Moved(f"{issue_path(key)}#m-{segment_of(comment if is_msg_id(comment) else key)}")
 
 
 async def merge(visit: Visit) -> Answer:

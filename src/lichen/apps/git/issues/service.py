@@ -37,25 +37,6 @@ async def _read(peer: Peer, request: api.Read) -> AsyncIterator[api.IssueWithRev
         yield event
 
 
-async def _create(peer: Peer, request: api.Create) -> api.Published:
-    return api.Published(await actions.create(peer, await open_repo(peer, request.repo), request))
-
-
-async def _comment(peer: Peer, request: api.Comment) -> api.Published:
-    issue = await queries.open_issue(peer, request.id)
-    return api.Published(await actions.comment(peer, issue, request))
-
-
-async def _edit(peer: Peer, request: api.Edit) -> api.Published:
-    key = await actions.edit(peer, request)
-    return api.Published(key, already=key is None)
-
-
-async def _react(peer: Peer, request: api.React) -> api.Published:
-    key = await actions.react(peer, await queries.open_issue(peer, request.id), request)
-    return api.Published(key, already=key is None)
-
-
 async def _diff(peer: Peer, request: api.Diff) -> AsyncIterator[api.DiffPiece]:
     issue = await queries.open_issue(peer, request.id)
     pulls.pull_of(issue)
@@ -84,4 +65,7 @@ async def _merge(peer: Peer, request: api.Merge) -> api.Merged:
     return api.Merged(issue.id, state, push.refs, encode_phrases(push.notes))
 
 
-METHODS = method_table(_list, _read, _create, _comment, _edit, _react, _diff, _locate, _merge)
+METHODS = method_table(
+    *(_list, _read, _diff, _locate, _merge),
+    *(actions.create, actions.comment, actions.edit, actions.react),
+)

@@ -21,8 +21,7 @@ from lichen.apps.git.process import find_git, read_git
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.status import warnings_of
 from lichen.apps.git.viewer import objects
-from lichen.apps.git.viewer.markup import highlight, render_markdown
-from lichen.apps.git.viewer.objects import Item, file_text
+from lichen.apps.git.viewer.objects import Item, file_text, highlight, render_markdown
 from lichen.node.attachments.kinds import OTHER, media_type
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Download, Sent, Visit, query_number

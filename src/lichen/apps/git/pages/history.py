@@ -8,14 +8,8 @@ from lichen.apps.git.process import run_git
 from lichen.apps.git.remote.actions import set_default_branch
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import pushes_of
+from lichen.apps.git.viewer import objects
 from lichen.apps.git.viewer.diffs import read_diff
-from lichen.apps.git.viewer.objects import (
-    checked_path,
-    find_commit,
-    is_outside,
-    newest_first,
-    read_commits,
-)
 from lichen.sdk import EVERYTHING
 from lichen.sdk.web import Answer, Moved, Visit, query_number
 
@@ -27,28 +21,30 @@ PAGE_REFS = 200
 
 async def show_commits(visit: Visit, mirror: Mirror) -> Answer:
     """List the commits of a revision, or those that changed ``path``."""
-    at, path = visit.query.get("at", ""), checked_path(visit.query.get("path", ""))
+    at, path = visit.query.get("at", ""), objects.checked_path(visit.query.get("path", ""))
     skip = min(query_number(visit, "skip") or 0, 10**9)  # git reads it as a 32-bit number
     data: dict[str, object] = {"at": at or mirror.head, "path": path, "commits": [], "next": 0}
     if at or mirror.head in mirror.refs:
-        tip = await find_commit(mirror, at)
-        found = await read_commits(mirror.path, tip.sha, file=path, skip=skip, limit=PAGE_ITEMS + 1)
+        tip = await objects.find_commit(mirror, at)
+        found = await objects.read_commits(
+            mirror.path, tip.sha, file=path, skip=skip, limit=PAGE_ITEMS + 1
+        )
         data |= {
             "commits": found[:PAGE_ITEMS],
             "next": skip + PAGE_ITEMS if found[PAGE_ITEMS:] else 0,
-            "is_outside": await is_outside(mirror, at, tip),
+            "is_outside": await objects.is_outside(mirror, at, tip),
         }
     return await show_in_repo(visit, mirror, "git/history/commits.html", data)
 
 
 async def show_commit(visit: Visit, mirror: Mirror) -> Answer:
     """Show a commit with its changes against the first parent."""
-    commit = await find_commit(mirror, visit.path["sha"])
+    commit = await objects.find_commit(mirror, visit.path["sha"])
     base = next(iter(commit.parents), None)
     data = {
         "commit": commit,
         "diff": await read_diff(mirror.path, base, commit.sha, visit.query.get("file", "")),
-        "is_outside": await is_outside(mirror, visit.path["sha"], commit),
+        "is_outside": await objects.is_outside(mirror, visit.path["sha"], commit),
     }
     return await show_in_repo(visit, mirror, "git/history/commit.html", data)
 
@@ -56,16 +52,16 @@ async def show_commit(visit: Visit, mirror: Mirror) -> Answer:
 async def show_comparison(visit: Visit, mirror: Mirror) -> Answer:
     """Show what ``at`` adds to ``base``."""
     names = {each: visit.query.get(each, "").strip() or mirror.head for each in ("base", "at")}
-    base, tip = [await find_commit(mirror, name) for name in names.values()]
+    base, tip = [await objects.find_commit(mirror, name) for name in names.values()]
     shared = (await run_git(mirror.path, "merge-base", base.sha, tip.sha)).output.decode().strip()
-    found = await read_commits(mirror.path, tip.sha, base=base.sha, limit=PAGE_ITEMS + 1)
+    found = await objects.read_commits(mirror.path, tip.sha, base=base.sha, limit=PAGE_ITEMS + 1)
     only = visit.query.get("file", "")
     data = {
         **names,
         "commits": found[:PAGE_ITEMS],
         "has_more": len(found) > PAGE_ITEMS,
         "diff": await read_diff(mirror.path, shared or base.sha, tip.sha, only),
-        "is_outside": await is_outside(mirror, names["at"], tip),
+        "is_outside": await objects.is_outside(mirror, names["at"], tip),
     }
     return await show_in_repo(visit, mirror, "git/history/compare.html", data)
 
@@ -74,7 +70,7 @@ async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
     """List conflicts, branches, proposals and tags, each with who pushed it."""
     resolved, skip = mirror.resolved, query_number(visit, "skip") or 0
     refs = sorted(resolved.chosen.items(), key=lambda each: (each[0] != mirror.head, each[0]))
-    tags = newest_first(ref for ref in resolved.chosen if not ref.startswith(HEADS))
+    tags = objects.newest_first(ref for ref in resolved.chosen if not ref.startswith(HEADS))
     lists = {
         "branches": [each for each in refs if each[0].startswith(HEADS)],
         "tags": [(ref, resolved.chosen[ref]) for ref in tags],

@@ -187,7 +187,8 @@ class MirrorBuilder:
         received = (key for _repo, _trust, keys in inputs.lineage for key in reversed(keys))
         places = {key: place for place, key in enumerate(received)}
         others.sort(key=lambda each: (not each.is_needed, places[each.key]))
-        allowed = rules.within_allowance(others, peer.blobs.size, self.record.refused)
+        refused = self.record.refused
+        allowed = rules.within_allowance(others, peer.blobs.size, refused, BLOB_BYTES_MAX)
         settled = self.record.taken | {each.key for each in allowed}
         fetch.withheld = sorted({each.author for each in others if each.key not in settled})
         return sorted([*chosen, *allowed], key=lambda each: not each.is_needed)

@@ -7,16 +7,21 @@ paths and texts are made visible.
 import codecs
 import os
 import re
-from collections.abc import Iterable
+import sys
+from collections import OrderedDict
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 import msgspec
+from markupsafe import Markup
 
 from lichen.apps.git.content import HEADS, is_sha
 from lichen.apps.git.limits import OBJECT_BYTES_MAX
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.repos.mirror import Mirror
+from lichen.node.processes import run_limited
 from lichen.sdk import ApiError
+from lichen.sdk.web import digest_of
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -43,6 +48,17 @@ _HIDDEN = "\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069"
 _IN_TEXT = re.compile(f"[{_HIDDEN}]")
 _IN_PATH = re.compile(f"[{_HIDDEN}\t\n\\\\\udc80-\udcff]")
 _ESCAPE = re.compile(rb"\\x([0-9a-f]{2})")
+
+
+FORMAT_S_MAX = 2
+"""The CPU time for formatting one file. If that fails, the page shows plain text."""
+TEXT_CHARACTERS_MAX = 250_000
+"""Longer texts would need more time."""
+HTML_BYTES_MAX = 4 << 20
+"""The size of one file's HTML, and of the whole cache."""
+CACHED_MAX = 200
+"""The number of cached results. Failures are cached too, so a slow file is tried only once."""
+_CACHE: OrderedDict[str, bytes] = OrderedDict()
 
 
 class Commit(msgspec.Struct, frozen=True):
@@ -227,3 +243,33 @@ def _item(row: bytes) -> Item:
     mode, _type, sha, size = facts.split()
     kind = _KINDS.get(mode, "file")
     return Item(path_text(name), kind, sha.decode(), int(size) if size.isdigit() else 0)
+
+
+async def highlight(name: str, text: str) -> Sequence[str]:
+    """Return the lines of a file, highlighted if possible."""
+    lines = text.removesuffix("\n").split("\n") if text else []
+    marked = (await _format("highlighter", text, name)).split("\n")[:-1]
+    return marked if len(marked) == len(lines) else lines
+
+
+async def render_markdown(text: str, root: str, revision: str, folder: str) -> Markup:
+    """Return Markdown as safe HTML with links into its repository; empty on failure."""
+    return await _format("readme", text, root, revision, folder)
+
+
+async def _format(program: str, text: str, *arguments: str) -> Markup:
+    """Run a formatter with resource limits: crafted input can keep it busy for hours."""
+    if not 0 < len(text) <= TEXT_CHARACTERS_MAX:
+        return Markup()
+    key = digest_of([program, text, arguments])
+    html = _CACHE.pop(key, None)
+    if html is None:
+        command = [sys.executable, "-P", "-m", f"{__package__}.{program}", *arguments]
+        ended = await run_limited(
+            command, data=text.encode(), cpu_s=FORMAT_S_MAX, output_bytes=HTML_BYTES_MAX
+        )
+        html = ended.output if ended.code == 0 else b""
+    _CACHE[key] = html
+    while len(_CACHE) > CACHED_MAX or sum(map(len, _CACHE.values())) > HTML_BYTES_MAX:
+        _CACHE.popitem(last=False)
+    return Markup(html.decode())  # noqa: S704 (both programs escape or sanitise)

@@ -7,7 +7,7 @@ from functools import partial
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import actions, content, gaps, queries, rules, wording
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.paths import account_path, parse_key
+from lichen.apps.market.app import account_path, parse_key
 from lichen.apps.market.units import is_unit
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId

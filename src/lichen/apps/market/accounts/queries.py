@@ -6,18 +6,9 @@ from decimal import Decimal
 from math import inf
 from typing import Any
 
-from lichen.apps.market.accounts import conflicts
+from lichen.apps.market.accounts import conflicts, rules
 from lichen.apps.market.accounts.conflicts import TWIN_MS_MAX, Signed
-from lichen.apps.market.accounts.rules import (
-    STATES,
-    ZERO,
-    Account,
-    Advice,
-    Entry,
-    Statement,
-    agreed_limit,
-    corrected_amount,
-)
+from lichen.apps.market.accounts.rules import Account, Advice, Entry, Statement
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
 from lichen.feed.message import FeedId, MsgId
@@ -81,12 +72,6 @@ AND NOT EXISTS (SELECT 1 FROM market_limits WHERE book = a.book AND member = ?2)
 async def folded(peer: Peer) -> None:
     """Wait briefly until the views of accounts and groups have caught up with the log."""
     await peer.private.folded(AccountsView.name, "groups")
-
-
-def is_folded_to(peer: Peer, newest: int) -> bool:
-    """Return whether the view covers every message up to a ``received_no``."""
-    parts = peer.private.views.folded(AccountsView.name)
-    return any(first <= 1 and newest <= last for first, last in parts)
 
 
 async def open_account(peer: Peer, key: object) -> Account:
@@ -216,7 +201,7 @@ def advice_for(peer: Peer, entries: Iterable[Entry]) -> dict[MsgId, Advice]:
 def amount_now(peer: Peer, entry: Entry) -> Decimal:
     """Return the amount of an entry's payment after confirmed corrections."""
     first, *later = history_of(peer, entry)
-    return corrected_amount(first, later)
+    return rules.corrected_amount(first, later)
 
 
 def reserved_for(peer: Peer, account: Account, payer: FeedId) -> Decimal:
@@ -281,9 +266,9 @@ def _account(peer: Peer, key: str) -> Account | None:
         for feed, most in stated
     }
     sql = "SELECT member, sum(total) FROM market_totals WHERE book = ? GROUP BY member"
-    balances = dict.fromkeys(people, ZERO)
+    balances = dict.fromkeys(people, rules.ZERO)
     balances |= {feed: _number(total) for feed, total in _read(peer, sql, book)}
-    limit = agreed_limit(limits.values())
+    limit = rules.agreed_limit(limits.values())
     return Account(
         MsgId(key), book, author, name, unit, group, tuple(people), limits, limit, balances, typed
     )
@@ -299,7 +284,7 @@ def _entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
     numbers = [number for (number,) in _read(peer, sql, *bindings)]
     rows = [list(row) for row in _read(peer, _ENTRIES, str(numbers))] if numbers else []
     for row in rows:
-        row[6], row[9] = _number(row[6]), STATES[row[9]]
+        row[6], row[9] = _number(row[6]), rules.STATES[row[9]]
     return [Entry(*row) for row in rows]
 
 

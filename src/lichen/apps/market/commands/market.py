@@ -1,26 +1,459 @@
-"""The ``market`` command, with ``export`` and the subcommands of the other parts."""
+"""The ``lichen market`` commands for offers, deals and exports."""
 
 import os
+import time
+from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Any
 
 import click
+from msgspec.structs import replace
 
-from lichen.apps.market.accounts import commands as accounts
-from lichen.apps.market.deals import commands as deals
+from lichen.apps.market.accounts.rules import Entry
+from lichen.apps.market.accounts.wording import ADVICE
+from lichen.apps.market.amounts import Amount, format_amount
+from lichen.apps.market.commands.account import FINDS, PUBLISHES, account_command
+from lichen.apps.market.deals import api as deals
+from lichen.apps.market.deals import wording
+from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.things import Move
 from lichen.apps.market.export.api import ExportMarket
-from lichen.apps.market.offers import commands as offers
-from lichen.apps.market.offers.commands import FINDS
+from lichen.apps.market.offers import api as offers
+from lichen.apps.market.offers.content import KINDS, WAYS, Offer
+from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.files import atomic_file, refuse_existing
+from lichen.feed.canonical import encode_compact
+from lichen.feed.message import FeedId
 from lichen.sdk.cli import (
+    FEED,
     MESSAGE,
     WORDS,
+    Names,
     Session,
+    Since,
     _,
+    check_files,
     command,
     command_group,
+    dry_run_option,
+    limit_option,
     resolve_id,
+    safe_block,
+    safe_line,
+    short_id,
+    since_option,
+    usage_error,
     warn_if_incomplete,
 )
+
+_KIND = click.option(
+    "--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("The kind of thing.")
+)
+_AREA = click.option("--area", metavar="TEXT", help=_("A district or village, not your address."))
+_DAYS = click.option("--days", metavar="N", help=_("Days until it expires; by default 30."))
+_OPTIONS = (
+    click.argument("line", nargs=-1, required=True),
+    click.option(
+        "--way",
+        type=click.Choice(WAYS, case_sensitive=False),
+        help=_("By default a gift, or a sale if it has a price."),
+    ),
+    click.option("--price", metavar="AMOUNT", help=_("For all of it, such as 20 EUR or 2 h.")),
+    click.option("--quantity", metavar="AMOUNT", help=_("Such as 3 or ½ kg.")),
+    _KIND,
+    _AREA,
+    click.option("--description", "text", metavar="TEXT", help=_("More about it, as plain text.")),
+    click.option(
+        "--picture",
+        "image",
+        metavar="FILE",
+        help=_("It is made small. Location and camera data are removed."),
+    ),
+    click.option("--from", "first_day", metavar="DATE", help=_("The first day; by default today.")),
+    _DAYS,
+    click.option("--replaces", metavar="ID", help=_("Withdraw this one at the same time.")),
+    dry_run_option,
+)
+
+
+_note_option = click.option(
+    "--note", "text", metavar="TEXT", help=_("A note for the other person.")
+)
+
+
+def detail_options(function: Callable[..., object]) -> Callable[..., object]:
+    """Add the arguments and options that ``have`` and ``need`` share."""
+    for option in reversed(_OPTIONS):
+        function = option(function)
+    return function
+
+
+@command(
+    "nearby",
+    examples=(
+        "lichen market nearby",
+        "lichen market nearby ladder --area Harbour",
+        "lichen market nearby --list own --json",
+    ),
+    exits=FINDS,
+)
+@click.argument("words", nargs=-1)
+@click.option(
+    "--list",
+    type=click.Choice(["all", "have", "need", "own"], case_sensitive=False),
+    help=_("Only offers, only needs, or all of your own, also past ones."),
+)
+@_KIND
+@_AREA
+@click.option("--after", metavar="ID", help=_("Continue the list after this one."))
+@limit_option(50)
+@since_option
+async def nearby_command(
+    session: Session, since: Since, words: Sequence[str], after: str | None, **options: Any
+) -> None:
+    """List what people in your circles have and need, the newest first."""
+    out = session.out
+    async with session.client() as client:
+        key = "" if after is None else await resolve_id(client, after, MESSAGE)
+        request = offers.ListOffers(words=" ".join(words), after=key, **_given(options))
+        found, names = await since.page(client, request, field="createdMs"), Names(client)
+        due = [each async for each in offers.ListExpiring().stream(client)]
+        await names.learn([each.author for each in found])
+        await warn_if_incomplete(out, client)
+    for each in found:
+        out.value(each, _summary(each, names))
+    if not found:
+        empty = _('Nothing in this list. Add something: lichen market have "A ladder"')
+        out.info(since.if_empty(empty))
+    elif len(found) == request.limit:
+        out.info(_("There may be more. Add: --after {id}").format(id=found[-1].id))
+    for offer in due:
+        reminder = _("“{title}” has the end date {day}. Keep it listed: lichen market renew {id}")
+        out.info(reminder.format(title=offer.title, day=_describe(offer)["end"], id=offer.id))
+
+
+@command("offer", examples=("lichen market offer %Kwa6Ey",), exits=FINDS)
+@click.argument("key", metavar="ID")
+async def offer_command(session: Session, key: str) -> None:
+    """Show an offer or need, and what matches it."""
+    async with session.client() as client:
+        offer = await offers.GetOffer(await resolve_id(client, key, MESSAGE)).call(client)
+        matches, names = offer.matches, Names(client)
+        await names.learn([each.author for each in (offer, *matches)])
+        await warn_if_incomplete(session.out, client)
+    texts = _describe(offer)
+    facts = {
+        _("Category"): texts["kind"],
+        _("First day"): texts["start"],
+        _("Picture"): offer.image,
+    }
+    lines = [_summary(offer, names), offer.id]
+    lines += [f"{label}: {fact}" for label, fact in facts.items() if fact]
+    if len(offer.promises) > 1:
+        lines.append(_("This is promised more than once."))
+    if offer.text:
+        lines += ["", safe_block(offer.text)]
+    if matches:
+        lines += ["", _("These may fit"), *(_summary(each, names) for each in matches)]
+    session.out.value(offer, "\n".join(lines))
+
+
+@command(
+    "have",
+    examples=(
+        'lichen market have "A long ladder" --way lend',
+        'lichen market have "Blue bicycle" --price "80 EUR" --area Harbour --picture bicycle.jpg',
+    ),
+    exits=PUBLISHES,
+)
+@detail_options
+async def have_command(session: Session, line: Sequence[str], **options: Any) -> None:
+    """Offer something publicly, and print the id of the offer."""
+    await _add(session, "have", line, **options)
+
+
+@command(
+    "need",
+    examples=(
+        'lichen market need "A drill" --way lend --days 7',
+        'lichen market need "Help with moving" --way help --price "3 h"',
+    ),
+    exits=PUBLISHES,
+)
+@detail_options
+async def need_command(session: Session, line: Sequence[str], **options: Any) -> None:
+    """Ask for something publicly, and print the id of the need."""
+    await _add(session, "need", line, **options)
+
+
+@command("renew", examples=("lichen market renew %Kwa6Ey --days 14",), exits=PUBLISHES)
+@click.argument("key", metavar="ID")
+@_DAYS
+@dry_run_option
+async def renew_command(session: Session, key: str, days: str | None, is_dry_run: bool) -> None:
+    """List your offer or need for longer, or again."""
+    await _publish(session, offers.RenewOffer(key, days or "", is_dry_run))
+
+
+@command("withdraw", examples=("lichen market withdraw %Kwa6Ey",), exits=PUBLISHES)
+@click.argument("key", metavar="ID")
+@dry_run_option
+async def withdraw_command(session: Session, key: str, is_dry_run: bool) -> None:
+    """Take your offer or need off the lists. What you promised still stands."""
+    await _publish(session, offers.WithdrawOffer(key, is_dry_run))
+
+
+async def _add(
+    session: Session, side: str, line: Sequence[str], is_dry_run: bool, **options: Any
+) -> None:
+    request = offers.AddOffer(
+        side, " ".join(line), language=WORDS.language, dry_run=is_dry_run, **_given(options)
+    )
+    if request.image:
+        check_files([Path(request.image)], ())
+    async with session.client() as client:
+        if options["replaces"] is not None:
+            request.replaces = await resolve_id(client, request.replaces, MESSAGE)
+        if request.image:
+            path = str(Path.cwd() / request.image)
+            attached: Any = await client.call("blobs.attach", {"path": path})
+            request.image = attached["link"]
+        _report(session, await request.call(client), is_dry_run)
+
+
+async def _publish(session: Session, request: offers.RenewOffer | offers.WithdrawOffer) -> None:
+    async with session.client() as client:
+        request.id = await resolve_id(client, request.id, MESSAGE)
+        _report(session, await request.call(client), request.dry_run)
+
+
+def _given(options: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if value is not None}
+
+
+def _report(session: Session, change: offers.OfferChange, is_dry_run: bool) -> None:
+    out, contents = session.out, [encode_compact(each) for each in change.contents]
+    if not contents:
+        out.value(change, _("Nothing to change; nothing was published."))
+    elif is_dry_run:
+        out.value(change, "\n".join(contents))
+        words = _("{count} bytes of content, readable by everybody. Nothing was published.")
+        out.info(words.format(count=WORDS.number(len("".join(contents).encode()))))
+    else:
+        out.value(change, str(change.id))
+        out.info(_("Published. Show it: lichen market offer {id}").format(id=change.id))
+
+
+def _describe(offer: Offer) -> dict[str, str]:
+    return describe_offer(offer, WORDS, time.time() * 1000)
+
+
+def _summary(offer: Offer, names: Names) -> str:
+    texts = _describe(offer)
+    end = texts["status"] or _("until {day}").format(day=texts["end"])
+    author = names.name(offer.author)
+    facts = (texts["way"], texts["quantity"], texts["price"], offer.area, author, end)
+    head = f"{short_id(offer.id)}  {texts['side']}: {offer.title}"
+    return f"{head}\n    {' · '.join(filter(None, facts))}"
+
+
+@command(
+    "accept",
+    examples=(
+        "lichen market accept %Kwa6Ey",
+        'lichen market accept %Kwa6Ey --quantity "2 kg" --price "3 EUR" --due 2031-05-17',
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("offer", metavar="ID")
+@click.option("--quantity", metavar="AMOUNT", help=_("How much, if not all of it."))
+@click.option("--price", metavar="AMOUNT", help=_("Price for this quantity"))
+@click.option("--due", metavar="DATE", help=_("The day of the handover, or of a loan's return."))
+@click.option(
+    "--witness",
+    "witnesses",
+    metavar="WHO",
+    multiple=True,
+    help=_("Witnesses can read the deal and confirm the handover. Nobody waits for them."),
+)
+@click.option("--public", is_flag=True, help=_("Everybody can read this deal."))
+@_note_option
+async def accept_command(
+    session: Session, offer: str, witnesses: tuple[str, ...], **options: Any
+) -> None:
+    """Answer an offer or need, and print the id of the deal.
+
+    The deal is private. It binds you both when the other person agrees.
+    """
+    async with session.client() as client:
+        key = await resolve_id(client, offer, MESSAGE)
+        feeds = [FeedId(await resolve_id(client, each, FEED)) for each in witnesses]
+        given = _given(options)
+        deal = await deals.AcceptOffer(key, witnesses=feeds, language=WORDS.language, **given).call(
+            client
+        )
+    session.out.value(deal, deal.id)
+    session.out.info(_("Show the deal: lichen market deal {id}").format(id=deal.id))
+
+
+@command(
+    "deal",
+    examples=(
+        "lichen market deal %p3Rt0c",
+        'lichen market deal %p3Rt0c agree --note "Saturday at ten"',
+        "lichen market deal %p3Rt0c extend --due 2031-05-31",
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("deal", metavar="ID")
+@click.argument(
+    "act",
+    metavar="[STEP]",
+    type=click.Choice(
+        [act for act in wording.STEP_LABELS if act != "accept"], case_sensitive=False
+    ),
+    required=False,
+)
+@click.option("--due", metavar="DATE", help=_("With extend: the new day of the return."))
+@_note_option
+async def deal_command(
+    session: Session, deal: str, act: str | None, due: str | None, text: str | None
+) -> None:
+    """Show a deal and your possible steps, or take a step.
+
+    The steps are agree, handover, receipt, thanks and cancel; extend, return and returned for a
+    loan; seen for a witness; release to remove the mark of a cancelled promise; restock to show
+    how much is left.
+    """
+    if text and not act:
+        raise usage_error(_("A note needs a step."))
+    if due and not act:
+        raise usage_error(_("Only the extension of a loan takes a day."))
+    async with session.client() as client:
+        key, names = await resolve_id(client, deal, MESSAGE), Names(client)
+        if act and (await deals.TakeStep(key, act, text or "", due or "").call(client)).already:
+            session.out.info(_("Nothing to change; nothing was published."))
+        case = await deals.GetDeal(key).call(client)
+        await names.learn(case.deal.terms.people)
+    session.out.value(case, "\n".join(_deal_lines(case, names)))
+    for each in case.acts:
+        label = WORDS.translate(wording.STEP_LABELS[each])
+        more = " --due DATE" if each == "extend" else ""
+        session.out.info(f"lichen market deal {key[:12]} {each + more:8}  # {label}")
+
+
+@command("pay", examples=("lichen market pay %p3Rt0c",), exits=PUBLISHES)
+@click.argument("deal", metavar="ID")
+@click.option("--account", metavar="ID", help=_("Which account, if you share several."))
+@click.option(
+    "--round", "may_round", is_flag=True, help=_("Round a price that the account cannot hold.")
+)
+async def pay_command(session: Session, deal: str, account: str | None, may_round: bool) -> None:
+    """Enter the price of a deal in an account, or confirm that entry."""
+    async with session.client() as client:
+        key = await resolve_id(client, deal, MESSAGE)
+        account = await resolve_id(client, account, MESSAGE) if account else None
+        entry = await deals.PayForDeal(key, account, may_round).call(client)
+    session.out.value(entry, _entry(entry))
+
+
+@command("mine", examples=("lichen market mine", "lichen market mine --all --json"))
+@click.option("--all", "has_past", is_flag=True, help=_("Also list earlier deals."))
+@since_option
+async def mine_command(session: Session, since: Since, has_past: bool) -> None:
+    """List your requests, promises and loans."""
+    async with session.client() as client:
+        names = Names(client)
+        cases = [each async for each in deals.ListDeals(has_past).stream(client)]
+        cases = [each for each in cases if any(since.includes(s.at_ms) for s in each.deal.steps)]
+        await names.learn(feed for case in cases for feed in case.deal.terms.people)
+    for case in cases:
+        deal, section = case.deal, WORDS.translate(wording.SECTIONS[case.section])
+        facts = (section, _between(deal.terms, names), str(deal.due or ""), _status(case))
+        head = f"{short_id(deal.id)}  {safe_line(deal.terms.title)}"
+        session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
+    if not cases:
+        session.out.info(_("No deals here"))
+
+
+@command("history", examples=("lichen market history %Kwa6Ey",), exits=FINDS)
+@click.argument("offer", metavar="ID")
+@since_option
+async def history_command(session: Session, since: Since, offer: str) -> None:
+    """Show the history of an offered thing, and who has it."""
+    async with session.client() as client:
+        thing = await deals.GetThing(await resolve_id(client, offer, MESSAGE)).call(client)
+        moves, names = [each for each in thing.moves if since.includes(each.at_ms)], Names(client)
+        await names.learn(feed for move in moves for feed in (move.giver, move.taker))
+    lines = []
+    for move in moves:
+        when, what = WORDS.moment(move.at_ms / 1000), WORDS.translate(wording.MOVES[move.what])
+        lines.append(f"{when}  {what}: {_between(move, names)}  {_amount(move.quantity)}")
+    for each in thing.holdings:
+        holder = names.name(each.holder)
+        lines.append(f"{_('Who has it')}: {holder}  {_amount(each.quantity)}")
+    if thing.is_overdrawn:
+        lines.append(WORDS.translate(wording.WARNINGS["twice"]))
+    session.out.value(replace(thing, moves=moves), "\n".join(lines) or _("No deals here"))
+
+
+def _deal_lines(case: deals.CaseWithPayments, names: Names) -> list[str]:
+    deal, terms = case.deal, case.deal.terms
+    asked, offered = (
+        [each.title, _amount(each.quantity), _amount(each.price)] if each else []
+        for each in (terms, case.offer)
+    )
+    facts = {
+        _("Quantity"): _amount(terms.quantity),
+        _("Price"): _amount(terms.price),
+        _("Originally"): "" if asked == offered else " · ".join(filter(None, offered)),
+        _("Due back") if terms.mode == "lend" else _("Due"): deal.due,
+        _("Witnesses"): ", ".join(map(names.name, terms.witnesses)),
+    }
+    lines = [terms.title, _between(terms, names), _status(case)]
+    lines += [f"{label}: {fact}" for label, fact in facts.items() if fact]
+    lines += map(_payment, case.payments)
+    if deal.is_public:
+        lines.append(_("Everybody can read this deal."))
+    for step in deal.steps:
+        when, who = WORDS.moment(step.at_ms / 1000), names.name(step.author)
+        label = wording.describe_step(step.act, step.due, step.author == terms.giver, WORDS)
+        lines.append(f"{when}  {who}: {label}. {step.text}".rstrip())
+    return lines
+
+
+def _between(value: Terms | Move, names: Names) -> str:
+    return " → ".join(map(names.name, dict.fromkeys((value.giver, value.taker))))
+
+
+def _status(case: deals.Case) -> str:
+    parts = (
+        wording.STATES[case.deal.state],
+        _("Your turn") if case.is_turn else "",
+        wording.URGENCIES.get(case.urgency),
+        wording.WARNINGS.get(case.warning),
+    )
+    return " · ".join(WORDS.translate(part) for part in parts if part)
+
+
+def _entry(entry: Entry) -> str:
+    state = wording.PAYMENTS.get(entry.state, wording.STATES["cancelled"])
+    return f"{WORDS.translate(state)}: {_amount(Amount(entry.amount, entry.unit))}"
+
+
+def _payment(payment: deals.Payment) -> str:
+    parts = [_entry(payment)]
+    if payment.corrected != payment.amount:
+        corrected = _amount(Amount(payment.corrected, payment.unit))
+        parts.append(_("With confirmed corrections: %(amount)s") % {"amount": corrected})
+    if payment.advice:
+        advice = WORDS.translate(ADVICE[payment.advice.kind])
+        parts.append(f"{advice} (lichen market account show {payment.account[:12]})")
+    return " · ".join(parts)
+
+
+def _amount(amount: Amount | None) -> str:
+    return format_amount(amount, WORDS) if amount else ""
 
 
 @command(
@@ -67,10 +500,7 @@ async def export_command(
 market_command = command_group(
     "market",
     _("Market: offers, needs, deals and accounts."),
-    *(offers.nearby_command, offers.offer_command, offers.have_command, offers.need_command),
-    *(offers.renew_command, offers.withdraw_command),
-    *(deals.accept_command, deals.deal_command, deals.pay_command),
-    *(deals.mine_command, deals.history_command),
-    accounts.account_command,
-    export_command,
+    *(nearby_command, offer_command, have_command, need_command, renew_command, withdraw_command),
+    *(accept_command, deal_command, pay_command, mine_command, history_command),
+    *(account_command, export_command),
 )

@@ -7,19 +7,13 @@ from datetime import date
 
 from msgspec.structs import asdict
 
+from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.actions import answer, record
 from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
 from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.accounts.wording import PAID
-from lichen.apps.market.amounts import (
-    Amount,
-    convert,
-    parse_amount,
-    parse_price,
-    phrase_of,
-    rounded,
-)
+from lichen.apps.market.amounts import Amount
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.apps.market.deals import content, queries, things
 from lichen.apps.market.deals.api import AcceptOffer, Payment
@@ -28,6 +22,7 @@ from lichen.apps.market.deals.rules import Deal, Step, settle
 from lichen.apps.market.deals.wording import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
 from lichen.apps.market.offers.queries import open_offer
+from lichen.apps.market.offers.view import OffersView
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Peer, parse_day
@@ -119,12 +114,12 @@ def accounts_for(peer: Peer, deal: Deal) -> list[tuple[Account, Amount]]:
     if price is None or not deal.is_party(peer.id) or deal.state in {"asked", "cancelled"}:
         return []
     shared = accounts.accounts_with(peer, deal.other(peer.id))
-    return [(each, amount) for each in shared if (amount := rounded(price, each.unit))]
+    return [(each, amount) for each in shared if (amount := amounts.rounded(price, each.unit))]
 
 
 def is_exact(deal: Deal, paid: Amount) -> bool:
     """Return whether an amount is exactly the price of a deal."""
-    return deal.terms.price is not None and convert(deal.terms.price, paid.unit) == paid
+    return deal.terms.price is not None and amounts.convert(deal.terms.price, paid.unit) == paid
 
 
 def viable_payments(payments: list[Payment]) -> list[Payment]:
@@ -139,7 +134,7 @@ def claim_of(deal: Deal, payments: list[Payment], own: FeedId) -> Entry | None:
         return None
     (entry,) = viable
     is_asked = entry.state == "claimed" and deal.is_party(own) and entry.author != own
-    is_price = rounded(price, entry.unit) == Amount(entry.amount, entry.unit)
+    is_price = amounts.rounded(price, entry.unit) == Amount(entry.amount, entry.unit)
     return entry if is_asked and is_price else None
 
 
@@ -159,7 +154,7 @@ async def pay(peer: Peer, key: object, account: object = None, *, may_round: boo
         if not (may_round or is_exact(deal, price)):
             question = N_(
                 "This account cannot hold the price exactly. Round it to {near}?",
-                near=phrase_of(price),
+                near=amounts.phrase_of(price),
             )
             raise ApiError("usage", question, N_("If so, add: --round"))
         terms = deal.terms
@@ -184,7 +179,8 @@ def _choose(deal: Deal, possible: list[tuple[Account, Amount]]) -> tuple[Account
 def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
     """Hold the lock of offers, and refuse while an earlier promise could be overlooked."""
     refusal = N_("Deals are still being indexed.")
-    return lock_when_folded(peer, "market.write", queries.folded, queries.is_folded_to, refusal)
+    public = (queries.PUBLIC, OffersView.name)
+    return lock_when_folded(peer, "market.write", queries.PRIVATE, queries.folded, refusal, public)
 
 
 def _day(text: str, now: float) -> date | None:
@@ -212,15 +208,15 @@ def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) ->
     left, price, language = offer.left or offer.quantity, offer.price, request.language
     quantity = left
     if str(request.quantity).strip():
-        found = parse_amount(str(request.quantity), language, left.unit if left else None)
+        found = amounts.parse_amount(str(request.quantity), language, left.unit if left else None)
         quantity = require_amount(found, language)
     if left and quantity and not 0 < quantity.value <= left.value:
         reason = N_("This is more than the offer or need has left.")
-        raise ApiError("usage", reason, N_("Left: {left}", left=phrase_of(left)))
+        raise ApiError("usage", reason, N_("Left: {left}", left=amounts.phrase_of(left)))
     if request.price is not None:
         price = _price(str(request.price), language, offer.price, quantity)
     elif price and offer.quantity and quantity and quantity != offer.quantity:
-        hint = N_("Left: {left}", left=phrase_of(offer.left)) if offer.left else ""
+        hint = N_("Left: {left}", left=amounts.phrase_of(offer.left)) if offer.left else ""
         raise ApiError("usage", N_("Name the price for this quantity."), hint)
     giver, taker = (offer.author, own) if offer.side == "have" else (own, offer.author)
     mode, salt = things.mode_of(offer), secrets.token_hex(16)
@@ -231,7 +227,7 @@ def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) ->
 def _price(
     text: str, language: str, offered: Amount | None, quantity: Amount | None
 ) -> Amount | None:
-    found = parse_price(text.strip() or "0", language, quantity, may_be_zero=True)
+    found = amounts.parse_price(text.strip() or "0", language, quantity, may_be_zero=True)
     price = require_amount(found, language)
     if not price.value:
         return None

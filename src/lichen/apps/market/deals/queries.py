@@ -54,12 +54,6 @@ async def folded(peer: Peer) -> None:
     await peer.private.folded(PRIVATE, PUBLIC, OffersView.name)
 
 
-def is_folded_to(peer: Peer, newest: int) -> bool:
-    """Return whether the views cover every message up to a ``received_no``."""
-    views = (peer.private.views.folded(PRIVATE), *map(peer.views.folded, (PUBLIC, OffersView.name)))
-    return all(any(a <= 1 and newest <= b for a, b in parts) for parts in views)
-
-
 async def open_deal(peer: Peer, key: object) -> Deal:
     """Return the deal with an id. Raises ApiError."""
     await folded(peer)

@@ -6,14 +6,9 @@ from itertools import islice
 
 from msgspec import Struct
 
+from lichen.apps.market.export import formats
 from lichen.apps.market.export.api import ExportMarket
-from lichen.apps.market.export.formats import (
-    Records,
-    encode_deals,
-    encode_due_dates,
-    encode_entries,
-    read_records,
-)
+from lichen.apps.market.export.formats import Records
 from lichen.apps.market.export.jsonld import encode_graph
 from lichen.sdk import ApiError, Peer, method_table
 from lichen.words import N_, choose_language, words_for
@@ -37,9 +32,9 @@ class Format(Struct, frozen=True):
 
 
 FORMATS = {
-    "entries": Format("entries.csv", "text/csv; charset=utf-8", encode_entries),
-    "deals": Format("deals.csv", "text/csv; charset=utf-8", encode_deals),
-    "due": Format("due.ics", "text/calendar; charset=utf-8", encode_due_dates),
+    "entries": Format("entries.csv", "text/csv; charset=utf-8", formats.encode_entries),
+    "deals": Format("deals.csv", "text/csv; charset=utf-8", formats.encode_deals),
+    "due": Format("due.ics", "text/calendar; charset=utf-8", formats.encode_due_dates),
     "all": Format("market.jsonld", "application/ld+json", encode_graph),
 }
 
@@ -51,7 +46,7 @@ async def _export(peer: Peer, request: ExportMarket) -> AsyncIterator[str]:
     if account and what != "entries":
         raise ApiError("usage", N_("Only entries can be exported for one account."))
     words = words_for(choose_language(request.language))
-    pieces = FORMATS[what].pieces(await read_records(peer, words, account))
+    pieces = FORMATS[what].pieces(await formats.read_records(peer, words, account))
     while piece := await asyncio.to_thread(next, pieces, ""):
         yield piece
 

@@ -8,20 +8,9 @@ from functools import partial
 
 from lichen.apps.market import amounts
 from lichen.apps.market.amounts import Unreadable
+from lichen.apps.market.offers import content
 from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
-from lichen.apps.market.offers.content import (
-    DAY_MS,
-    KINDS,
-    LINE_CHARACTERS_MAX,
-    SIDES,
-    TEXT_CHARACTERS_MAX,
-    WAYS,
-    Content,
-    Offer,
-    Terms,
-    encode_offer,
-    encode_state,
-)
+from lichen.apps.market.offers.content import Content, Offer, Terms
 from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import BlobId
@@ -41,7 +30,7 @@ LOCK = "market.write"
 async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
     """Publish an offer or need, and close the one that it replaces. Raises ApiError."""
     terms = _terms(peer, request, now_ms)
-    contents = [encode_offer(terms, _expiry(terms, request.days.strip(), now_ms))]
+    contents = [content.encode_offer(terms, _expiry(terms, request.days.strip(), now_ms))]
     async with peer.lock(LOCK):
         if replaces := request.replaces.strip():
             old = await open_own(peer, replaces)
@@ -61,7 +50,7 @@ async def renew(peer: Peer, request: RenewOffer) -> OfferChange:
     async with peer.lock(LOCK):
         old, days = await open_own(peer, request.id), request.days
         expires_ms = max(_expiry(old, days, time.time() * 1000), 0 if days else old.expires_ms)
-        contents = [encode_state(old.id, "open", expires_ms, old.left)]
+        contents = [content.encode_state(old.id, "open", expires_ms, old.left)]
         if not request.dry_run:
             await peer.publish(contents)
     return OfferChange(old.id, contents)
@@ -86,7 +75,7 @@ async def open_own(peer: Peer, key: object) -> Offer:
 
 
 def _encode_closed(offer: Offer) -> Content:
-    return encode_state(offer.id, "closed", offer.expires_ms, offer.left)
+    return content.encode_state(offer.id, "closed", offer.expires_ms, offer.left)
 
 
 def one_of(text: str, choices: Sequence[str], default: str) -> str:
@@ -98,12 +87,14 @@ def one_of(text: str, choices: Sequence[str], default: str) -> str:
 
 def _terms(peer: Peer, request: AddOffer, now_ms: float) -> Terms:
     title, area = (
-        _within(clean_line(text.strip(), LINE_CHARACTERS_MAX + 1), LINE_CHARACTERS_MAX)
+        _within(
+            clean_line(text.strip(), content.LINE_CHARACTERS_MAX + 1), content.LINE_CHARACTERS_MAX
+        )
         for text in (request.title, request.area)
     )
     if not title:
         raise ApiError("usage", N_("Say in one line what you have or need."))
-    way, language = one_of(request.way.strip(), WAYS, "give"), request.language
+    way, language = one_of(request.way.strip(), content.WAYS, "give"), request.language
     quantity_text, price_text = str(request.quantity).strip(), str(request.price).strip()
     quantity = _amount(quantity_text, language, amounts.parse_amount)
     price = _amount(price_text, language, partial(amounts.parse_price, quantity=quantity))
@@ -111,17 +102,17 @@ def _terms(peer: Peer, request: AddOffer, now_ms: float) -> Terms:
         raise ApiError("usage", N_("A price needs a unit, such as 20 EUR or 2 h."))
     image, first_day = request.image.strip(), request.first_day.strip()
     return Terms(
-        side=one_of(request.side.strip(), SIDES, "have"),
+        side=one_of(request.side.strip(), content.SIDES, "have"),
         title=title,
         way="sell" if price and way == "give" else way,
-        kind=one_of(request.kind.strip(), KINDS, ""),
-        text=_within(request.text.strip().replace("\r\n", "\n"), TEXT_CHARACTERS_MAX),
+        kind=one_of(request.kind.strip(), content.KINDS, ""),
+        text=_within(request.text.strip().replace("\r\n", "\n"), content.TEXT_CHARACTERS_MAX),
         area=area,
         image=_picture(peer, image) if image else None,
         quantity=quantity,
         price=price,
         from_ms=_start(first_day, now_ms) if first_day else None,
-        counted=clean_line(amounts.thing_in(quantity_text, language), LINE_CHARACTERS_MAX),
+        counted=clean_line(amounts.thing_in(quantity_text, language), content.LINE_CHARACTERS_MAX),
     )
 
 
@@ -170,4 +161,4 @@ def _start(text: str, now_ms: float) -> int:
 def _expiry(terms: Terms, days: str, now_ms: float) -> int:
     if days and not (re.fullmatch(r"\d{1,3}", days) and 1 <= int(days) <= DAYS_MAX):
         raise ApiError("usage", N_("Give a number of days from 1 to {most}.", most=DAYS_MAX))
-    return max(int(now_ms), terms.from_ms or 0) + int(days or DAYS) * DAY_MS
+    return max(int(now_ms), terms.from_ms or 0) + int(days or DAYS) * content.DAY_MS

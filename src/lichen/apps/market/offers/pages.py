@@ -8,13 +8,13 @@ from urllib.parse import urlencode
 import msgspec
 
 from lichen.apps.market import amounts
+from lichen.apps.market.app import offer_path, parse_key
 from lichen.apps.market.offers import actions
 from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
 from lichen.apps.market.offers.queries import cause_of, due_offers, folded, open_offer, read_offers
 from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
 from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
-from lichen.apps.market.paths import offer_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
@@ -43,23 +43,21 @@ async def show_nearby(visit: Visit) -> Answer:
     matches = await asyncio.to_thread(find_matches, peer, now_ms) if is_front else []
     shown = [*found, *due, *(each.found for each in matches)]
     narrowed = {name: text for name in ("words", "area", "kind") if (text := getattr(wanted, name))}
-    return Shown(
-        "market/offers/nearby.html",
-        {
-            "wanted": wanted,
-            "narrowed": urlencode(narrowed),
-            "query": urlencode({"list": wanted.list, **narrowed}),
-            "after": after,
-            "offers": found[:PAGE_ROWS],
-            "has_more": len(found) > PAGE_ROWS,
-            "due": due,
-            "matches": matches,
-            "kind_labels": KIND_LABELS,
-            "told": await asyncio.to_thread(_describe, visit, shown),
-            "version": _version(visit, found),
-            "faces": await peer.faces(each.author for each in shown),
-        },
-    )
+    data = {
+        "wanted": wanted,
+        "narrowed": urlencode(narrowed),
+        "query": urlencode({"list": wanted.list, **narrowed}),
+        "after": after,
+        "offers": found[:PAGE_ROWS],
+        "has_more": len(found) > PAGE_ROWS,
+        "due": due,
+        "matches": matches,
+        "kind_labels": KIND_LABELS,
+        "told": await asyncio.to_thread(_describe, visit, shown),
+        "version": _version(visit, found),
+        "faces": await peer.faces(each.author for each in shown),
+    }
+    return Shown("market/offers/nearby.html", data)
 
 
 async def show_one(visit: Visit) -> Answer:
@@ -69,20 +67,18 @@ async def show_one(visit: Visit) -> Answer:
     matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
     cause, shown = cause_of(network_of(peer, peer.id), offer), [offer, *matches]
     named = cause.named if cause else ()
-    return Shown(
-        "market/offers/one.html",
-        {
-            "offer": offer,
-            "status": offer.status(now_ms),
-            "is_own": offer.author == peer.id,
-            "is_blocked": peer.relation(offer.author) == BLOCKS,
-            "cause": cause,
-            "matches": matches,
-            "told": await asyncio.to_thread(_describe, visit, shown),
-            "version": _version(visit, [offer]),
-            "faces": await peer.faces([*(each.author for each in shown), *named]),
-        },
-    )
+    data = {
+        "offer": offer,
+        "status": offer.status(now_ms),
+        "is_own": offer.author == peer.id,
+        "is_blocked": peer.relation(offer.author) == BLOCKS,
+        "cause": cause,
+        "matches": matches,
+        "told": await asyncio.to_thread(_describe, visit, shown),
+        "version": _version(visit, [offer]),
+        "faces": await peer.faces([*(each.author for each in shown), *named]),
+    }
+    return Shown("market/offers/one.html", data)
 
 
 async def show_form(visit: Visit) -> Answer:

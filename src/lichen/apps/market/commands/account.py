@@ -11,13 +11,14 @@ from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
-from lichen.apps.market.offers.commands import FINDS, PUBLISHES
 from lichen.cli.private_groups import find_group
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
+    DATA_EXITS,
     FEED,
     MESSAGE,
     WORDS,
+    Exit,
     Names,
     Session,
     Since,
@@ -31,6 +32,8 @@ from lichen.sdk.cli import (
     warn_if_incomplete,
 )
 
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
+PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _STATES = {
     "claimed": _("claimed"),
     "confirmed": _("confirmed"),
