@@ -44,11 +44,9 @@ def test_a_wrong_type_names_the_member_and_quotes_nothing(
     assert SECRET not in f"{raised.value!r} {raised.value.__cause__!r}"
 
 
-@pytest.mark.parametrize(
-    "request_type", [offers.RenewOffer, offers.WithdrawOffer, deals.AcceptOffer, deals.TakeStep]
-)
+@pytest.mark.parametrize("request_type", [offers.RenewOffer, offers.WithdrawOffer])
 def test_a_method_that_can_publish_in_public_refuses_recps(request_type: Any, writer: Any) -> None:
-    members = {"id": "%", "offer": "%", "act": "agree", "recps": [writer(1).id]}
+    members = {"id": "%", "recps": [writer(1).id]}
     with pytest.raises(ApiError, match="recps"):
         request_type.parse([members])
 

@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path
+from typing import Protocol
 
 from msgspec.structs import asdict
 
@@ -30,9 +31,13 @@ PROPOSALS_LISTED_MAX = 500
 """The number of proposals in one answer, which must fit into a packet of the local socket."""
 
 
-async def _open_indexed(peer: Peer, text: str, request: object) -> Repo:
-    """Find a repository, and wait until the view has all of its stored messages."""
-    repo = await open_repo(peer, text)
+class _InRepo(Protocol):
+    repo: str
+
+
+async def _open_indexed(peer: Peer, request: _InRepo) -> Repo:
+    """Find a request's repository, and wait until the view has all of its stored messages."""
+    repo = await open_repo(peer, request.repo)
     if isinstance(request, api.RepoChange):
         request.check_recps(repo)
     await replication.wait_until_indexed(peer, repo)
@@ -51,9 +56,7 @@ async def _create(peer: Peer, request: api.Create) -> Repo:
 
 
 async def _fork(peer: Peer, request: api.Fork) -> Repo:
-    return await actions.fork_repo(
-        peer, await _open_indexed(peer, request.repo, request), request.name
-    )
+    return await actions.fork_repo(peer, await _open_indexed(peer, request), request.name)
 
 
 async def _get(peer: Peer, request: api.Get) -> Repo:
@@ -75,7 +78,7 @@ async def _list(peer: Peer, request: api.List) -> AsyncIterator[api.ListedRepo]:
 
 
 async def _forks(peer: Peer, request: api.Forks) -> AsyncIterator[api.ForkedRepo]:
-    stack = [(await _open_indexed(peer, request.repo, request), 0)]
+    stack = [(await _open_indexed(peer, request), 0)]
     while stack:
         repo, depth = stack.pop()
         yield api.ForkedRepo(**asdict(repo), depth=depth)
@@ -107,13 +110,13 @@ async def _log(peer: Peer, request: api.Log) -> AsyncIterator[api.LoggedPush]:
 
 
 async def _name(peer: Peer, request: api.Name) -> Repo:
-    repo = await _open_indexed(peer, request.repo, request)
+    repo = await _open_indexed(peer, request)
     await actions.name_repo(peer, repo, request.name)
     return queries.get_repo(peer, repo.id) or repo
 
 
 async def _default_branch(peer: Peer, request: api.DefaultBranch) -> api.Branch:
-    repo = await _open_indexed(peer, request.repo, request)
+    repo = await _open_indexed(peer, request)
     done = await set_default_branch(peer, repo, request.branch) if request.branch else None
     mirror = await open_mirror(peer, repo)
     branch = mirror.head.removeprefix(HEADS) if mirror.head in mirror.refs else None
@@ -121,14 +124,14 @@ async def _default_branch(peer: Peer, request: api.DefaultBranch) -> api.Branch:
 
 
 async def _star(peer: Peer, request: api.Star) -> api.StarredRepo:
-    repo = await _open_indexed(peer, request.repo, request)
+    repo = await _open_indexed(peer, request)
     await actions.star_repo(peer, repo, request.starred)
     return api.StarredRepo(**asdict(repo), is_starred=request.starred)
 
 
 async def _who(peer: Peer, request: api.Who) -> api.People:
     _check_ids(*request.add, *request.remove)
-    repo = await _open_indexed(peer, request.repo, request)
+    repo = await _open_indexed(peer, request)
     if request.add or request.remove or request.threshold is not None:
         await actions.change_trust(peer, repo, request.add, request.remove, request.threshold)
     mirror = await open_mirror(peer, repo)
@@ -161,7 +164,7 @@ def _is_complete(mirror: Mirror) -> bool:
 
 async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | api.Synced]:
     _check_ids(*request.authors)
-    repo = await _open_indexed(peer, request.repo, request)
+    repo = await _open_indexed(peer, request)
     wait_s = limits.WAIT_S if request.wait is None else request.wait
     await replication.keep(peer, repo, request.authors, rechecks=True)
     async for progress in _fetch_packs(peer, repo, wait_s):
@@ -190,7 +193,7 @@ async def _quota(peer: Peer, request: api.Quota) -> api.Usage:
 
 
 async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
-    repo = await _open_indexed(peer, request.repo, request)
+    repo = await _open_indexed(peer, request)
     mirror = await replication.keep(peer, repo)
     if mirror.fetch.missing:
         wait_s = limits.WAIT_S if request.wait is None else request.wait
@@ -212,7 +215,7 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
 async def _push(peer: Peer, request: api.Push) -> api.Pushed:
     done = await publish_push(
         peer,
-        await _open_indexed(peer, request.repo, request),
+        await _open_indexed(peer, request),
         Path(request.path),
         {ref: new if new.strip("0") else None for _old, new, ref in request.commands},
         expected={ref: old if old.strip("0") else None for old, _new, ref in request.commands},

@@ -48,7 +48,7 @@ async def lock_when_folded(
         newest = peer.log.last_no
         await folded(peer)
         for _ in range(10 * INDEXING_S_MAX):
-            views = (peer.private.views.folded(private), *map(peer.views.folded, public))
+            views = (peer.private.views.folded(private), *(peer.views.folded(n) for n in public))
             if not newest or all(any(a <= 1 and newest <= b for a, b in parts) for parts in views):
                 yield
                 return

@@ -68,6 +68,7 @@ class Published(msgspec.Struct, frozen=True):
 class ChangeRequest(Request[Changed]):
     """A change of the owner's choices. It publishes nothing."""
 
+    IS_PRIVATE = True
     ids: list[str]
     is_list: bool = msgspec.field(default=False, name="list")
     """Applies to the lists that these people publish, as well as to their feeds."""
@@ -89,6 +90,7 @@ class List(StreamRequest[Entry]):
     """List what is mirrored here, or the published list of ``id``."""
 
     METHOD = "mirror.list"
+    IS_PRIVATE = True
     id: str | None = None
 
 
@@ -96,6 +98,7 @@ class GetCopies(Request[Copies]):
     """Return the known copies of a feed; by default the owner's."""
 
     METHOD = "mirror.copies"
+    IS_PRIVATE = True
     id: str | None = None
 
 
@@ -103,6 +106,7 @@ class SetQuota(Request[Status]):
     """Set the given quotas, if any, and return the mirror's status."""
 
     METHOD = "mirror.quota"
+    IS_PRIVATE = True
     total: int | None = None
     """Bytes, up to 10 TB."""
     per_feed: int | None = None

@@ -70,6 +70,29 @@ async def status(house: Any, deal: str) -> str:
     return offer.status(time.time() * 1000)
 
 
+@pytest.mark.parametrize("is_public", [False, True])
+def test_recps_are_refused_only_in_a_public_deal(
+    visit: Visit, writer: Any, is_public: bool
+) -> None:
+    async def scene(house: Any) -> None:
+        other = writer(1)
+        asked = {"offer": await offers(house, other), "public": is_public}
+        secret = {"text": "Key under the mat", "recps": [other.id]}
+        if is_public:
+            with pytest.raises(ApiError, match="takes no recps"):
+                await house.call("market.accept", asked | secret)
+            deal = await house.call("market.accept", asked)
+            with pytest.raises(ApiError, match="takes no recps"):
+                await house.call("market.step", {**deal, "act": "cancel", **secret})
+        else:
+            deal = await house.call("market.accept", asked | secret)
+            done = await house.call("market.step", {**deal, "act": "cancel", **secret})
+            assert done["state"] == "cancelled"
+        assert "under the mat" not in str(house.own_messages())
+
+    visit(scene)
+
+
 def test_a_thing_is_lent_to_one_person_at_a_time(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         one, two, offer = writer(1), writer(2), await offers(house, way="lend")

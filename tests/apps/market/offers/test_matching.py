@@ -7,7 +7,7 @@ import apsw
 import pytest
 
 from lichen.apps.market.offers.content import OFFER, PROMISED, STATE, Offer
-from lichen.apps.market.offers.search import match
+from lichen.apps.market.offers.queries import match
 from lichen.apps.market.offers.view import OffersView
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.store.views import FoldRow

@@ -28,10 +28,11 @@ def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
             N_("Not up to date, because objects are missing or were refused: {names}.", names=names)
         )
     if mirror.trust.threshold > 1 and mirror.resolved.proposals and not mirror.refs:
+        count = mirror.trust.threshold
         warnings.append(
             N_(
                 "No branch has been pushed by {count} maintainers yet; see lichen git who.",
-                count=mirror.trust.threshold,
+                count=count,
             )
         )
     warnings += [
@@ -65,11 +66,9 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
     if fetch.is_over_quota:
         warnings += [N_("The quota for repositories is used up."), QUOTA_HINT]
     elif fetch.missing and (asked := peer.neighbours()):
+        who = name_people(peer, *asked)
         warnings.append(
-            N_(
-                "Asked for them: {who}. To wait for them, run lichen git sync.",
-                who=name_people(peer, *asked),
-            )
+            N_("Asked for them: {who}. To wait for them, run lichen git sync.", who=who)
         )
     elif fetch.missing:
         warnings.append(

@@ -11,7 +11,7 @@ from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.deals.things import Thing
 from lichen.apps.market.offers.content import Offer
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 
 class Case(Struct, frozen=True, rename="camel"):
@@ -85,6 +85,8 @@ class AcceptOffer(Request[Published]):
     """Do not encrypt the deal."""
     language: str = "en"
     """The language in which amounts are typed."""
+    recps: Json = None
+    """Ignored, since the parties and witnesses are the readers. Refused with ``public``."""
 
 
 class TakeStep(Request[StepTaken]):
@@ -101,6 +103,8 @@ class TakeStep(Request[StepTaken]):
     """A note of up to 500 characters."""
     due: str = ""
     """The new day, for ``extend``. A lender who leaves it out grants the day that was asked for."""
+    recps: Json = None
+    """Ignored, since the readers of a deal are fixed. Refused if the step is public."""
 
 
 class PayForDeal(Request[Entry]):

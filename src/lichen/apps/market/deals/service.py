@@ -12,15 +12,22 @@ from lichen.apps.market.accounts.rules import Entry
 from lichen.apps.market.checks import language_or_english
 from lichen.apps.market.deals import actions, api, queries, things
 from lichen.apps.market.offers.queries import open_offer
-from lichen.sdk import Peer, finish, method_table
+from lichen.sdk import ApiError, Peer, finish, method_table
+from lichen.words import N_
 
 
 async def _accept(peer: Peer, request: api.AcceptOffer) -> Published:
+    if request.recps and request.public:
+        raise _not_encrypted(request.METHOD)
     request = replace(request, language=language_or_english(request.language))
     return Published(await finish(actions.accept(peer, request, time.time())))
 
 
 async def _step(peer: Peer, request: api.TakeStep) -> api.StepTaken:
+    if request.recps:
+        deal = await queries.open_deal(peer, request.id)
+        if deal.is_public or request.act in queries.PUBLIC_ACTS:
+            raise _not_encrypted(request.METHOD)
     work = actions.take_step(peer, request.id, request.act, request.text, time.time(), request.due)
     is_new = await finish(work)
     deal = await queries.open_deal(peer, request.id)
@@ -52,6 +59,10 @@ async def _thing(peer: Peer, request: api.GetThing) -> things.Thing:
     offer = await open_offer(peer, request.offer)
     deals = await asyncio.to_thread(queries.agreed_deals, peer, offer.id, offer.author)
     return await asyncio.to_thread(things.thing_of, offer, deals)
+
+
+def _not_encrypted(method: str) -> ApiError:
+    return ApiError("usage", N_("{method} cannot encrypt, so it takes no recps.", method=method))
 
 
 METHODS = method_table(_accept, _step, _pay, _get, _mine, _thing)

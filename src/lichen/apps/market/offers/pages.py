@@ -9,11 +9,9 @@ import msgspec
 
 from lichen.apps.market import amounts
 from lichen.apps.market.app import offer_path, parse_key
-from lichen.apps.market.offers import actions
+from lichen.apps.market.offers import actions, queries
 from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
-from lichen.apps.market.offers.queries import cause_of, due_offers, folded, open_offer, read_offers
-from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
 from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -35,12 +33,12 @@ FORM_FIELDS = (
 async def show_nearby(visit: Visit) -> Answer:
     """Show reminders, matches, and a page of a list."""
     peer, wanted, now_ms = visit.peer, _filter(visit), visit.now * 1000
-    await folded(peer)
+    await queries.folded(peer)
     found = await asyncio.to_thread(_listed, visit)
-    due = await asyncio.to_thread(due_offers, peer, now_ms)
+    due = await asyncio.to_thread(queries.due_offers, peer, now_ms)
     after = parse_key(visit.query.get("after", ""))
-    is_front = wanted == Filter() and after is None
-    matches = await asyncio.to_thread(find_matches, peer, now_ms) if is_front else []
+    is_front = wanted == queries.Filter() and after is None
+    matches = await asyncio.to_thread(queries.find_matches, peer, now_ms) if is_front else []
     shown = [*found, *due, *(each.found for each in matches)]
     narrowed = {name: text for name in ("words", "area", "kind") if (text := getattr(wanted, name))}
     data = {
@@ -63,9 +61,11 @@ async def show_nearby(visit: Visit) -> Answer:
 async def show_one(visit: Visit) -> Answer:
     """Show an offer and its matches."""
     peer, now_ms = visit.peer, visit.now * 1000
-    offer = await open_offer(peer, _key(visit))
-    matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
-    cause, shown = cause_of(network_of(peer, peer.id), offer), [offer, *matches]
+    offer = await queries.open_offer(peer, _key(visit))
+    matches = [
+        each.found for each in await asyncio.to_thread(queries.find_matches, peer, now_ms, offer)
+    ]
+    cause, shown = queries.cause_of(network_of(peer, peer.id), offer), [offer, *matches]
     named = cause.named if cause else ()
     data = {
         "offer": offer,
@@ -87,8 +87,8 @@ async def show_form(visit: Visit) -> Answer:
     if "offer" in visit.path:
         old = await actions.open_own(peer, _key(visit))
         return _form(_prefill(old, visit.words.language, now_ms))
-    await folded(peer)
-    last = await asyncio.to_thread(list_offers, peer, Filter("own"), now_ms, 1)
+    await queries.folded(peer)
+    last = await asyncio.to_thread(queries.list_offers, peer, queries.Filter("own"), now_ms, 1)
     area, side = last[0].area if last else "", visit.query.get("side", "")
     return _form({"side": side, "area": area, "days": str(actions.DAYS)})
 
@@ -121,7 +121,7 @@ async def withdraw(visit: Visit) -> Answer:
 
 async def watch_due(visit: Visit) -> JsonValue:
     """Count the owner's offers that need renewing, by the current time: pages stay open long."""
-    return len(await asyncio.to_thread(due_offers, visit.peer, time.time() * 1000))
+    return len(await asyncio.to_thread(queries.due_offers, visit.peer, time.time() * 1000))
 
 
 async def watch_list(visit: Visit) -> JsonValue:
@@ -148,22 +148,24 @@ async def watch_lines(visit: Visit) -> JsonValue:
 
 async def _watched_offers(visit: Visit) -> list[Offer]:
     keys = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
-    return list((await asyncio.to_thread(read_offers, visit.peer, keys)).values())
+    return list((await asyncio.to_thread(queries.read_offers, visit.peer, keys)).values())
 
 
-def _filter(visit: Visit) -> Filter:
-    names = Filter.__struct_fields__
-    typed = Filter(*(visit.query.get(name, "").strip()[:LINE_CHARACTERS_MAX] for name in names))
+def _filter(visit: Visit) -> queries.Filter:
+    names = queries.Filter.__struct_fields__
+    typed = queries.Filter(
+        *(visit.query.get(name, "").strip()[:LINE_CHARACTERS_MAX] for name in names)
+    )
     return msgspec.structs.replace(
         typed,
-        list=typed.list if typed.list in LISTS else "all",
+        list=typed.list if typed.list in queries.LISTS else "all",
         kind=typed.kind if typed.kind in KINDS else "",
     )
 
 
 def _listed(visit: Visit) -> list[Offer]:
     after = parse_key(visit.query.get("after", ""))
-    return list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
+    return queries.list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
 
 
 def _version(visit: Visit, offers: Sequence[Offer]) -> str:

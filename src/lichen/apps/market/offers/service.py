@@ -7,34 +7,35 @@ from collections.abc import AsyncIterator
 from msgspec.structs import asdict, replace
 
 from lichen.apps.market.checks import language_or_english
-from lichen.apps.market.offers import actions, api
+from lichen.apps.market.offers import actions, api, queries
 from lichen.apps.market.offers.content import KINDS, Offer
-from lichen.apps.market.offers.queries import due_offers, folded, open_offer
-from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
 from lichen.sdk import ApiError, Peer, finish, method_table
 from lichen.words import N_
 
 
 async def _nearby(peer: Peer, request: api.ListOffers) -> AsyncIterator[api.ListedOffer]:
-    side, kind = actions.one_of(request.list, LISTS, "all"), actions.one_of(request.kind, KINDS, "")
-    wanted = Filter(side, kind, request.area, request.words)
+    side, kind = (
+        actions.one_of(request.list, queries.LISTS, "all"),
+        actions.one_of(request.kind, KINDS, ""),
+    )
+    wanted = queries.Filter(side, kind, request.area, request.words)
     count = max(0, min(request.limit, api.PAGE_MAX))
-    await folded(peer)
-    after = (await open_offer(peer, request.after)).id if request.after else None
-    for each in await asyncio.to_thread(list_offers, peer, wanted, _now_ms(), count, after):
+    await queries.folded(peer)
+    after = (await queries.open_offer(peer, request.after)).id if request.after else None
+    for each in await asyncio.to_thread(queries.list_offers, peer, wanted, _now_ms(), count, after):
         yield _listed(each)
 
 
 async def _get(peer: Peer, request: api.GetOffer) -> api.OfferWithMatches:
-    offer = await open_offer(peer, request.id)
-    found = await asyncio.to_thread(find_matches, peer, _now_ms(), offer)
+    offer = await queries.open_offer(peer, request.id)
+    found = await asyncio.to_thread(queries.find_matches, peer, _now_ms(), offer)
     matches = [_listed(each.found) for each in found]
     return api.OfferWithMatches(**asdict(_listed(offer)), matches=matches)
 
 
 async def _expiring(peer: Peer, _request: api.ListExpiring) -> AsyncIterator[api.ListedOffer]:
-    await folded(peer)
-    for each in await asyncio.to_thread(due_offers, peer, _now_ms()):
+    await queries.folded(peer)
+    for each in await asyncio.to_thread(queries.due_offers, peer, _now_ms()):
         yield _listed(each)
 
 
