@@ -11,7 +11,6 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 ERROR_CHARACTERS_MAX = 300
-"""The length of git's error output that is quoted."""
 _ENVIRONMENT = {
     "LC_ALL": "C",
     "GIT_CONFIG_NOSYSTEM": "1",

@@ -24,7 +24,6 @@ from lichen.sdk import EVERYTHING, ApiError, Peer, method_table
 from lichen.words import N_
 
 PROGRESS_S = 1.0
-"""The time between two progress reports."""
 ASK_S = 0.5
 """The time between two rounds of asking peers whether they have a copy."""
 PROPOSALS_LISTED_MAX = 500

@@ -21,7 +21,6 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 COMMITS_MAX = 250
-"""The number of commits listed for one revision."""
 
 
 class Comparison(msgspec.Struct, frozen=True):

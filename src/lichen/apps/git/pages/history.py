@@ -14,9 +14,7 @@ from lichen.sdk import EVERYTHING
 from lichen.sdk.web import Answer, Moved, Visit, query_number
 
 PAGE_ITEMS = 50
-"""The number of commits or pushes on one page."""
 PAGE_REFS = 200
-"""The number of branches, tags or proposals on one page."""
 
 
 async def show_commits(visit: Visit, mirror: Mirror) -> Answer:

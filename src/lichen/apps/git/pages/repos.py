@@ -25,7 +25,6 @@ from lichen.words import N_
 
 PAGE_REPOS = 50
 FORKS_MAX = 200
-"""The number of direct and indirect forks on one page."""
 NAMES_MAX = 100
 """The number of repositories that one page may ask about."""
 PEOPLE_MAX = 100

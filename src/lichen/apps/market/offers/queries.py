@@ -35,7 +35,6 @@ LISTS = ("all", "have", "need", "own")
 COMPARED_MAX = 1_000
 """How many of the newest current offers are searched for matches while a page waits."""
 MATCHES_MAX = 5
-"""How many of the best matches are shown."""
 _FILLERS = (
     "the and for with from some someone have need old new free good small large one two street road"
     " der die das den dem ein eine einen und fur mit von habe suche brauche strasse"
