@@ -12,7 +12,7 @@ import pytest
 from commanding import run_command
 
 from lichen.api.client import OfflineClient
-from lichen.apps.mirror import lists, tallies
+from lichen.apps.mirror import lists, replicator
 from lichen.apps.mirror.app import APP, mirroring
 from lichen.apps.mirror.replicator import Replicator
 from lichen.apps.mirror.view import HELD_MAX, ListsView
@@ -111,7 +111,7 @@ def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) 
         author.write(type="post", text="one")
         claims = {author: 1, whole: 3, behind: 1, empty: 0, old: 2, blocked: 2, stranger: 2}
         for each, held in claims.items():
-            said_ms = int(time.time()) * 1000 - (each is old) * 91 * lists.DAY_MS
+            said_ms = int(time.time()) * 1000 - (each is old) * 91 * 86_400_000
             each.add({"type": "mirror", "feeds": {author.id: held}}, said_ms)
         await house.call("mirror.add", {"ids": [each.id for each in people[:-1]]})
         await house.call("moderation.block", {"id": blocked.id})
@@ -155,7 +155,7 @@ def test_saved_sizes_are_used_if_the_log_agrees(
         anna.write(type="post", text=f"&{'A' * 43}=.sha256")
         await house.receive(anna)
         await house.call("mirror.add", {"ids": [anna.id]})
-        file, size = peer.folder() / tallies.FILE, len(anna.messages[0].data)
+        file, size = peer.folder() / replicator.FILE, len(anna.messages[0].data)
         saved = json.loads(file.read_text())[anna.id] | {"size": 7}
         for changes in ({}, {"key": "AAAA"}, {"sequence": 2}, {"has_blobs": False}, {"size": ""}):
             file.write_text(json.dumps({anna.id: saved | changes}))
@@ -164,7 +164,7 @@ def test_saved_sizes_are_used_if_the_log_agrees(
             assert restarted.size(anna.id) == (size if changes else 7)
             assert len(restarted.usage(anna.id).missing) == 1
 
-    monkeypatch.setattr(tallies, "UNSAVED_BYTES_MAX", 0)
+    monkeypatch.setattr(replicator, "UNSAVED_BYTES_MAX", 0)
     visit(scene)
 
 

@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 from commanding import run_command
 
+from lichen.apps.market.app import deal_path
 from lichen.apps.market.deals import queries
 from lichen.apps.market.deals.api import Case
 from lichen.apps.market.offers.wording import day_of
-from lichen.apps.market.paths import deal_path
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.node.errors import ApiError
@@ -68,6 +68,29 @@ async def status(house: Any, deal: str) -> str:
     offer = (await case_of(house, deal)).offer
     assert offer
     return offer.status(time.time() * 1000)
+
+
+@pytest.mark.parametrize("is_public", [False, True])
+def test_recps_are_refused_only_in_a_public_deal(
+    visit: Visit, writer: Any, is_public: bool
+) -> None:
+    async def scene(house: Any) -> None:
+        other = writer(1)
+        asked = {"offer": await offers(house, other), "public": is_public}
+        secret = {"text": "Key under the mat", "recps": [other.id]}
+        if is_public:
+            with pytest.raises(ApiError, match="takes no recps"):
+                await house.call("market.accept", asked | secret)
+            deal = await house.call("market.accept", asked)
+            with pytest.raises(ApiError, match="takes no recps"):
+                await house.call("market.step", {**deal, "act": "cancel", **secret})
+        else:
+            deal = await house.call("market.accept", asked | secret)
+            done = await house.call("market.step", {**deal, "act": "cancel", **secret})
+            assert done["state"] == "cancelled"
+        assert "under the mat" not in str(house.own_messages())
+
+    visit(scene)
 
 
 def test_a_thing_is_lent_to_one_person_at_a_time(visit: Visit, writer: Any) -> None:

@@ -1,6 +1,8 @@
-"""``git issue``, and the commands that ``git pr`` shares with it."""
+"""The ``lichen git issue`` and ``lichen git pr`` commands."""
 
 import os
+import re
+import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
@@ -8,18 +10,24 @@ from contextlib import contextmanager
 from copy import copy
 from pathlib import Path
 from textwrap import indent
-from typing import Literal
+from typing import Any
 
 import click
-import msgspec
-from msgspec.structs import asdict
 
-from lichen.apps.git.commands.working_copy import EXITS, local_git, resolve_feeds, resolve_repo
+from lichen.apps.git.api import Get
+from lichen.apps.git.commands.working_copy import (
+    EXITS,
+    before_option,
+    local_git,
+    print_phrases,
+    resolve_feeds,
+    resolve_repo,
+)
 from lichen.apps.git.issues import api
 from lichen.apps.git.issues.api import IssueWithRevisions
 from lichen.apps.git.issues.content import LIKE, Change
 from lichen.apps.git.issues.rules import Event, Issue, Revision
-from lichen.cli.command import LichenCommand
+from lichen.apps.git.process import find_git
 from lichen.feed.texts import TextError, decode_text
 from lichen.sdk import ApiError
 from lichen.sdk.cli import (
@@ -39,6 +47,7 @@ from lichen.sdk.cli import (
     since_option,
     usage_error,
 )
+from lichen.sdk.web import segment_of
 from lichen.text.lines import split_commas
 
 Function = Callable[..., object]
@@ -48,8 +57,15 @@ _remove = click.option("--remove", is_flag=True, help=_("Remove instead of addin
 _CUT = "# ------------------------ >8 ------------------------"
 
 
-def text_options(function: Function) -> Function:
-    """Add the options that supply a text."""
+_revision = click.option(
+    "--revision",
+    metavar="N",
+    default="",
+    help=_("A revision's number or commit; by default the last."),
+)
+
+
+def _text_options(function: Function) -> Function:
     encoding = click.option("--encoding", metavar="NAME", help=_("The encoding of standard input."))
     words = _("The text, in place of the editor; - reads standard input.")
     return click.option("-m", "--message", "text", help=words)(encoding(function))
@@ -136,14 +152,12 @@ async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, Nam
 
 
 def _state_of(issue: Issue) -> str:
-    """Return the translated state of an issue."""
     if issue.state == "open":
         return _("Draft") if issue.is_draft else _("Open")
     return _("Merged") if issue.state == "merged" else _("Closed")
 
 
 def _issue_lines(issue: IssueWithRevisions, names: Names) -> Iterator[str]:
-    """Yield the lines of an issue and its events."""
     yield f"{safe_line(issue.title)}  [{_state_of(issue)}]"
     yield _byline(issue.id, issue, names)
     if pull := issue.pull:
@@ -200,7 +214,7 @@ def _changes(change: Change, names: Names) -> Iterator[str]:
 @command("new", examples=('lichen git issue new -t "Crash at start" -m "Since 1.2."',), exits=EXITS)
 @click.argument("repo", required=False)
 @title_option
-@text_options
+@_text_options
 async def new_command(
     session: Session, repo: str | None, title: str | None, text: str | None, encoding: str | None
 ) -> None:
@@ -219,49 +233,31 @@ async def new_command(
 @click.option("--assignee", metavar="WHO", help=_("Only those assigned to this person."))
 @click.option("--search", help=_("Only those with these words in title or description."))
 @limit_option(50)
-@click.option("--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page."))
+@before_option
 @since_option
-async def list_command(
-    session: Session,
-    since: Since,
-    repo: str | None,
-    state: Literal["open", "closed", "merged", "all"] | None,
-    limit: int,
-    before: int | None,
-    **filters: str | None,
-) -> None:
+async def list_command(session: Session, since: Since, repo: str | None, **options: Any) -> None:
     """List issues or pull requests, last received first."""
     above, out = click.get_current_context().parent, session.out
     is_pulls = above is not None and above.info_name == "pr"
-    given = {name: text or "" for name, text in filters.items()}
-    request = api.List(
-        resolve_repo(repo), is_pulls, state or "open", **given, limit=limit, before=before
-    )
+    given = {name: value for name, value in options.items() if value is not None}
+    request = api.List(resolve_repo(repo), is_pulls, **given)
     async with session.client() as client:
         if request.assignee:
             request.assignee = await resolve_id(client, request.assignee, FEED)
-        page = await since.page(client, request.METHOD, asdict(request), "createdMs")
-        found = msgspec.convert(page, list[Issue])
-        names = Names(client)
+        found, names = await since.page(client, request, field="createdMs"), Names(client)
         await names.learn(each.author for each in found)
     if out.is_json:
         for each in found:
             out.line_of_json(each)
     elif found:
         rows = [
-            (
-                each.id[:9],
-                _state_of(each),
-                names.name(each.author),
-                ", ".join(each.labels),
-                each.title,
-            )
-            for each in found
+            (e.id[:9], _state_of(e), names.name(e.author), ", ".join(e.labels), e.title)
+            for e in found
         ]
         out.table(("ID", _("State"), _("Author"), _("Labels"), _("Title")), rows)
     else:
         out.info(_("Nothing found."))
-    if len(found) == limit:
+    if len(found) == request.limit:
         out.info(_("For more, add: --before {number}").format(number=found[-1].received_no))
 
 
@@ -275,7 +271,7 @@ async def show_command(session: Session, key: str) -> None:
 
 @command("comment", examples=('lichen git issue comment %Kwa6Ey -m "Here too."',), exits=EXITS)
 @id_argument
-@text_options
+@_text_options
 async def comment_command(
     session: Session, key: str, text: str | None, encoding: str | None
 ) -> None:
@@ -286,7 +282,7 @@ async def comment_command(
 @command("edit", examples=('lichen git issue edit %Kwa6Ey -t "Crash on exit"',), exits=EXITS)
 @id_argument
 @title_option
-@text_options
+@_text_options
 async def edit_command(
     session: Session, key: str, title: str | None, text: str | None, encoding: str | None
 ) -> None:
@@ -345,25 +341,155 @@ async def react_command(
     await publish(session, api.React(key, comment or "", emoji))
 
 
-SHARED = (
-    list_command,
-    show_command,
-    edit_command,
-    close_command,
-    reopen_command,
-    label_command,
-    assign_command,
-    react_command,
+@command(
+    "new",
+    examples=(
+        'lichen git pr new --head fix -t "Fix the crash"',
+        'git push -o title="Fix the crash" ssb HEAD:refs/for/main',
+    ),
+    exits=EXITS,
 )
+@click.argument("repo", required=False)
+@click.option(
+    "--base", metavar="BRANCH", default="", help=_("Where to merge; by default the default branch.")
+)
+@click.option("--head", metavar="BRANCH", help=_("What to merge; by default the current branch."))
+@click.option("--from", "source", metavar="REPO", help=_("The fork that has this branch."))
+@click.option("--draft", is_flag=True, help=_("Mark it as a draft."))
+@title_option
+@_text_options
+async def new_pr_command(
+    session: Session, repo: str | None, source: str | None, encoding: str | None, **members: Any
+) -> None:
+    """Open a pull request for a branch that you have pushed, and print its id.
+
+    In a clone of a fork, REPO is by default the upstream.
+    """
+    members["head"] = members["head"] or local_git("branch", "--show-current")
+    if not members["head"]:
+        raise usage_error(_("Name the branch with --head."))
+    fork = await Get(resolve_repo(source or repo)).call(session)
+    target = resolve_repo(repo) if repo else fork.upstream or resolve_repo(None)
+    request = api.Create(target, pulls=True, head_repo=fork.id, **members)
+    await publish_titled(session, request, encoding)
 
 
-def for_pulls(shared: LichenCommand) -> LichenCommand:
+@command(
+    "comment", examples=('lichen git pr comment %Kwa6Ey --line main.c:12 -m "Why?"',), exits=EXITS
+)
+@id_argument
+@click.option("--line", metavar="FILE:N", help=_("Comment on this line; FILE:-N is a removed one."))
+@_revision
+@_text_options
+async def comment_pr_command(
+    session: Session, key: str, line: str | None, encoding: str | None, **members: Any
+) -> None:
+    """Publish a comment."""
+    request = api.Comment(key, **members)
+    if line is not None:
+        if not (found := re.fullmatch(r"(.+):(-?)([0-9]{1,9})", line)):
+            raise usage_error(_("Give a line as FILE:N, for example main.c:12."))
+        request.path, request.line = found[1], int(found[3])
+        request.side = "old" if found[2] else "new"
+    await publish_comment(session, request, encoding)
+
+
+@command("review", examples=("lichen git pr review %Kwa6Ey approve",), exits=EXITS)
+@id_argument
+@click.argument("verdict", type=click.Choice(["approve", "changes"]))
+@_revision
+@_text_options
+async def review_command(session: Session, key: str, encoding: str | None, **members: Any) -> None:
+    """Approve a revision, or request changes."""
+    request = api.Comment(key, **members)
+    if request.verdict == "approve":
+        request.text = request.text or ""
+    await publish_comment(session, request, encoding)
+
+
+@command("ready", examples=("lichen git pr ready %Kwa6Ey",), exits=EXITS)
+@id_argument
+@click.option("--undo", "draft", is_flag=True, help=_("Mark it as a draft."))
+async def ready_command(session: Session, key: str, draft: bool) -> None:
+    """Mark a draft as ready for review."""
+    await publish(session, api.Edit(key, draft=draft))
+
+
+@command("diff", examples=("lichen git pr diff %Kwa6Ey --since 1",), exits=EXITS)
+@id_argument
+@_revision
+@click.option("--since", metavar="N", default="", help=_("Show the range-diff from this revision."))
+async def diff_command(session: Session, key: str, revision: str, since: str) -> None:
+    """Show the changes of a pull request, or how two revisions differ."""
+    async with session.client() as client:
+        pieces = api.Diff(key, revision, since).stream(client)
+        text = "".join([each.text async for each in pieces])
+    session.out.value({"text": text}, escape_patch(text).removesuffix("\n"))
+
+
+def escape_patch(patch: str) -> str:
+    """Escape a patch for a terminal. Removing an escape sequence would hide the code within it."""
+
+    def spell(found: re.Match[str]) -> str:
+        sign = found[0]
+        return sign if safe_block(sign) == sign else f"<U+{ord(sign):04X}>"
+
+    return re.sub(r"[^\t\r\n -~]|\r(?!\n)", spell, patch)
+
+
+@command("checkout", examples=("lichen git pr checkout %Kwa6Ey",), exits=EXITS)
+@id_argument
+@_revision
+async def checkout_command(session: Session, key: str, revision: str) -> None:
+    """Fetch a revision into the current folder, and switch to a branch for it."""
+    found = await api.Locate(key, revision).call(session)
+    commit, branch = found.commit, f"review-{segment_of(found.id)[:8]}-{found.commit[:12]}"
+    _git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", found.path, commit)
+    is_there = local_git("rev-parse", "--verify", f"refs/heads/{branch}")
+    _git("switch", *([branch] if is_there else ["-c", branch, commit]))
+    session.out.value({"id": found.id, "branch": branch, "commit": commit}, branch)
+
+
+def _git(*arguments: str) -> None:
+    done = subprocess.run([find_git(), *arguments], capture_output=True, check=False)  # noqa: S603 (the user's git)
+    if done.returncode:
+        words = safe_line(done.stderr.decode("utf-8", "replace"), 300)
+        raise ApiError("failed", _("Git failed: {words}").format(words=words))
+
+
+@command("merge", examples=("lichen git pr merge %Kwa6Ey --revision 2",), exits=EXITS)
+@id_argument
+@click.option(
+    "--revision", metavar="N", default="", help=_("Refuse if this is not the last revision.")
+)
+async def merge_command(session: Session, key: str, revision: str) -> None:
+    """Merge a pull request and push the result, as a maintainer. Get it with git pull."""
+    done = await api.Merge(key, revision).call(session)
+    print_phrases(session, done.notes)
+    lines = (safe_line(f"{name} {commit}") for name, commit in done.refs.items())
+    session.out.value(done, "\n".join(lines))
+
+
+def _for_pulls(shared: Any) -> Any:
     """Return a shared command with the examples of ``git pr``."""
     made = copy(shared)
     made.examples = [each.replace("git issue", "git pr") for each in shared.examples]
     return made
 
 
+SHARED = (
+    *(list_command, show_command, edit_command, close_command, reopen_command),
+    *(label_command, assign_command, react_command),
+)
+
 issue_command = command_group(
     "issue", _("Issues. ID is an id or its beginning."), new_command, comment_command, *SHARED
+)
+
+pr_command = command_group(
+    "pr",
+    _("Pull requests. ID is an id or its beginning."),
+    *(new_pr_command, comment_pr_command, review_command, ready_command),
+    *(diff_command, checkout_command, merge_command),
+    *map(_for_pulls, SHARED),
 )

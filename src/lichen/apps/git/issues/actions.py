@@ -8,7 +8,6 @@ from lichen.apps.git.issues import api, content, pulls, queries, rules
 from lichen.apps.git.issues.content import ISSUE, PULL, Change, Line, Review
 from lichen.apps.git.issues.push_hook import merged_item, publish_item
 from lichen.apps.git.issues.rules import Issue
-from lichen.apps.git.issues.view import PrivateIssuesView
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.process import read_git, run_git
 from lichen.apps.git.remote.actions import publish_push, pushable_refs
@@ -18,8 +17,8 @@ from lichen.apps.git.repos.checks import contains
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.replication import wait_until_indexed
+from lichen.apps.git.repos.view import PrivateIssuesView
 from lichen.apps.git.viewer.objects import checked_path, path_bytes
-from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, LinkedText, Peer, link_text, to_json
 from lichen.sdk.web import segment_of
@@ -30,21 +29,29 @@ _VERDICTS = {"approve": "Approved.", "changes": "Changes requested."}
 """The default text of a review, since other apps show only the text."""
 
 
+async def _open(peer: Peer, request: api.Comment | api.Edit | api.React) -> Issue:
+    issue = await queries.open_issue(peer, request.id)
+    request.check_recps(issue.repo)
+    return issue
+
+
 async def _link(peer: Peer, request: api.TextRequest) -> LinkedText:
     text = (request.text or "").replace("\r\n", "\n").strip("\n").rstrip()
     return await link_text(peer, text, {"people": {**request.people}})
 
 
-async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText) -> MsgId:
+async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText) -> api.Published:
     if linked.mentions:
         members["mentions"] = linked.mentions
     stored = await publish_to(peer, repo, members)
     linked.share(peer)
-    return stored.key
+    return api.Published(stored.key)
 
 
-async def create(peer: Peer, repo: Repo, request: api.Create) -> MsgId:
+async def create(peer: Peer, request: api.Create) -> api.Published:
     """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
+    repo = await open_repo(peer, request.repo)
+    request.check_recps(repo)
     linked = await _link(peer, request)
     members: Content = {"type": ISSUE, "project": repo.id}
     async with peer.lock("git.issues"):
@@ -76,17 +83,16 @@ async def _pull(peer: Peer, repo: Repo, request: api.Create) -> Content:
     return content.encode_pull(repo.id, base, source.id, head, commit) | {"draft": request.draft}
 
 
-async def comment(peer: Peer, issue: Issue, request: api.Comment) -> MsgId:
+async def comment(peer: Peer, request: api.Comment) -> api.Published:
     """Publish a comment. On a pull request it may refer to a line, or have a verdict."""
-    linked = await _link(peer, request)
+    issue, linked = await _open(peer, request), await _link(peer, request)
     text = linked.said.text or _VERDICTS.get(request.verdict)
     if not text:
         raise ApiError("usage", N_("A comment needs a text."))
     members: Content = {"type": "post", "text": text, "root": issue.id}
     members |= {"branch": [*rules.latest_of(issue)], "issue": issue.id, "repo": issue.repo.id}
     if request.verdict or request.path:
-        pulls.pull_of(issue)
-        revision = pulls.pick(await pulls.revisions(peer, issue), request.revision)
+        revision = await pulls.open_revision(peer, issue, request.revision)
         if request.verdict:
             if issue.author == peer.id:
                 raise ApiError("refused", N_("You cannot review your own pull request."))
@@ -109,14 +115,14 @@ async def _line(one: pulls.Comparison, request: api.Comment) -> Line:
     return Line(one.commit, path, request.line, request.side)
 
 
-async def edit(peer: Peer, request: api.Edit) -> MsgId | None:
-    """Publish what differs from the current state. Return None if nothing does."""
+async def edit(peer: Peer, request: api.Edit) -> api.Published:
+    """Publish what differs from the current state."""
     linked = await _link(peer, request)
     async with peer.lock("git.issues"):
-        issue = await queries.open_issue(peer, request.id)
+        issue = await _open(peer, request)
         change = _difference(issue, request, linked.said.text)
         if change == Change():
-            return None
+            return api.Published(already=True)
         if issue.state == "merged" and change.open:
             raise ApiError("refused", N_("A merged pull request cannot be reopened."))
         is_maintainer = peer.id in trust_of(peer, issue.repo).counted
@@ -144,28 +150,23 @@ def _difference(issue: Issue, request: api.Edit, text: str) -> Change:
         raise ApiError("usage", N_("A label has between 1 and {most} characters.", most=most))
     title = issue.title if request.title is None else content.checked_title(request.title)
     labels = {content.label_of(name): is_set for name, is_set in request.labels.items()}
+    people = request.assignees.items()
     return Change(
         open=None if request.open == (issue.state == "open") else request.open,
         draft=None if request.draft == issue.is_draft else request.draft,
         title=None if title == issue.title else title,
         text=None if request.text is None or text == issue.text else text,
         labels={name: value for name, value in labels.items() if value != (name in issue.labels)},
-        assignees={
-            who: value
-            for who, value in request.assignees.items()
-            if value != (who in issue.assignees)
-        },
+        assignees={who: value for who, value in people if value != (who in issue.assignees)},
     )
 
 
-async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
+async def react(peer: Peer, request: api.React) -> api.Published:
     """Set the owner's reaction to an issue or one of its comments. An empty emoji removes it."""
+    issue = await _open(peer, request)
     start = "%" + request.comment.removeprefix("%").partition("…")[0]
-    keys = (
-        [each.id for each in issue.events if each.id.startswith(start)]
-        if request.comment
-        else [issue.id]
-    )
+    comments = [each.id for each in issue.events if each.id.startswith(start)]
+    keys = comments if request.comment else [issue.id]
     if len(keys) != 1:
         raise ApiError(
             "not-found", N_("No single comment begins with {id}.", id=clean_line(start, 60))
@@ -174,13 +175,10 @@ async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
         raise ApiError("usage", N_("A reaction is one emoji."))
     given = await asyncio.to_thread(queries.reactions_on, peer, issue.repo, keys[0])
     if request.emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
-        return None
-    vote: Content = {
-        "link": keys[0],
-        "value": int(bool(request.emoji)),
-        "expression": request.emoji or "Unlike",
-    }
-    return (await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key
+        return api.Published(already=True)
+    emoji = request.emoji
+    vote: Content = {"link": keys[0], "value": int(bool(emoji)), "expression": emoji or "Unlike"}
+    return api.Published((await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key)
 
 
 async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:

@@ -7,8 +7,7 @@ from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import SHOWN_MAX, name_people
 from lichen.feed.canonical import JsonValue
-from lichen.node.values import phrase_json
-from lichen.sdk import Peer
+from lichen.sdk import Peer, to_json
 from lichen.words import N_, N_many, Phrase
 
 QUOTA_HINT = N_("Raise the quota with lichen git quota, or make room with lichen git forget.")
@@ -17,7 +16,7 @@ _REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, check
 
 def encode_phrases(texts: Iterable[str]) -> list[JsonValue]:
     """Return phrases as JSON, for the caller to translate."""
-    return [phrase_json(text) or text for text in texts]
+    return [to_json(text.to_json()) if isinstance(text, Phrase) else text for text in texts]
 
 
 def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
@@ -29,10 +28,11 @@ def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
             N_("Not up to date, because objects are missing or were refused: {names}.", names=names)
         )
     if mirror.trust.threshold > 1 and mirror.resolved.proposals and not mirror.refs:
+        count = mirror.trust.threshold
         warnings.append(
             N_(
                 "No branch has been pushed by {count} maintainers yet; see lichen git who.",
-                count=mirror.trust.threshold,
+                count=count,
             )
         )
     warnings += [
@@ -66,11 +66,9 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
     if fetch.is_over_quota:
         warnings += [N_("The quota for repositories is used up."), QUOTA_HINT]
     elif fetch.missing and (asked := peer.neighbours()):
+        who = name_people(peer, *asked)
         warnings.append(
-            N_(
-                "Asked for them: {who}. To wait for them, run lichen git sync.",
-                who=name_people(peer, *asked),
-            )
+            N_("Asked for them: {who}. To wait for them, run lichen git sync.", who=who)
         )
     elif fetch.missing:
         warnings.append(

@@ -7,19 +7,13 @@ from datetime import date
 
 from msgspec.structs import asdict
 
+from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.actions import answer, record
 from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
 from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.accounts.wording import PAID
-from lichen.apps.market.amounts import (
-    Amount,
-    convert,
-    parse_amount,
-    parse_price,
-    phrase_of,
-    rounded,
-)
+from lichen.apps.market.amounts import Amount
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.apps.market.deals import content, queries, things
 from lichen.apps.market.deals.api import AcceptOffer, Payment
@@ -28,6 +22,7 @@ from lichen.apps.market.deals.rules import Deal, Step, settle
 from lichen.apps.market.deals.wording import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
 from lichen.apps.market.offers.queries import open_offer
+from lichen.apps.market.offers.view import OffersView
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Peer, parse_day
@@ -45,9 +40,7 @@ async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
         terms = _terms(peer.id, offer, request, _day(request.due, now))
-        message = content.encode_accept(
-            terms, check_line(request.text, content.TEXT_CHARACTERS_MAX)
-        )
+        message = content.encode_accept(terms, _note(request.text))
         if content.parse_terms(message, peer.id) is None:
             most = content.WITNESSES_MAX
             raise ApiError("usage", N_("Choose up to {most} other people as witnesses.", most=most))
@@ -86,12 +79,9 @@ async def take_step(
         if act not in case.acts:
             raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
         day = _extension(deal, peer.id, day) if act == "extend" else None
-        message = content.encode_step(
-            act, deal.id, check_line(text, content.TEXT_CHARACTERS_MAX), day
-        )
-        step = (
-            [] if act in queries.PUBLIC_ACTS else [_addressed(message, deal.terms, deal.is_public)]
-        )
+        message = content.encode_step(act, deal.id, _note(text), day)
+        message = _addressed(message, deal.terms, deal.is_public)
+        step = [] if act in queries.PUBLIC_ACTS else [message]
         marks: list[Content] = []
         if deal.owner == peer.id and case.offer and case.warning != "unfit":
             marks = await asyncio.to_thread(_marks, peer, case.offer, deal, act)
@@ -124,12 +114,12 @@ def accounts_for(peer: Peer, deal: Deal) -> list[tuple[Account, Amount]]:
     if price is None or not deal.is_party(peer.id) or deal.state in {"asked", "cancelled"}:
         return []
     shared = accounts.accounts_with(peer, deal.other(peer.id))
-    return [(each, amount) for each in shared if (amount := rounded(price, each.unit))]
+    return [(each, amount) for each in shared if (amount := amounts.rounded(price, each.unit))]
 
 
 def is_exact(deal: Deal, paid: Amount) -> bool:
     """Return whether an amount is exactly the price of a deal."""
-    return deal.terms.price is not None and convert(deal.terms.price, paid.unit) == paid
+    return deal.terms.price is not None and amounts.convert(deal.terms.price, paid.unit) == paid
 
 
 def viable_payments(payments: list[Payment]) -> list[Payment]:
@@ -144,7 +134,7 @@ def claim_of(deal: Deal, payments: list[Payment], own: FeedId) -> Entry | None:
         return None
     (entry,) = viable
     is_asked = entry.state == "claimed" and deal.is_party(own) and entry.author != own
-    is_price = rounded(price, entry.unit) == Amount(entry.amount, entry.unit)
+    is_price = amounts.rounded(price, entry.unit) == Amount(entry.amount, entry.unit)
     return entry if is_asked and is_price else None
 
 
@@ -164,7 +154,7 @@ async def pay(peer: Peer, key: object, account: object = None, *, may_round: boo
         if not (may_round or is_exact(deal, price)):
             question = N_(
                 "This account cannot hold the price exactly. Round it to {near}?",
-                near=phrase_of(price),
+                near=amounts.phrase_of(price),
             )
             raise ApiError("usage", question, N_("If so, add: --round"))
         terms = deal.terms
@@ -189,7 +179,8 @@ def _choose(deal: Deal, possible: list[tuple[Account, Amount]]) -> tuple[Account
 def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
     """Hold the lock of offers, and refuse while an earlier promise could be overlooked."""
     refusal = N_("Deals are still being indexed.")
-    return lock_when_folded(peer, "market.write", queries.folded, queries.is_folded_to, refusal)
+    public = (queries.PUBLIC, OffersView.name)
+    return lock_when_folded(peer, "market.write", queries.PRIVATE, queries.folded, refusal, public)
 
 
 def _day(text: str, now: float) -> date | None:
@@ -217,37 +208,27 @@ def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) ->
     left, price, language = offer.left or offer.quantity, offer.price, request.language
     quantity = left
     if str(request.quantity).strip():
-        found = parse_amount(str(request.quantity), language, left.unit if left else None)
+        found = amounts.parse_amount(str(request.quantity), language, left.unit if left else None)
         quantity = require_amount(found, language)
     if left and quantity and not 0 < quantity.value <= left.value:
         reason = N_("This is more than the offer or need has left.")
-        raise ApiError("usage", reason, N_("Left: {left}", left=phrase_of(left)))
+        raise ApiError("usage", reason, N_("Left: {left}", left=amounts.phrase_of(left)))
     if request.price is not None:
         price = _price(str(request.price), language, offer.price, quantity)
     elif price and offer.quantity and quantity and quantity != offer.quantity:
-        hint = N_("Left: {left}", left=phrase_of(offer.left)) if offer.left else ""
+        hint = N_("Left: {left}", left=amounts.phrase_of(offer.left)) if offer.left else ""
         raise ApiError("usage", N_("Name the price for this quantity."), hint)
     giver, taker = (offer.author, own) if offer.side == "have" else (own, offer.author)
-    return Terms(
-        offer.id,
-        giver,
-        taker,
-        offer.title,
-        things.mode_of(offer),
-        secrets.token_hex(16),
-        quantity,
-        price,
-        due,
-        tuple(dict.fromkeys(request.witnesses)),
-    )
+    mode, salt = things.mode_of(offer), secrets.token_hex(16)
+    witnesses = tuple(dict.fromkeys(request.witnesses))
+    return Terms(offer.id, giver, taker, offer.title, mode, salt, quantity, price, due, witnesses)
 
 
 def _price(
     text: str, language: str, offered: Amount | None, quantity: Amount | None
 ) -> Amount | None:
-    price = require_amount(
-        parse_price(text.strip() or "0", language, quantity, may_be_zero=True), language
-    )
+    found = amounts.parse_price(text.strip() or "0", language, quantity, may_be_zero=True)
+    price = require_amount(found, language)
     if not price.value:
         return None
     if price.unit != "one":
@@ -255,6 +236,10 @@ def _price(
     if offered is None or offered.unit == "min":  # minutes are shown as hours, too
         raise ApiError("usage", N_("Write the price with its unit, such as 20 EUR or 2 h."))
     return Amount(price.value, offered.unit)
+
+
+def _note(text: str) -> str:
+    return check_line(text, content.TEXT_CHARACTERS_MAX)
 
 
 def _addressed(message: Content, terms: Terms, is_public: bool) -> Content:

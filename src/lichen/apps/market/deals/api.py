@@ -5,13 +5,13 @@ from decimal import Decimal
 
 from msgspec import Struct
 
-from lichen.apps.market.accounts.api import Confidential, Published
+from lichen.apps.market.accounts.api import Published
 from lichen.apps.market.accounts.rules import Advice, Entry
 from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.deals.things import Thing
 from lichen.apps.market.offers.content import Offer
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Request, StreamRequest
+from lichen.sdk import Json, Request, StreamRequest
 
 
 class Case(Struct, frozen=True, rename="camel"):
@@ -63,7 +63,7 @@ class StepTaken(Struct, frozen=True):
     """The step was taken before, so nothing was published."""
 
 
-class AcceptOffer(Confidential, Request[Published]):
+class AcceptOffer(Request[Published]):
     """Ask the author of an offer or need for a deal, and return the id of the deal.
 
     Refuses the owner's own offer, one that is not open, a second request, and blocked people.
@@ -85,9 +85,11 @@ class AcceptOffer(Confidential, Request[Published]):
     """Do not encrypt the deal."""
     language: str = "en"
     """The language in which amounts are typed."""
+    recps: Json = None
+    """Ignored, since the parties and witnesses are the readers. Refused with ``public``."""
 
 
-class TakeStep(Confidential, Request[StepTaken]):
+class TakeStep(Request[StepTaken]):
     """Take a step in a deal, and update the public marks of its offer.
 
     Refuses a step that is not among the ``acts`` of ``market.deal``, unless it was taken before.
@@ -101,6 +103,8 @@ class TakeStep(Confidential, Request[StepTaken]):
     """A note of up to 500 characters."""
     due: str = ""
     """The new day, for ``extend``. A lender who leaves it out grants the day that was asked for."""
+    recps: Json = None
+    """Ignored, since the readers of a deal are fixed. Refused if the step is public."""
 
 
 class PayForDeal(Request[Entry]):
@@ -116,7 +120,10 @@ class PayForDeal(Request[Entry]):
 
 
 class GetDeal(Request[CaseWithPayments]):
-    """Return a deal with its payments, and mark it as read."""
+    """Return a deal with its payments, and mark it as read.
+
+    ``deal.due`` is the due date in force; ``deal.terms.due`` stays the first one.
+    """
 
     METHOD = "market.deal"
     IS_PRIVATE = True

@@ -8,19 +8,11 @@ from urllib.parse import urlencode
 import msgspec
 
 from lichen.apps.market import amounts
-from lichen.apps.market.offers import actions
-from lichen.apps.market.offers.api import AddOffer, OfferChange
+from lichen.apps.market.app import offer_path, parse_key
+from lichen.apps.market.offers import actions, queries
+from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
-from lichen.apps.market.offers.queries import (
-    cause_of,
-    due_offers,
-    folded,
-    open_offer,
-    read_offers,
-)
-from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
 from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
-from lichen.apps.market.paths import offer_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
@@ -41,64 +33,62 @@ FORM_FIELDS = (
 async def show_nearby(visit: Visit) -> Answer:
     """Show reminders, matches, and a page of a list."""
     peer, wanted, now_ms = visit.peer, _filter(visit), visit.now * 1000
-    await folded(peer)
+    await queries.folded(peer)
     found = await asyncio.to_thread(_listed, visit)
-    due = await asyncio.to_thread(due_offers, peer, now_ms)
+    due = await asyncio.to_thread(queries.due_offers, peer, now_ms)
     after = parse_key(visit.query.get("after", ""))
-    is_front = wanted == Filter() and after is None
-    matches = await asyncio.to_thread(find_matches, peer, now_ms) if is_front else []
+    is_front = wanted == queries.Filter() and after is None
+    matches = await asyncio.to_thread(queries.find_matches, peer, now_ms) if is_front else []
     shown = [*found, *due, *(each.found for each in matches)]
     narrowed = {name: text for name in ("words", "area", "kind") if (text := getattr(wanted, name))}
-    return Shown(
-        "market/offers/nearby.html",
-        {
-            "wanted": wanted,
-            "narrowed": urlencode(narrowed),
-            "query": urlencode({"list": wanted.list, **narrowed}),
-            "after": after,
-            "offers": found[:PAGE_ROWS],
-            "has_more": len(found) > PAGE_ROWS,
-            "due": due,
-            "matches": matches,
-            "kind_labels": KIND_LABELS,
-            "told": await asyncio.to_thread(_describe, visit, shown),
-            "version": _version(visit, found),
-            "faces": await peer.faces(each.author for each in shown),
-        },
-    )
+    data = {
+        "wanted": wanted,
+        "narrowed": urlencode(narrowed),
+        "query": urlencode({"list": wanted.list, **narrowed}),
+        "after": after,
+        "offers": found[:PAGE_ROWS],
+        "has_more": len(found) > PAGE_ROWS,
+        "due": due,
+        "matches": matches,
+        "kind_labels": KIND_LABELS,
+        "told": await asyncio.to_thread(_describe, visit, shown),
+        "version": _version(visit, found),
+        "faces": await peer.faces(each.author for each in shown),
+    }
+    return Shown("market/offers/nearby.html", data)
 
 
 async def show_one(visit: Visit) -> Answer:
     """Show an offer and its matches."""
     peer, now_ms = visit.peer, visit.now * 1000
-    offer = await open_offer(peer, parse_key(visit.path["offer"]))
-    matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
-    cause, shown = cause_of(network_of(peer, peer.id), offer), [offer, *matches]
+    offer = await queries.open_offer(peer, _key(visit))
+    matches = [
+        each.found for each in await asyncio.to_thread(queries.find_matches, peer, now_ms, offer)
+    ]
+    cause, shown = queries.cause_of(network_of(peer, peer.id), offer), [offer, *matches]
     named = cause.named if cause else ()
-    return Shown(
-        "market/offers/one.html",
-        {
-            "offer": offer,
-            "status": offer.status(now_ms),
-            "is_own": offer.author == peer.id,
-            "is_blocked": peer.relation(offer.author) == BLOCKS,
-            "cause": cause,
-            "matches": matches,
-            "told": await asyncio.to_thread(_describe, visit, shown),
-            "version": _version(visit, [offer]),
-            "faces": await peer.faces([*(each.author for each in shown), *named]),
-        },
-    )
+    data = {
+        "offer": offer,
+        "status": offer.status(now_ms),
+        "is_own": offer.author == peer.id,
+        "is_blocked": peer.relation(offer.author) == BLOCKS,
+        "cause": cause,
+        "matches": matches,
+        "told": await asyncio.to_thread(_describe, visit, shown),
+        "version": _version(visit, [offer]),
+        "faces": await peer.faces([*(each.author for each in shown), *named]),
+    }
+    return Shown("market/offers/one.html", data)
 
 
 async def show_form(visit: Visit) -> Answer:
     """Show the form, prefilled from the offer being edited or with the last area used."""
     peer, now_ms = visit.peer, visit.now * 1000
     if "offer" in visit.path:
-        old = await actions.open_own(peer, parse_key(visit.path["offer"]))
+        old = await actions.open_own(peer, _key(visit))
         return _form(_prefill(old, visit.words.language, now_ms))
-    await folded(peer)
-    last = await asyncio.to_thread(list_offers, peer, Filter("own"), now_ms, 1)
+    await queries.folded(peer)
+    last = await asyncio.to_thread(queries.list_offers, peer, queries.Filter("own"), now_ms, 1)
     area, side = last[0].area if last else "", visit.query.get("side", "")
     return _form({"side": side, "area": area, "days": str(actions.DAYS)})
 
@@ -114,27 +104,24 @@ async def save(visit: Visit) -> Answer:
             typed["image"] = await peer.blobs.add(picture, is_shared=False)
         fields = {name: typed.get(name, "") for name in FORM_FIELDS}
         request = msgspec.convert({**fields, "language": visit.words.language}, AddOffer)
-        return _redirect(await actions.add(peer, request, visit.now * 1000))
+        return _redirect(visit, await actions.add(peer, request, visit.now * 1000))
     except ApiError as error:
         return _form(typed, error)
 
 
 async def renew(visit: Visit) -> Answer:
     """Renew an offer of the owner."""
-    key = parse_key(visit.path["offer"])
-    written = await actions.renew(visit.peer, key, "", visit.now * 1000)
-    return Moved("/market") if visit.form.get("back") else _redirect(written)
+    return _redirect(visit, await actions.renew(visit.peer, RenewOffer(_key(visit))))
 
 
 async def withdraw(visit: Visit) -> Answer:
     """Close an offer of the owner."""
-    written = await actions.withdraw(visit.peer, parse_key(visit.path["offer"]))
-    return Moved("/market") if visit.form.get("back") else _redirect(written)
+    return _redirect(visit, await actions.withdraw(visit.peer, WithdrawOffer(_key(visit))))
 
 
 async def watch_due(visit: Visit) -> JsonValue:
     """Count the owner's offers that need renewing, by the current time: pages stay open long."""
-    return len(await asyncio.to_thread(due_offers, visit.peer, time.time() * 1000))
+    return len(await asyncio.to_thread(queries.due_offers, visit.peer, time.time() * 1000))
 
 
 async def watch_list(visit: Visit) -> JsonValue:
@@ -161,22 +148,24 @@ async def watch_lines(visit: Visit) -> JsonValue:
 
 async def _watched_offers(visit: Visit) -> list[Offer]:
     keys = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
-    return list((await asyncio.to_thread(read_offers, visit.peer, keys)).values())
+    return list((await asyncio.to_thread(queries.read_offers, visit.peer, keys)).values())
 
 
-def _filter(visit: Visit) -> Filter:
-    names = Filter.__struct_fields__
-    typed = Filter(*(visit.query.get(name, "").strip()[:LINE_CHARACTERS_MAX] for name in names))
+def _filter(visit: Visit) -> queries.Filter:
+    names = queries.Filter.__struct_fields__
+    typed = queries.Filter(
+        *(visit.query.get(name, "").strip()[:LINE_CHARACTERS_MAX] for name in names)
+    )
     return msgspec.structs.replace(
         typed,
-        list=typed.list if typed.list in LISTS else "all",
+        list=typed.list if typed.list in queries.LISTS else "all",
         kind=typed.kind if typed.kind in KINDS else "",
     )
 
 
 def _listed(visit: Visit) -> list[Offer]:
     after = parse_key(visit.query.get("after", ""))
-    return list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
+    return queries.list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
 
 
 def _version(visit: Visit, offers: Sequence[Offer]) -> str:
@@ -204,12 +193,11 @@ def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
     left_ms = offer.expires_ms - max(now_ms, offer.from_ms or 0)
     # A lent thing comes back, so all of it remains on offer.
     quantity, price = (offer.quantity, offer.price) if offer.way == "lend" else offer.rest
+    how_many = f"{amounts.typed(quantity, language)} {offer.counted}" if quantity else ""
     return {
         **{name: getattr(offer, name) for name in ("side", "title", "way", "kind", "text", "area")},
         "image": offer.image or "",
-        "quantity": f"{amounts.typed(quantity, language)} {offer.counted}".strip()
-        if quantity
-        else "",
+        "quantity": how_many.strip(),
         "price": amounts.typed(price, language, is_price=True) if price else "",
         "from": str(day_of(offer.from_ms)) if offer.from_ms and offer.from_ms > now_ms else "",
         "days": str(max(1, round(left_ms / DAY_MS)) if left_ms > 0 else actions.DAYS),
@@ -217,9 +205,13 @@ def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
     }
 
 
-def _redirect(written: OfferChange) -> Answer:
+def _key(visit: Visit) -> str:
+    return parse_key(visit.path["offer"]) or ""
+
+
+def _redirect(visit: Visit, written: OfferChange) -> Answer:
     assert written.id, "a page makes no dry run"
-    return Moved(offer_path(written.id))
+    return Moved("/market" if visit.form.get("back") else offer_path(written.id))
 
 
 PAGES = (
