@@ -5,26 +5,26 @@ afterwards. That one reads the directory as at any start, including the publishi
 """
 
 import asyncio
+import os
 import signal
-import time
+import socket
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
+from functools import partial
 
 import msgspec
 
-from lichen.api.client import HOLDER_POLL_S, HOLDER_S_MAX, NOTIFY_AFTER_S, waiting_words
+from lichen.api.client import HOLDER_S_MAX, when_free
 from lichen.api.sessions import LOCAL_API
-from lichen.api.socket_client import running_peer
+from lichen.api.socket_client import is_running
 from lichen.node.app import App
 from lichen.node.apps import run_app_work
-from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.node.hub import Notice
 from lichen.node.logs import log
 from lichen.node.migration.folder import is_ssb_folder
 from lichen.node.service import Service
-from lichen.node.systemd import notify_ready
-from lichen.store.errors import DataDirLocked
+from lichen.node.tasks import wait_at_most
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, is_locked
 from lichen.version import __version__
 
@@ -69,7 +69,9 @@ class Run(msgspec.Struct):
         """Open a peer, serve, close it and return it."""
         service = Service(self.home, chosen, self.apps, LOCAL_API)
         service.hub.listen(self.announce)
-        await self._open(service)
+        # Wait if a command has locked the directory, but not if a peer has.
+        opening, gives_up = partial(service.open, is_online=True), partial(is_running, self.home)
+        await when_free(opening, HOLDER_S_MAX, self.on_wait, gives_up)
         try:
             self._service = service
             self._on_signals()
@@ -86,34 +88,10 @@ class Run(msgspec.Struct):
             await service.close()
         return service
 
-    async def _open(self, service: Service) -> None:
-        """Open the directory. Wait if a command has locked it, but not if a peer has."""
-        began, has_warned = time.monotonic(), False
-        while True:
-            try:
-                await service.open(is_online=True)
-            except ApiError as error:
-                waited_s = time.monotonic() - began
-                is_held = isinstance(error.__cause__, DataDirLocked)
-                if not is_held or waited_s > HOLDER_S_MAX or await self._is_peer_there():
-                    raise
-                if waited_s >= NOTIFY_AFTER_S and not has_warned:
-                    self.on_wait(waiting_words(error))
-                    has_warned = True
-                await asyncio.sleep(HOLDER_POLL_S)
-            else:
-                return
-
-    async def _is_peer_there(self) -> bool:
-        async with running_peer(self.home) as peer:
-            return peer is not None
-
     async def _is_free(self) -> bool:
         """Wait until the directory is unlocked; return False if asked to stop meanwhile."""
         while any(is_locked(self.home.directory, file) for file in (REPAIR_LOCK_FILE, LOCK_FILE)):
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._ended.wait(), LOCK_POLL_S)
-            if self._ended.is_set():
+            if await wait_at_most(LOCK_POLL_S, self._ended.wait()):
                 return False
         return not self._ended.is_set()
 
@@ -164,3 +142,25 @@ def run_service(
     """
     asyncio.run(Run(home, apps, announce, on_ready, frontend, on_wait).run(settings))
     return 0
+
+
+def notify_ready() -> None:
+    """Report readiness to systemd, if it is there, and ping its watchdog: see sd_notify(3)."""
+    # Removed, so that neither a child process nor a second call reports.
+    address = os.environ.pop("NOTIFY_SOCKET", "")
+    watchdog_us = os.environ.pop("WATCHDOG_USEC", "")
+    if address:
+        _send(address, b"READY=1")
+        if watchdog_us.isdecimal() and int(watchdog_us):
+            _serve_watchdog(address, int(watchdog_us) / 1e6 / 3)
+
+
+def _serve_watchdog(address: str, interval_s: float) -> None:
+    _send(address, b"WATCHDOG=1")
+    asyncio.get_running_loop().call_later(interval_s, _serve_watchdog, address, interval_s)
+
+
+def _send(address: str, state: bytes) -> None:
+    path = f"\0{address[1:]}" if address.startswith("@") else address
+    with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        sender.sendto(state, socket.MSG_DONTWAIT, path)

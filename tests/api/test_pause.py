@@ -9,8 +9,8 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.gossip import events
+from lichen.node import receipts
 from lichen.node.errors import ApiError
-from lichen.node.offline import copies
 from lichen.node.offline import sync as once
 from lichen.node.service import Service
 
@@ -88,8 +88,8 @@ def test_a_receipt_of_an_earlier_version_is_compared_at_the_next_connection(
                 await sync(me, friend)
             async with open_peer("copy", listens=False) as copy:
                 await post(copy, "here")
-                copy.store.local.set_setting(copies.SETTING, {friend.keyring.id: 2})
-                copy.store.local.set_setting(copies.COMPARED, None)
+                copy.store.local.set_setting(receipts.SETTING, {friend.keyring.id: 2})
+                copy.store.local.set_setting(receipts.COMPARED, None)
             async with open_peer("copy") as copy:
                 assert copy.peer_for("").copies(2) == 1
                 await link_up(copy, friend)

@@ -13,8 +13,8 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.gossip import limits as gossip_limits
 from lichen.gossip.exchange import own_feed
-from lichen.node import shell as shell_module
 from lichen.node.errors import ApiError
+from lichen.node.net import sender
 from lichen.store.log.writer import LogWriter
 
 OpenPeer = Callable[..., Any]
@@ -55,7 +55,7 @@ def test_own_message_is_on_disk_before_it_is_sent(
     open_peer: OpenPeer, link_up: LinkUp, until: Until, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     told: list[str] = []
-    append, read_run = LogWriter.append, shell_module.read_run
+    append, read_run = LogWriter.append, sender.read_run
 
     def is_on_disk(peer: Any) -> bool:
         db = apsw.Connection(str(peer.home.directory / "log.db"), apsw.SQLITE_OPEN_READONLY)
@@ -87,7 +87,7 @@ def test_own_message_is_on_disk_before_it_is_sent(
                 return read_run(*args)
 
             monkeypatch.setattr(LogWriter, "append", append_and_tell)
-            monkeypatch.setattr(shell_module, "read_run", read_and_tell)
+            monkeypatch.setattr(sender, "read_run", read_and_tell)
             anna.hub.listen(lambda notice: told.append(f"heard {notice.topic}"))
             await anna.publish([{"type": "post", "text": "secret"}])
             told.append("answered")

@@ -7,15 +7,16 @@ directory, or it is not writable, read-only methods still answer.
 
 import asyncio
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager
+from functools import partial
 from typing import Protocol, TypeVar
 
 import msgspec
 
 from lichen.api.call import OwnCall
 from lichen.api.sessions import LOCAL_API
-from lichen.api.socket_client import connect_socket, decode_item, running_peer
+from lichen.api.socket_client import connect_socket, decode_item
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, Binary, Encoded
 from lichen.node.errors import ApiError, from_store_error, store_errors
@@ -31,7 +32,7 @@ HOLDER_POLL_S = 0.1
 NOTIFY_AFTER_S = 1.0
 """After this time the user is notified of the wait."""
 
-Item = TypeVar("Item")
+Got = TypeVar("Got")
 
 
 class Client(Protocol):
@@ -42,15 +43,12 @@ class Client(Protocol):
 
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
         """Call an async method. Raises ApiError."""
-        ...
 
     def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Call a source method and yield its items. Raises ApiError."""
-        ...
 
     def binary(self, name: str, *args: JsonValue) -> AsyncIterator[bytes]:
         """Call a source method whose items are bytes. Raises ApiError."""
-        ...
 
 
 class OfflineClient:
@@ -99,7 +97,6 @@ class _CommandClient(OfflineClient):
     """The client of a short-lived command, which cannot retry a write when disk space is freed."""
 
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
-        """Call an async method. Raises ApiError."""
         try:
             return await super().call(name, *args)
         except ApiError as error:
@@ -125,13 +122,14 @@ class Opener:
         method = methods_of(self._apps).get(name)
         return method is not None and method.only_reads(args)
 
-    async def open(self) -> Client:
+    async def open(self, *, is_online: bool = False) -> Client:
         """Connect to the running peer, or lock and open the directory. Raises ApiError."""
         client = await connect_socket(self._home.socket)
         if client is not None:
             self._stack.callback(client.link.close, "done")
             return client
-        return await self._open(Service(self._home, self._settings, self._apps, LOCAL_API))
+        service = Service(self._home, self._settings, self._apps, LOCAL_API)
+        return await self._open(service, is_online=is_online)
 
     async def open_read_only(self, *, is_writable: bool) -> Client:
         """Open the directory for read-only methods. Raises ApiError."""
@@ -143,10 +141,13 @@ class Opener:
             )
         )
 
-    async def _open(self, service: Service) -> Client:
-        await service.open()
+    async def _open(self, service: Service, *, is_online: bool = False) -> Client:
+        await service.open(is_online=is_online)
         self._stack.push_async_callback(service.close)
-        return _CommandClient(service)
+        if not is_online:
+            return _CommandClient(service)
+        await service.listen()
+        return OfflineClient(service)
 
 
 class ReadOnlyClient:
@@ -178,17 +179,24 @@ class ReadOnlyClient:
         client = await self._client_for(name, args, needs_lock=True)
         return await client.call(name, *args)
 
-    async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
+    def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Call a source method and yield its items. Raises ApiError."""
-        client = await self._client_for(name, args)
-        async for item in _relay(client.source(name, *args)):
-            yield item
+        return self._relay(name, args, lambda client: client.source(name, *args))
 
-    async def binary(self, name: str, *args: JsonValue) -> AsyncIterator[bytes]:
+    def binary(self, name: str, *args: JsonValue) -> AsyncIterator[bytes]:
         """Call a source method whose items are bytes. Raises ApiError."""
-        client = await self._client_for(name, args)
-        async for item in _relay(client.binary(name, *args)):
-            yield item
+        return self._relay(name, args, lambda client: client.binary(name, *args))
+
+    async def _relay(
+        self, name: str, args: Sequence[JsonValue], start: Callable[[Client], AsyncIterator[Got]]
+    ) -> AsyncIterator[Got]:
+        items = start(await self._client_for(name, args))
+        try:
+            async for item in items:
+                yield item
+        finally:
+            if isinstance(items, AsyncGenerator):
+                await items.aclose()
 
     async def _client_for(
         self, name: str, args: Sequence[JsonValue], *, needs_lock: bool = False
@@ -197,7 +205,7 @@ class ReadOnlyClient:
             is_reading = not (self._writer or needs_lock) and self._opener.only_reads(name, args)
             if is_reading and (reader := self._reader or await self._open_reader()):
                 return reader
-            self._writer = self._writer or await self._wait()
+            self._writer = self._writer or await self._open_writer()
             self.is_live = self._writer.is_live
             return self._writer
 
@@ -212,42 +220,32 @@ class ReadOnlyClient:
                 raise
         return self._reader
 
-    async def _wait(self) -> Client:
+    async def _open_writer(self) -> Client:
         """Open the directory once it is free, or connect to a peer that has started on it."""
         if not self._is_held:
             raise self._error
-        began, is_notified = time.monotonic(), False
-        while time.monotonic() - began < HOLDER_S_MAX:
-            try:
-                return await self._opener.open()
-            except ApiError as error:
-                if not isinstance(error.__cause__, DataDirLocked):
-                    raise
-                self._error = error
-            if (
-                self.tell is not None
-                and not is_notified
-                and time.monotonic() - began >= NOTIFY_AFTER_S
-            ):
-                self.tell(waiting_words(self._error))
-                is_notified = True
-            await asyncio.sleep(HOLDER_POLL_S)
-        raise self._error
+        return await when_free(self._opener.open, HOLDER_S_MAX, self.tell)
 
 
-def waiting_words(error: ApiError) -> str:
-    """Return the message for a user who waits for a locked data directory."""
-    return N_("{fault} Waiting until it is free.", fault=error.message)
-
-
-async def _relay(items: AsyncIterator[Item]) -> AsyncIterator[Item]:
-    """Yield items, and close their generator when the caller stops."""
-    try:
-        async for item in items:
-            yield item
-    finally:
-        if isinstance(items, AsyncGenerator):
-            await items.aclose()
+async def when_free(
+    attempt: Callable[[], Awaitable[Got]],
+    timeout_s: float,
+    on_wait: Callable[[str], None] | None = None,
+    gives_up: Callable[[], Awaitable[bool]] | None = None,
+) -> Got:
+    """Repeat an attempt while the data directory is locked, and report a long wait once."""
+    began = time.monotonic()
+    while True:
+        try:
+            return await attempt()
+        except ApiError as error:
+            waited_s, is_held = time.monotonic() - began, isinstance(error.__cause__, DataDirLocked)
+            if not is_held or waited_s > timeout_s or (gives_up and await gives_up()):
+                raise
+            if on_wait and waited_s >= NOTIFY_AFTER_S:
+                on_wait(N_("{fault} Waiting until it is free.", fault=error.message))
+                on_wait = None
+        await asyncio.sleep(HOLDER_POLL_S)
 
 
 @asynccontextmanager
@@ -277,20 +275,6 @@ async def online_client(
     command that holds the directory. Raises ApiError.
     """
     chosen = msgspec.structs.replace(settings, host="127.0.0.1", port=0, has_lan=True)
-    deadline = time.monotonic() + timeout_s
     async with AsyncExitStack() as stack:
-        client: Client | None
-        while (client := await stack.enter_async_context(running_peer(home))) is None:
-            service = Service(home, chosen, apps, LOCAL_API)
-            try:
-                await service.open(is_online=True)
-            except ApiError as error:
-                if not isinstance(error.__cause__, DataDirLocked) or time.monotonic() > deadline:
-                    raise
-                await asyncio.sleep(HOLDER_POLL_S)
-            else:
-                stack.push_async_callback(service.close)
-                await service.listen()
-                client = OfflineClient(service)
-                break
-        yield client
+        opener = Opener(home, chosen, apps, stack)
+        yield await when_free(partial(opener.open, is_online=True), timeout_s)

@@ -6,7 +6,7 @@ file may have been altered.
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from pathlib import Path
 
 from lichen.api.call import OwnCall
@@ -16,6 +16,7 @@ from lichen.node.migration.folder import can_import
 from lichen.node.migration.ingest import ImportCounts, chain_blocks, ingest_batches
 from lichen.node.migration.lines import READ_ERRORS, open_lines, read_blocks
 from lichen.node.service import Service
+from lichen.node.tasks import wait_at_most
 from lichen.node.values import pause_json, to_json
 from lichen.words import N_
 
@@ -83,8 +84,7 @@ async def _await_audit(service: Service, tally: ImportCounts, cuts: int) -> Asyn
     """Wait until every signature is checked. Yields after each update of ``tally``."""
     audited = asyncio.wrap_future(service.store.wait_audited())
     while not audited.done():
-        with suppress(TimeoutError):
-            await asyncio.wait_for(asyncio.shield(audited), AUDIT_REPORT_S)
+        await wait_at_most(AUDIT_REPORT_S, asyncio.shield(audited))
         _update_audit(service, tally, cuts)
         yield
     audited.result()

@@ -19,7 +19,7 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import Item, Method, answer, source
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings
-from lichen.node.offline.steps import in_threads
+from lichen.node.tasks import in_threads
 from lichen.node.values import finish, phrase_json, to_json
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed

@@ -8,12 +8,11 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 from contextlib import ExitStack, aclosing, asynccontextmanager
-from typing import Protocol
 
 from lichen.api.maintenance import back_up, check, formats_of, found_damage
-from lichen.api.socket_client import SocketClient, running_peer
+from lichen.api.socket_client import SocketClient, is_running, running_peer
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError, store_errors
+from lichen.node.errors import ApiError, no_data, store_errors
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
@@ -24,16 +23,6 @@ from lichen.words import N_
 PEER_S_MAX = 60.0
 """How long a peer may take to close its directory for a repair, and to reopen it."""
 LOCK_POLL_S = 0.1
-
-
-class MaintenanceClient(Protocol):
-    """A client that can run ``lichen.fsck`` and ``lichen.backup``."""
-
-    is_live: bool
-
-    def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
-        """Run a task and yield its records. Raises ApiError."""
-        ...
 
 
 class OfflineMaintenance:
@@ -78,7 +67,7 @@ class RepairClient:
     is_live = True
 
     def __init__(self, home: Home, settings: Settings, peer: SocketClient) -> None:
-        self._home, self._settings, self._peer = home, settings, peer
+        self._home, self._peer, self._offline = home, peer, OfflineMaintenance(home, settings)
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Run a task and yield its records. Raises ApiError."""
@@ -95,9 +84,7 @@ class RepairClient:
             yield {"stage": "aside"}
             await self._peer.call("lichen.stepAside")
             await self._wait_unlocked()
-            async for record in OfflineMaintenance(self._home, self._settings).source(
-                name, options
-            ):
+            async for record in self._offline.source(name, options):
                 if isinstance(record, dict) and record.get("done"):
                     last = record
                 else:
@@ -125,11 +112,14 @@ class RepairClient:
         """Wait until the peer answers again; return False after a timeout."""
         deadline = time.monotonic() + PEER_S_MAX
         while time.monotonic() < deadline:
-            async with running_peer(self._home) as peer:
-                if peer is not None:
-                    return True
+            if await is_running(self._home):
+                return True
             await asyncio.sleep(LOCK_POLL_S)
         return False
+
+
+MaintenanceClient = SocketClient | OfflineMaintenance | RepairClient
+"""A client that can run ``lichen.fsck`` and ``lichen.backup``."""
 
 
 @asynccontextmanager
@@ -157,9 +147,5 @@ async def open_maintenance(
                     "messages again; publishing waits for yours."
                 ),
             )
-        raise ApiError(
-            "no-identity",
-            N_("There is no data in {path}.", path=home.directory),
-            N_("Choose the folder with --home."),
-        )
+        raise no_data(home.directory)
     yield OfflineMaintenance(home, settings)

@@ -11,16 +11,21 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
 from lichen.node.app import Item, Method, answer, source
+from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.home import HOPS_DEFAULT
 from lichen.node.net.connect import refuse_blocked, require_running
-from lichen.node.offline.bundle_reader import BundleReader
-from lichen.node.offline.bundle_writer import BundleWriter
-from lichen.node.offline.clock import network_of, own_clock, refuse_other_network, replicated_feeds
+from lichen.node.offline.bundles import (
+    BundleReader,
+    BundleWriter,
+    network_of,
+    own_clock,
+    refuse_other_network,
+    replicated_feeds,
+)
 from lichen.node.offline.formats import Clock, broken_error, read_clock, read_head, write_clock
-from lichen.node.offline.steps import in_threads
 from lichen.node.offline.sync import Goal, SyncRun
-from lichen.node.service import Service
+from lichen.node.tasks import in_threads
 from lichen.node.values import pause_json, to_json
 from lichen.words import N_
 
@@ -54,7 +59,8 @@ async def make_clock(call: OwnCall) -> JsonValue:
     Takes ``{path, force}``; ``force`` replaces a file. Returns ``{file, feeds, blobs}``.
     """
     options = call.options_as(_FileOptions)
-    clock = await asyncio.to_thread(own_clock, call.service, await replicated_feeds(call.service))
+    feeds = await replicated_feeds(call.service)
+    clock = await asyncio.to_thread(own_clock, call.service.context, feeds)
     await asyncio.to_thread(write_clock, Path(options.path), clock, is_replacing=options.force)
     return {"file": options.path, "feeds": len(clock.feeds), "blobs": len(clock.blobs)}
 
@@ -66,7 +72,7 @@ async def make_bundle(call: OwnCall) -> AsyncIterator[Item]:
     ``{file, recipient, feeds, messages, blobs, bytes, done}``.
     """
     service, options = call.service, call.options_as(_MakeOptions)
-    friend = await asyncio.to_thread(_friends_clock, service, options)
+    friend = await asyncio.to_thread(_friends_clock, service.context, options)
     refuse_blocked(service.context, friend.id)
     await asyncio.wrap_future(service.store.wait_audited())
     packing = BundleWriter(service, Path(options.path), friend, await replicated_feeds(service))
@@ -76,16 +82,16 @@ async def make_bundle(call: OwnCall) -> AsyncIterator[Item]:
             yield to_json(packed)
 
 
-def _friends_clock(service: Service, options: _MakeOptions) -> Clock:
+def _friends_clock(context: Context, options: _MakeOptions) -> Clock:
     hint = N_("Your friend makes one with: lichen bundle clock FILE")
     if options.clock is None and is_feed_id(options.recipient):
-        return Clock("lichen-clock 1", options.recipient, network_of(service), HOPS_DEFAULT)
+        return Clock("lichen-clock 1", options.recipient, network_of(context), HOPS_DEFAULT)
     if options.clock is None or options.recipient is not None:
         words = N_("Give either the name of your friend (--for) or their clock file (--clock).")
         raise ApiError("usage", words, hint)
     clock = read_clock(Path(options.clock))
-    refuse_other_network(service, clock, Path(options.clock))
-    if clock.id == service.keyring.id:
+    refuse_other_network(context, clock, Path(options.clock))
+    if clock.id == context.keyring.id:
         raise ApiError("usage", N_("{path} has your own clock.", path=options.clock), hint)
     return clock
 
@@ -98,7 +104,7 @@ async def read_bundle(call: OwnCall) -> AsyncIterator[Item]:
     service, options = call.service, call.options_as(_FileOptions)
     path = Path(options.path)
     head = await asyncio.to_thread(read_head, path)
-    refuse_other_network(service, head.clock, path)
+    refuse_other_network(service.context, head.clock, path)
     if head.recipient != service.keyring.id and not options.force:
         raise ApiError(
             "refused",

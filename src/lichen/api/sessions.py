@@ -7,7 +7,6 @@ details.
 """
 
 import asyncio
-from collections import deque
 from collections.abc import AsyncIterator, Callable
 from contextlib import aclosing, suppress
 
@@ -15,12 +14,11 @@ import orjson
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_json
-from lichen.feed.message import FeedId
 from lichen.node.app import Binary, Encoded, Item, Method
 from lichen.node.errors import ApiError, ServerError, from_store_error
 from lichen.node.later import later
 from lichen.node.logs import log
-from lichen.node.net.links import Link
+from lichen.node.net.links import Link, LinkOwner
 from lichen.node.service import LocalApi, Service
 from lichen.store.errors import StoreError
 from lichen.wire.events import (
@@ -47,8 +45,8 @@ ITEM_BYTES = 64
 """The overhead counted per item, so that many small ones cannot bypass the limits."""
 
 
-class LocalSession:
-    """One connected local program (a ``LinkOwner``)."""
+class LocalSession(LinkOwner):
+    """One connected local program."""
 
     def __init__(self, service: Service) -> None:
         self._service = service
@@ -62,10 +60,6 @@ class LocalSession:
         self._drained.set()
         self._turn = asyncio.Lock()
         self._is_paused = False
-
-    def identified(self, link: Link, peer: FeedId) -> bool:
-        """Never called: a plain link has no handshake."""
-        return peer == self._service.keyring.id
 
     def ready(self, link: Link) -> None:
         """Delay the reply to the end of a stream until the method has consumed all of it."""
@@ -92,7 +86,7 @@ class LocalSession:
             case CallEnded() if event.call in self._tasks:
                 inbound = self._inbound[event.call]
                 if event.error is None and inbound.has_items:
-                    inbound.end()
+                    inbound.put(None)
                     self._finishing |= self._sinks & {self._tasks[event.call]}
                 else:
                     self._tasks[event.call].cancel()
@@ -237,40 +231,26 @@ class Outbound:
 class Inbound:
     """The incoming items of one call, queued for its method. ``has_items``: a sink or duplex."""
 
-    __slots__ = ("_changed", "_events", "_is_ended", "_on_consumed", "has_items", "waiting_bytes")
+    __slots__ = ("_events", "_on_consumed", "has_items", "waiting_bytes")
 
     def __init__(self, on_consumed: Callable[[], None], *, has_items: bool) -> None:
         self.has_items = has_items
         self.waiting_bytes = 0
         self._on_consumed = on_consumed
-        self._events: deque[ItemsReceived] = deque()
-        self._changed = asyncio.Event()
-        self._is_ended = False
+        self._events: asyncio.Queue[ItemsReceived | None] = asyncio.Queue()
 
-    def put(self, event: ItemsReceived) -> None:
-        """Queue a batch of items."""
-        self.waiting_bytes += _size_of(event)
-        self._events.append(event)
-        self._changed.set()
-
-    def end(self) -> None:
-        """Mark the end of the stream."""
-        self._is_ended = True
-        self._changed.set()
+    def put(self, event: ItemsReceived | None) -> None:
+        """Queue a batch of items; None ends the stream."""
+        self.waiting_bytes += 0 if event is None else _size_of(event)
+        self._events.put_nowait(event)
 
     async def items(self) -> AsyncIterator[Item]:
         """Yield the items in order, up to the end of the program's stream."""
-        while True:
-            while self._events:
-                event = self._events.popleft()
-                for item in event.items:
-                    yield _decode(item, event.body_type)
-                self.waiting_bytes -= _size_of(event)
-                self._on_consumed()
-            if self._is_ended:
-                return
-            self._changed.clear()
-            await self._changed.wait()
+        while (event := await self._events.get()) is not None:
+            for item in event.items:
+                yield _decode(item, event.body_type)
+            self.waiting_bytes -= _size_of(event)
+            self._on_consumed()
 
 
 def _size_of(event: ItemsReceived) -> int:

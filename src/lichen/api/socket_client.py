@@ -3,13 +3,12 @@
 import asyncio
 import os
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
-from contextlib import aclosing, asynccontextmanager
+from contextlib import aclosing, asynccontextmanager, suppress
 from pathlib import Path
 
 import orjson
 
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
-from lichen.feed.message import FeedId
 from lichen.node import limits
 from lichen.node.errors import parse_error, stopped_error
 from lichen.node.home import Home
@@ -37,10 +36,6 @@ class SocketClient(LinkOwner):
         self._call_last = 0
         self._async_calls = 0
         self._waiting: dict[int, asyncio.Queue[MuxrpcEvent]] = {}
-
-    def identified(self, link: Link, peer: FeedId) -> bool:
-        """Never called: a plain link has no handshake."""
-        return True
 
     def lost(self, link: Link, reason: str) -> None:
         """Fail every open call."""
@@ -157,16 +152,17 @@ async def running_peer(home: Home) -> AsyncIterator[SocketClient | None]:
             client.link.close("done")
 
 
+async def is_running(home: Home) -> bool:
+    """Return whether a peer runs on a data directory."""
+    async with running_peer(home) as peer:
+        return peer is not None
+
+
 async def connect_socket(path: Path) -> SocketClient | None:
     """Connect to the socket of a peer of this user; None if nobody listens."""
-    try:
-        if path.parent.stat().st_uid != os.getuid():
-            return None
-    except OSError:
-        return None
-    client = SocketClient()
-    try:
-        await asyncio.get_running_loop().create_unix_connection(lambda: client.link, str(path))
-    except OSError:
-        return None
-    return client
+    with suppress(OSError):
+        if path.parent.stat().st_uid == os.getuid():
+            client = SocketClient()
+            await asyncio.get_running_loop().create_unix_connection(lambda: client.link, str(path))
+            return client
+    return None

@@ -44,7 +44,7 @@ async def status(call: OwnCall) -> JsonValue:
         "directory": str(service.home.directory),
         "isRunning": service.listeners is not None,
         "startedAt": service.started_at,
-        "addresses": list(service.listeners.addresses()) if service.listeners else [],
+        "addresses": [*service.addresses()],
         "hops": service.hops_max,
         "messages": service.store.log.count(),
         "unaudited": service.store.log.unaudited_count(),
@@ -76,8 +76,7 @@ async def folding(call: OwnCall) -> JsonValue:
 
 async def get_address(call: OwnCall) -> JsonValue:
     """Return the first multiserver address of this peer, or "" if it is not listening."""
-    addresses = call.service.listeners.addresses() if call.service.listeners else []
-    return addresses[0] if addresses else ""
+    return next(iter(call.service.addresses()), "")
 
 
 async def hear(call: OwnCall) -> AsyncIterator[Item]:

@@ -18,13 +18,14 @@ from lichen.store.errors import NotSaved
 from lichen.store.local import Local
 from lichen.text.lines import clean_line
 from lichen.words import N_
+from lichen.words.words import DAY_S
 
 SETTING = "web_script_tokens"
 TOKENS_MAX = 50
 """All tokens are saved together and listed on one page."""
 NAME_CHARACTERS_MAX = 60
 """The name of a token fits into one line."""
-LIFETIME_S_MAX = 100 * 366 * 86_400
+LIFETIME_S_MAX = 100 * 366 * DAY_S
 """Later dates cannot be displayed; a token that never expires serves the same purpose."""
 
 READ, READ_PRIVATE, PUBLISH, ADMIN = SCOPES = ("read", "read-private", "publish", "admin")

@@ -16,10 +16,10 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import store_errors
+from lichen.node.feed_limit import Tie
 from lichen.node.page import Page, Shown, Watch
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
-from lichen.node.ties import Tie
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
 from lichen.store.pending_writes import track_writes

@@ -7,13 +7,12 @@ all parts.
 import asyncio
 from collections import defaultdict
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import Protocol
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
-from lichen.feed.message import FeedId, Message
+from lichen.feed.message import Candidate, FeedId, Message
 from lichen.node import limits
 from lichen.node.errors import store_errors
 from lichen.node.home import HOPS_DEFAULT, Home, Settings
@@ -21,6 +20,8 @@ from lichen.node.hub import Hub
 from lichen.node.keyring import Keyring
 from lichen.node.net.transports.route import Route
 from lichen.node.shell import Shell
+from lichen.node.tasks import wait_at_most
+from lichen.store.ingest import IngestResult
 from lichen.store.log import Stored
 from lichen.store.store import Store
 from lichen.store.views.revisions import RevisionsView
@@ -68,10 +69,15 @@ class Context:
     async def folded(self, *views: str) -> None:
         """Wait briefly until these views, or all public ones, have the newest messages."""
         views = (*views, RevisionsView.name) if views else ()
-        newest = asyncio.wrap_future(self.store.wait_newest(*views))
-        with suppress(TimeoutError):
-            async with asyncio.timeout(limits.FOLD_S_MAX):
-                await newest
+        await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(self.store.wait_newest(*views)))
+
+    async def ingest(
+        self, batch: Sequence[Candidate], *, verifies_all: bool = False
+    ) -> IngestResult:
+        """Store messages that came from no connection, and report them to the core."""
+        result = await asyncio.wrap_future(self.store.ingest(batch, verifies_all=verifies_all))
+        self.shell.ingested(result, None)
+        return result
 
     def relation(self, feed: FeedId) -> int | None:
         """Return the owner's edge to a feed in the follow graph, private contacts included."""

@@ -4,7 +4,7 @@ Its slug also sets the exit code of a command, as documented in ``lichen help ex
 """
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import orjson
@@ -158,6 +158,12 @@ def no_file(path: Path, hint: str = "") -> ApiError:
     return ApiError("not-found", N_("There is no file {path}.", path=path), hint)
 
 
+def no_data(directory: Path) -> ApiError:
+    """Return the error for a folder that is not a data directory."""
+    words = N_("There is no data in {path}.", path=directory)
+    return ApiError("no-identity", words, N_("Choose the folder with --home."))
+
+
 def cannot_read(path: Path, error: OSError, hint: str = "") -> ApiError:
     """Return the error for a file that cannot be read."""
     words = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
@@ -173,10 +179,9 @@ def cannot_write(path: Path, error: OSError, slug: str = "failed") -> ApiError:
 def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
     """Rebuild an ApiError from the error object that a running peer sent."""
     message, _, hint = words.partition("\n")
-    try:
+    texts = None
+    with suppress(orjson.JSONDecodeError):
         texts = orjson.loads(details or b"{}")
-    except orjson.JSONDecodeError:
-        texts = {}
     phrases = texts if isinstance(texts, dict) else {}
     slug = str(phrases.get("slug", name))
     return ApiError(

@@ -1,4 +1,4 @@
-"""The size limit per feed: a feed that has reached it is not fetched any further.
+"""The size limit per feed: a feed that has reached it is not fetched beyond it.
 
 Nothing is deleted, and stored messages are still served. The own feed, followed feeds, group
 members and feeds with an exempting tie are not limited. A feed is measured after it has grown, so
@@ -7,7 +7,7 @@ messages in transit are still stored.
 
 import asyncio
 import time
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from math import inf
 
@@ -19,11 +19,11 @@ from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
-from lichen.node.ties import TiesOf
+from lichen.node.tasks import wait_at_most
 from lichen.node.values import to_json
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 SETTING = "feed_limit"
 STOPPED = "feeds_at_limit"
@@ -39,6 +39,27 @@ TIES_S = 5.0
 """The minimum time for which the exemption of a feed by a tie is cached."""
 REST_FACTOR = 20
 """It is cached this many times as long as asking the apps took."""
+
+
+class Tie(msgspec.Struct, frozen=True, rename="camel"):
+    """Something that would lack messages without a feed: an account, a group, a repository."""
+
+    kind: str
+    """A word for programs, such as ``account``."""
+    label: Phrase
+    """The same for people, translated."""
+    name: str
+    """One line; if it is empty, ``people`` are named."""
+    path: str
+    """The path of its page."""
+    people: tuple[FeedId, ...] = ()
+    is_exempt: bool = False
+    """The limit per feed does not apply. Only for what the owner has agreed to: anybody can write
+    a message or propose a deal."""
+
+
+TiesOf = Callable[[FeedId], Awaitable[list[Tie]]]
+"""Asks all apps for their ties with a feed."""
 
 
 class _Size(msgspec.Struct, frozen=True, array_like=True):
@@ -137,9 +158,8 @@ class FeedLimit:
             grown = self._context.hub.growth()
             await self._check_safely()
             await asyncio.sleep(CHECK_S)
-            with suppress(TimeoutError):  # a tie can begin or end without a message
-                async with asyncio.timeout(TIES_S if self._large else None):
-                    await grown.wait()
+            # A tie can begin or end without a message.
+            await wait_at_most(TIES_S if self._large else None, grown.wait())
 
     async def _check_safely(self) -> None:
         try:

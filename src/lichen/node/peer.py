@@ -6,7 +6,6 @@ It exposes no key, socket or database file. It is not a sandbox: an installed ap
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
@@ -23,6 +22,7 @@ from lichen.node.private.messages import PrivateMessages
 from lichen.node.released import Desk, Further
 from lichen.node.replication import Replication
 from lichen.node.storage import Storage
+from lichen.node.tasks import wait_at_most
 from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
 from lichen.store.current_log import CurrentLog
@@ -109,8 +109,7 @@ class Peer:
 
     def relations(self) -> Mapping[FeedId, int]:
         """Return the owner's ``relation`` to every feed that has one, private blocks included."""
-        relations: Mapping[FeedId, int] = self._service.shell.core.graph.edges(self.id)
-        return relations
+        return self._service.shell.core.graph.edges(self.id)
 
     def known_facts(self) -> Facts:
         """Return ``private.facts``; for the protocol ``Records``."""
@@ -138,9 +137,7 @@ class Peer:
     async def folded_all(self, timeout_s: float = 0, *, patience_s: float = 0) -> None:
         """Wait until all public views have the whole log, for at most ``timeout_s``."""
         everything = asyncio.wrap_future(self._service.store.wait_folded())
-        with suppress(TimeoutError):
-            async with asyncio.timeout(timeout_s or patience_s):  # its released name
-                await everything
+        await wait_at_most(timeout_s or patience_s, everything)  # the latter is its released name
 
     # Publishing
 
@@ -158,9 +155,8 @@ class Peer:
 
     async def has_copy(self, feed: FeedId, blobs: Sequence[str], sequence: int) -> bool:
         """Ask a connected peer whether it has these blobs, and the own feed up to a message."""
-        from lichen.node.receipts import has_copy  # noqa: PLC0415 (rarely needed)
-
-        return await has_copy(self._service.shell, feed, blobs, sequence)
+        shell = self._service.shell
+        return await shell.copies.confirm(shell.relays, feed, blobs, sequence)
 
     def lock(self, name: str) -> asyncio.Lock:
         """Return the named lock, for steps that check a state and then publish."""
@@ -215,8 +211,8 @@ class Peer:
     def introductions_version(self) -> list[tuple[str, bool]]:
         """Return a value that changes when the name or picture of such a stranger arrives."""
         return [
-            (said.get("name", ""), self.blobs.size(BlobId(said.get("image", ""))) is None)
-            for said in self.introductions().values()
+            (about.get("name", ""), self.blobs.size(BlobId(about.get("image", ""))) is None)
+            for about in self.introductions().values()
         ]
 
     async def faces(self, feeds: Iterable[FeedId]) -> dict[FeedId, Face]:
@@ -298,7 +294,7 @@ class Peer:
         return Status(
             is_guarded=service.shell.is_guarded or is_paused,
             is_paused=is_paused,
-            addresses=tuple(service.listeners.addresses()) if service.listeners else (),
+            addresses=tuple(service.addresses()),
             lan_mode=service.lan.mode,
             nearby=tuple((each.peer, each.address) for each in core.staged),
             has_proxy=service.route.proxy is not None,

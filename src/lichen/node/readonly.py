@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import App, views_of
-from lichen.node.errors import ApiError, store_errors
+from lichen.node.errors import no_data, store_errors
 from lichen.node.home import Home, Settings, load_identity
 from lichen.node.keyring import Keyring
 from lichen.node.migration.predecessor import Predecessors
@@ -19,7 +19,6 @@ from lichen.store.errors import WrongIdentity
 from lichen.store.maintenance.files import refuse_unfinished_restore
 from lichen.store.readonly import ReadOnlyStore
 from lichen.store.store import Store
-from lichen.words import N_
 
 
 class ReadOnlyService(Service):
@@ -54,11 +53,7 @@ class ReadOnlyService(Service):
         refuse_unfinished_restore(directory)
         bound, identity = read_binding(directory), load_identity(self.home)
         if bound is None or identity is None:
-            raise ApiError(
-                "no-identity",
-                N_("There is no data in {path}.", path=directory),
-                N_("Choose the folder with --home."),
-            )
+            raise no_data(directory)
         network_key = wanted.network_key or bound.network_key
         refuse_other(directory, bound, Binding(network_key, wanted.hmac_key or bound.hmac_key))
         self.format = self.context.format = ClassicFormat(bound.hmac_key)

@@ -1,22 +1,71 @@
-"""Asks a connected peer whether it has blobs and own messages. The answer is not verified."""
+"""Receipts: how much of the own feed each peer has confirmed, stored in local.db."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from lichen.feed.message import FeedId
-from lichen.node.net.relays import RefusalError
-from lichen.node.shell import Shell
+from lichen.node.net.relays import RefusalError, Relays
+from lichen.store.store import Store
+
+SETTING = "receipts"
+COMPARED = "receipts-compared"
+"""The peers whose receipts compared messages. Earlier versions went by sequence alone."""
+PEERS_MAX = 256
+"""Twice as many as can be connected. Beyond that, the peer with the lowest receipt is dropped."""
+
 
 BLOBS_ASKED_MAX = 100
 """Blobs per request: the peer starts to fetch those that it lacks."""
 
 
-async def has_copy(shell: Shell, feed: FeedId, blobs: Sequence[str], sequence: int) -> bool:
-    """Return whether a peer confirms these blobs, and the own feed up to a sequence."""
-    for start in range(0, len(blobs), BLOBS_ASKED_MAX):
-        some = blobs[start : start + BLOBS_ASKED_MAX]
-        try:
-            if await shell.relays.ask(feed, ("blobs", "has"), [*some]) != [True] * len(some):
+class Copies:
+    """The receipts of one peer. Reading is thread-safe."""
+
+    __slots__ = ("_compared", "_held", "_store", "on_change")
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        saved = store.local.setting(SETTING)
+        pairs = saved.items() if isinstance(saved, dict) else ()
+        self._held = {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
+        compared = store.local.setting(COMPARED)
+        self._compared = {str(peer) for peer in compared} if isinstance(compared, list) else set()
+        self.on_change: Callable[[], None] = lambda: None
+
+    def held_by(self, peer: FeedId) -> int:
+        """Return the last own sequence that a peer has confirmed, or 0."""
+        return self._held.get(peer, 0)
+
+    def recall(self, peer: FeedId) -> int:
+        """Like ``held_by``, for a new connection; drops a receipt that compared only sequences."""
+        if self.held_by(peer) and peer not in self._compared:
+            self.save(peer, 0)
+        return self.held_by(peer)
+
+    def count(self, sequence: int) -> int:
+        """Return how many peers have an own message."""
+        return sum(held >= sequence for held in self._held.values())
+
+    def save(self, peer: FeedId, sequence: int) -> None:
+        """Save a peer's receipt."""
+        held = {**self._held, peer: sequence}
+        if len(held) > PEERS_MAX:
+            del held[min(held, key=held.__getitem__)]
+        self._held = held
+        self._store.local.set_setting(SETTING, {**held})
+        if peer not in self._compared:
+            self._compared = {*self._compared, peer} & held.keys()
+            self._store.local.set_setting(COMPARED, [*sorted(self._compared)])
+        self.on_change()
+
+    async def confirm(
+        self, relays: Relays, peer: FeedId, blobs: Sequence[str], sequence: int
+    ) -> bool:
+        """Return whether a peer claims to have these blobs, and the own feed up to a sequence."""
+        for start in range(0, len(blobs), BLOBS_ASKED_MAX):
+            some = blobs[start : start + BLOBS_ASKED_MAX]
+            try:
+                if await relays.ask(peer, ("blobs", "has"), [*some]) != [True] * len(some):
+                    return False
+            except (RefusalError, OSError):
                 return False
-        except (RefusalError, OSError):
-            return False
-    return shell.copies.held_by(feed) >= sequence
+        return self.held_by(peer) >= sequence

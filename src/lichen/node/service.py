@@ -24,7 +24,7 @@ from lichen.gossip.node import Node
 from lichen.node.app import App, Method, private_views_of, views_of
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error, store_errors
-from lichen.node.feed_limit import FeedLimit
+from lichen.node.feed_limit import FeedLimit, Tie
 from lichen.node.home import (
     HOPS_DEFAULT,
     Home,
@@ -59,7 +59,6 @@ from lichen.node.private.messages import Opened
 from lichen.node.progress import Backlog, RateMeter
 from lichen.node.shell import Shell
 from lichen.node.store_events import StoreEvents
-from lichen.node.ties import Tie
 from lichen.node.values import finish
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
@@ -260,16 +259,13 @@ class Service:
         if messages:
             note_published()
             is_public = all(message.content.startswith(b"{") for message in messages)
-            self.shell.ingested(self._own_progress(messages), None, is_public=is_public)
+            first, last = messages[0], messages[-1]
+            grown = Grown(first.author, first.sequence, last.sequence, last.key)
+            contacts = self.store.contacts_of(messages)
+            result = IngestResult(count=len(messages), progress=(grown,), contacts=contacts)
+            self.shell.ingested(result, None, is_public=is_public)
             await self.predecessors.note_published()
         return messages
-
-    def _own_progress(self, messages: list[Message]) -> IngestResult:
-        """Describe published messages as the result of an ingest."""
-        first, last = messages[0], messages[-1]
-        grown = Grown(first.author, first.sequence, last.sequence, last.key)
-        contacts = self.store.contacts_of(messages)
-        return IngestResult(count=len(messages), progress=(grown,), contacts=contacts)
 
     def set_hops(self, hops_max: int) -> None:
         """Change how far to replicate, now and in later runs."""
@@ -282,6 +278,10 @@ class Service:
     def lan(self) -> LanStatus:
         """Return the state of discovery on the local network."""
         return status_of(self.context, self._lan)
+
+    def addresses(self) -> list[str]:
+        """Return the addresses at which this peer listens, nearest first."""
+        return self.listeners.addresses() if self.listeners else []
 
     def catching_up(self) -> Backlog | None:
         """Return how far this peer is behind the connected ones, or None if it is not."""
@@ -340,10 +340,9 @@ class Service:
             from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
 
             bound = read_config(self.home.directory).binding
-        network_key = self.settings.network_key or (
-            bound.network_key if bound is not None else network_key_default()
-        )
-        hmac_key = self.settings.hmac_key or (bound.hmac_key if bound is not None else None)
+        bound = bound or Binding(network_key_default(), None)
+        network_key = self.settings.network_key or bound.network_key
+        hmac_key = self.settings.hmac_key or bound.hmac_key
         self.format = self.context.format = ClassicFormat(hmac_key)
         rows = self._private_rows = PrivateRows()
         with ExitStack() as opened:
@@ -402,7 +401,7 @@ class Service:
         rng = random.Random(os.urandom(16))  # noqa: S311 (for back-off, not for keys)
         with opening(self.home.directory / LOG_FILE):
             contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
-        guard = self.store.local.guard()
+        guard, saved = self.store.local.guard(), self.store.local.addresses() if is_online else []
         core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
         blob_limit = self.settings.blob_limit << 20
         self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
@@ -415,7 +414,7 @@ class Service:
         self.shell.deliver(
             events.Started(
                 contacts=tuple(contacts),
-                addresses=self._address_book() if is_online else (),
+                addresses=msgspec.convert(saved, tuple[events.Address, ...], from_attributes=True),
                 hops_max=self.hops_max,
                 is_guarded=guard.is_guarded,
                 asked_peers=guard.asked_peers,
@@ -426,12 +425,4 @@ class Service:
                 members=self.groups.memberships.fetched,
                 blob_limit=blob_limit,
             )
-        )
-
-    def _address_book(self) -> tuple[events.Address, ...]:
-        return tuple(
-            events.Address(
-                entry.address, entry.peer, entry.autoconnect, entry.source, entry.failures
-            )
-            for entry in self.store.local.addresses()
         )

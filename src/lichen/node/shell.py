@@ -9,7 +9,6 @@ import asyncio
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import suppress
 from functools import partial
 
 import msgspec
@@ -30,18 +29,18 @@ from lichen.node.net.dialer import Dialer
 from lichen.node.net.endpoints import TRANSPORTS
 from lichen.node.net.links import Handshakes, Link
 from lichen.node.net.relays import Relays
-from lichen.node.net.runs import Run, read_run
 from lichen.node.net.sender import Remote, Sender
 from lichen.node.net.transports.transport import Transport
 from lichen.node.net.transports.tunnel import tunnel_transport
-from lichen.node.offline.copies import Copies
 from lichen.node.private.contacts import secret_contacts
+from lichen.node.receipts import Copies
+from lichen.node.tasks import wait_at_most
 from lichen.store.auditor import Audited, AuditNews
 from lichen.store.errors import StoreError
 from lichen.store.ingest import IngestResult
 from lichen.store.local import SavedAddress
 from lichen.store.store import Store
-from lichen.wire.events import Command, MuxrpcEvent, SendItems
+from lichen.wire.events import Command, MuxrpcEvent
 
 OWN_AT_ONCE = 10
 """Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
@@ -75,7 +74,7 @@ class Shell:
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
         self._all_lost: asyncio.Event | None = None
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
-        self._sender = Sender(self._remotes, self._read_run, self._readers, self.deliver)
+        self._sender = Sender(self._remotes, store, self._readers, self.deliver)
         self.relays = Relays(self)
         self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self._deliver_of_blob)
@@ -137,7 +136,8 @@ class Shell:
         if result.progress:
             self.hub.log_grew()
         # Let the live streams run first; notifying reads the messages again.
-        peer = self._peer_of(connection)
+        remote = None if connection is None else self._remotes.get(connection)
+        peer = remote.link.peer if remote else None
         self._loop.call_soon(notify_ingested, self.hub, self.store, result, peer)
 
     def _find_private_contacts(self, first: int, last: int) -> None:
@@ -227,9 +227,7 @@ class Shell:
         self.handshakes.abort("stopping")
         if self.link_count:
             self._all_lost = asyncio.Event()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(limits.CLOSE_S_MAX):
-                    await self._all_lost.wait()
+            await wait_at_most(limits.CLOSE_S_MAX, self._all_lost.wait())
         self._is_stopped = True
         self._readers.shutdown(wait=True)
         self.blobs.close()
@@ -279,14 +277,12 @@ class Shell:
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         """Pass a peer's event to the core."""
-        connection = self._connections.get(link)
-        if connection is not None:
+        if (connection := self._connections.get(link)) is not None:
             self.deliver(events.FromPeer(connection, event))
 
     def drained(self, link: Link) -> None:
         """Notify the core that a send queue has drained."""
-        connection = self._connections.get(link)
-        if connection is not None:
+        if (connection := self._connections.get(link)) is not None:
             self.deliver(events.Drained(connection, link.queued_bytes))
             self.relays.drained(connection)
 
@@ -315,7 +311,8 @@ class Shell:
                 future = self.store.ingest(
                     effect.batch, source=effect.source, verifies_all=effect.verifies_all
                 )
-                self._report_ingest(future, effect.connection, len(effect.batch))
+                report = partial(self._report_ingest, effect.connection, len(effect.batch))
+                future.add_done_callback(partial(self._loop.call_soon_threadsafe, report))
             case effects.WakeAt():
                 if self._timer is not None:
                     self._timer.cancel()
@@ -360,21 +357,15 @@ class Shell:
         else:
             remote.link.close(effect.reason)
 
-    def _read_run(self, run: Run) -> SendItems:
-        return read_run(self.store, run)
-
     def _report_ingest(
-        self, future: "Future[IngestResult]", connection: ConnectionId, count: int
+        self, connection: ConnectionId, count: int, done: Future[IngestResult]
     ) -> None:
-        def report(done: "Future[IngestResult]") -> None:
-            try:
-                result = done.result()
-            except StoreError as error:
-                self.deliver(events.IngestFailed(connection, count, str(error)))
-            else:
-                self.ingested(result, connection)
-
-        future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(report, done))
+        try:
+            result = done.result()
+        except StoreError as error:
+            self.deliver(events.IngestFailed(connection, count, str(error)))
+        else:
+            self.ingested(result, connection)
 
     def _dial_failed(self, address: str, peer: FeedId, reason: str) -> None:
         self.deliver(events.DialFailed(address, reason))
@@ -389,7 +380,3 @@ class Shell:
                 waiter.set_result(None)
             else:
                 waiter.set_exception(ConnectionError(reason))
-
-    def _peer_of(self, connection: ConnectionId | None) -> FeedId | None:
-        remote = self._remotes.get(connection) if connection is not None else None
-        return remote.link.peer if remote is not None else None

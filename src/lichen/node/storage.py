@@ -1,36 +1,28 @@
 """Disk usage by feed, removal of feeds, and compaction."""
 
 import asyncio
-from collections.abc import Iterator
 from contextlib import suppress
 from heapq import nlargest
 
 import msgspec
-import orjson
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error, store_errors
-from lichen.node.feed_limit import FeedLimit
+from lichen.node.feed_limit import FeedLimit, Tie
+from lichen.node.net.blob_quota import linked_only_by
 from lichen.node.replication import held_blobs
-from lichen.node.ties import Tie
+from lichen.node.tasks import wait_at_most
 from lichen.people.network import BLOCKS
 from lichen.store.compaction import disk_bytes
 from lichen.store.errors import StoreWriteFailed
-from lichen.store.log import link_mark
-from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import N_
 
 FOLD_S_MAX = 10.0
 """How long a preview waits for the views before it is marked as incomplete."""
 COMPACT_SHARE = 0.05
 """A removal compacts if this share of the log is unused: compaction rewrites the whole file."""
-
-_LINKS = "SELECT target, received_no FROM json_each(?) CROSS JOIN links ON target = value"
-_PRIVATE_LINKS = """
-SELECT target, received_no FROM json_each(?) CROSS JOIN private_files ON target = value
-"""
 
 
 class FeedSize(msgspec.Struct, frozen=True, rename="camel"):
@@ -136,10 +128,7 @@ class Storage:
     async def _is_folded(self) -> bool:
         store = self._context.store
         names = [each.name for each in store.views.progress()]
-        with suppress(TimeoutError):
-            await asyncio.wait_for(asyncio.wrap_future(store.wait_folded(*names)), FOLD_S_MAX)
-            return True
-        return False
+        return await wait_at_most(FOLD_S_MAX, asyncio.wrap_future(store.wait_folded(*names)))
 
     def _described(self, sizes: dict[FeedId, int]) -> list[FeedSize]:
         context, limited = self._context, set(self.limit.feeds())
@@ -163,21 +152,5 @@ class Storage:
             for blob, (size, _) in (await asyncio.to_thread(store.blobs.arrivals)).items()
             if blob not in held and context.shell.blobs.mark(blob) is None
         }
-        return {
-            blob: sizes[blob] for blob in await asyncio.to_thread(self._only_in, feed, [*sizes])
-        }
-
-    def _only_in(self, feed: FeedId, blobs: list[BlobId]) -> list[BlobId]:
-        log = self._context.store.log
-        last = log.last_no + 1
-        its = set(log.numbers_of(feed, after=0, before=last, limit=last, newest_first=False))
-        marks = {link_mark(blob): blob for blob in blobs}
-        links = list(self._links([*marks]))
-        by_it = {mark for mark, number in links if number in its}
-        by_others = {mark for mark, number in links if number not in its}
-        return [blob for mark, blob in marks.items() if mark in by_it and mark not in by_others]
-
-    def _links(self, marks: list[int]) -> Iterator[tuple[object, ...]]:
-        store, asked = self._context.store, (orjson.dumps(marks).decode(),)
-        yield from store.views.read(_LINKS, asked)
-        yield from store.further[PRIVATE_FILE].read(_PRIVATE_LINKS, asked)
+        blobs = await asyncio.to_thread(linked_only_by, context, feed, sizes)
+        return {blob: sizes[blob] for blob in blobs}

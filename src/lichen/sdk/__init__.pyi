@@ -7,7 +7,7 @@ from lichen.node.app import Kind as Kind
 from lichen.node.app import NavItem as NavItem
 from lichen.node.later import later as later
 from lichen.node.logs import log as log
-from lichen.node.ties import Tie as Tie
+from lichen.node.feed_limit import Tie as Tie
 
 # The peer
 from lichen.node.peer import Peer as Peer

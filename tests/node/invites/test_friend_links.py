@@ -9,8 +9,8 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.lab.world.peers import lab_feed_id
 from lichen.node.errors import ApiError
-from lichen.node.invites.friend_links import DAY_S
 from lichen.node.service import Service
+from lichen.words.words import DAY_S
 
 
 async def make(service: Service) -> Any:

@@ -15,8 +15,8 @@ from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.home import network_key_default
 from lichen.node.net import lan
-from lichen.node.net.interfaces import Network, find_networks
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Throttle
+from lichen.node.net.monitor import Network, find_networks
 from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.service import Service
 from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, parse_signed

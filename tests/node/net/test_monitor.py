@@ -10,8 +10,15 @@ import pytest
 
 from lichen.gossip import events
 from lichen.node.net import monitor
-from lichen.node.net.interfaces import Network
-from lichen.node.net.monitor import HERE, WORLD, Clocks, NetworkMonitor, find_routes, has_network
+from lichen.node.net.monitor import (
+    HERE,
+    WORLD,
+    Clocks,
+    Network,
+    NetworkMonitor,
+    find_routes,
+    has_network,
+)
 
 OpenPeer = Callable[..., Any]
 

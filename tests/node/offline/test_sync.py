@@ -7,7 +7,7 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.gossip import events
-from lichen.node.offline import copies
+from lichen.node import receipts
 from lichen.node.offline import sync as once
 from lichen.node.service import Service
 
@@ -122,7 +122,7 @@ def test_the_lowest_receipt_is_dropped_first(
     open_peer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene() -> None:
-        monkeypatch.setattr(copies, "PEERS_MAX", 2)
+        monkeypatch.setattr(receipts, "PEERS_MAX", 2)
         async with open_peer(listens=False) as me:
             for peer, sequence in (("a", 5), ("b", 1), ("c", 3)):
                 me.shell.copies.save(peer, sequence)

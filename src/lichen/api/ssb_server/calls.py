@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import suppress
 from typing import TypeVar
 
 from lichen.api.call import OwnCall
@@ -12,6 +11,7 @@ from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.limits import GRAPH_DEBOUNCE_S
 from lichen.node.errors import ApiError, ServerError
+from lichen.node.tasks import wait_at_most
 from lichen.words import N_
 
 Key = TypeVar("Key", bound=str)
@@ -65,9 +65,7 @@ async def changes_of(
     growth, before = call.service.hub.growth(), dict(read())
     yield before
     while True:
-        with suppress(TimeoutError):
-            async with asyncio.timeout(POLL_S_MAX):
-                await growth.wait()
+        await wait_at_most(POLL_S_MAX, growth.wait())
         growth = call.service.hub.growth()
         await asyncio.sleep(SETTLE_S)
         now = dict(read())

@@ -30,7 +30,7 @@ async def create(call: OwnCall) -> JsonValue:
     if service.shell.guests is None or service.shell.guests.host is not service.friend_links:
         raise ApiError("refused", N_("A pub makes its invites with: lichen pub invite"))
     note = clean_line(note if isinstance(note, str) else "", rendezvous.NAME_CHARACTERS_MAX)
-    rendezvous.check_link(service, rendezvous.DAYS_MAX, note)
+    rendezvous.check_link(service.context, rendezvous.DAYS_MAX, note)
     place, seed = _place(service, external, "ws" if modern else "net"), os.urandom(32)
     start = f"{encode_address(place)}:" if modern else f"{place.host}:{place.port}:{place.key}~"
     code = start + b64encode(seed).decode()

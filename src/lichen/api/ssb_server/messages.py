@@ -86,7 +86,7 @@ async def add(call: OwnCall) -> Item:
     async with service.lock("add"):
         if raw.sequence <= log.received(raw.author):
             raise _invalid(Reason.SEQUENCE_GAP)
-        result = await finish(_ingest(service, raw))
+        result = await finish(service.context.ingest([raw]))
     stored = log.at(raw.author, raw.sequence)
     if result.rejected or result.forks or stored is None:
         raise _invalid(result.rejected[0].reason if result.rejected else Reason.FORKED)
@@ -105,7 +105,7 @@ async def create_write_stream(call: OwnCall) -> None:
             if raw.author == service.keyring.id:
                 has_own = True
                 continue
-            pending.append(asyncio.create_task(_ingest(service, raw)))
+            pending.append(asyncio.create_task(service.context.ingest([raw])))
             if len(pending) > PENDING_MAX:
                 await asyncio.shield(pending.popleft())
     finally:
@@ -118,12 +118,6 @@ def _parse(service: Service, item: Item) -> RawMessage | Rejected:
     if not isinstance(item, dict):
         return Rejected(Reason.NOT_OBJECT)
     return service.format.parse(encode_compact(item).encode("utf-8", "replace"))
-
-
-async def _ingest(service: Service, raw: RawMessage) -> IngestResult:
-    result = await asyncio.wrap_future(service.store.ingest([raw]))
-    service.shell.ingested(result, None)
-    return result
 
 
 def _invalid(reason: Reason, name: str = "Error") -> ApiError:

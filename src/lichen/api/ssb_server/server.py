@@ -47,8 +47,7 @@ async def address(call: OwnCall) -> JsonValue:
 
 def addresses_in(service: Service, scope: str) -> list[str]:
     """Return the network addresses that can be reached from a scope."""
-    found = service.listeners.addresses() if service.listeners else []
-    return [each for each in found if scope in _scopes(parse_net_address(each).host)]
+    return [each for each in service.addresses() if scope in _scopes(parse_net_address(each).host)]
 
 
 def _scopes(host: str) -> tuple[str, ...]:

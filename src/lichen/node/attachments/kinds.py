@@ -13,6 +13,8 @@ from contextlib import suppress
 
 OTHER = "application/octet-stream"
 PDF = "application/pdf"
+TOO_LARGE = 3
+"""The scaler's exit code for a picture beyond its limits; any other failure: it is unreadable."""
 FIRST_BYTES = 4096
 """Enough to detect a file's type, except whether a container holds audio or video."""
 TALL_RATIO_MIN = 2.5

@@ -6,8 +6,7 @@ are kept. The work runs in a separate process.
 
 import sys
 
-from lichen.node.attachments.kinds import PDF, media_type, unsupported_format
-from lichen.node.attachments.scaler import TOO_LARGE
+from lichen.node.attachments.kinds import PDF, TOO_LARGE, media_type, unsupported_format
 from lichen.node.errors import ApiError
 from lichen.node.processes import run_limited
 from lichen.words import N_

@@ -9,12 +9,14 @@ malicious file ends it and not the peer.
 import sys
 from contextlib import suppress
 from io import BytesIO
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from lichen.node.attachments.kinds import TALL_RATIO_MIN
+from PIL import Image, ImageOps, ImageSequence
 
-if TYPE_CHECKING:
-    from PIL import Image
+from lichen.node.attachments.kinds import TALL_RATIO_MIN, TOO_LARGE
+
+Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
+
 
 SIDE_PIXELS_MAX: Final = 512
 """The side of a profile picture: four times its displayed size."""
@@ -48,8 +50,6 @@ MORE_KINDS: Final = (*KINDS, "BMP", "TIFF")
 ANIMATED_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
 FRAME_MS: Final = 100
 """The duration of a frame that specifies none, as in browsers."""
-TOO_LARGE: Final = 3
-"""The exit code for a picture beyond these limits. Any other failure means it is unreadable."""
 _ORIENTATION, _SUBFILE = 0x0112, 0x00FE
 _NO_PAGE = 0b101
 
@@ -63,14 +63,11 @@ def shrink(data: bytes) -> bytes:
 
     Raises ``PictureTooLargeError``, or Pillow's errors for an unreadable file.
     """
-    from PIL import Image, ImageOps  # noqa: PLC0415 (slow, and rarely needed)
-
-    Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
     with Image.open(BytesIO(data), formats=KINDS) as opened:
         image = _decode(opened, SIDE_PIXELS_MAX)
         side = min(*opened.size, SIDE_PIXELS_MAX)
         square = _strip(ImageOps.fit(image, (side, side)), opened)
-    return _save(square, "PNG" if square.mode == "RGBA" else "JPEG", optimize=True)
+    return _save(square, "PNG" if square.mode == "RGBA" else "JPEG", quality=QUALITY, optimize=True)
 
 
 def shrink_whole(data: bytes) -> bytes:
@@ -78,9 +75,6 @@ def shrink_whole(data: bytes) -> bytes:
 
     Raises as ``shrink`` does.
     """
-    from PIL import Image  # noqa: PLC0415 (slow, and rarely needed)
-
-    Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
     with Image.open(BytesIO(data), formats=MORE_KINDS) as opened:
         if opened.format in ANIMATED_KINDS and getattr(opened, "n_frames", 1) > 1:
             return _shrink_animation(opened)
@@ -93,7 +87,7 @@ def shrink_whole(data: bytes) -> bytes:
     return result
 
 
-def _scale_frame(opened: "Image.Image") -> "Image.Image":
+def _scale_frame(opened: Image.Image) -> Image.Image:
     """Return the current frame scaled and stripped. A long picture stays wide enough to read."""
     image = _decode(opened, PICTURE_PIXELS_MAX)
     short, long = sorted(image.size)
@@ -106,18 +100,18 @@ def _scale_frame(opened: "Image.Image") -> "Image.Image":
     return _strip(_scaled(image, min(scale, 1)), opened)
 
 
-def _is_rotated(opened: "Image.Image") -> bool:
+def _is_rotated(opened: Image.Image) -> bool:
     """Return whether a picture is stored rotated by a quarter turn."""
     with suppress(Exception):  # damaged metadata does not matter
         return opened.getexif().get(_ORIENTATION) in {5, 6, 7, 8}
     return False
 
 
-def _scaled(image: "Image.Image", scale: float) -> "Image.Image":
+def _scaled(image: Image.Image, scale: float) -> Image.Image:
     return image.resize((max(round(image.width * scale), 1), max(round(image.height * scale), 1)))
 
 
-def _encode(small: "Image.Image", *, is_drawn: bool) -> bytes:
+def _encode(small: Image.Image, *, is_drawn: bool) -> bytes:
     has_alpha = small.mode == "RGBA" and small.getchannel("A").getextrema()[0] != 255
     if has_alpha and max(small.size) > WEBP_PIXELS_MAX:
         return _save(small, "PNG")
@@ -130,17 +124,15 @@ def _encode(small: "Image.Image", *, is_drawn: bool) -> bytes:
     return _save(small.convert("RGB"), "JPEG", quality=QUALITY, optimize=True)
 
 
-def _pages_of(opened: "Image.Image") -> list[int]:
+def _pages_of(opened: Image.Image) -> list[int]:
     """Return the frames of a TIFF that are pages, not previews or masks, and seek to the first."""
-    from PIL import ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
-
     frames = ImageSequence.Iterator(opened)
     pages = [each.tell() for each in frames if not each.getexif().get(_SUBFILE, 0) & _NO_PAGE]
     opened.seek(pages[0] if pages else 0)
     return pages
 
 
-def _as_pdf(opened: "Image.Image", pages: list[int]) -> bytes:
+def _as_pdf(opened: Image.Image, pages: list[int]) -> bytes:
     """Return the pages of a scan as a PDF, holding one page in memory at a time."""
     out = BytesIO()
     for number in pages:
@@ -157,9 +149,7 @@ def _as_pdf(opened: "Image.Image", pages: list[int]) -> bytes:
     return out.getvalue()
 
 
-def _as_page(opened: "Image.Image") -> "Image.Image":
-    from PIL import Image  # noqa: PLC0415 (slow, and rarely needed)
-
+def _as_page(opened: Image.Image) -> Image.Image:
     if opened.mode == "1" and opened.width * opened.height <= UNPACKED_PIXELS_MAX:
         # Black and white is smaller in full size than scaled down to grey.
         return Image.frombytes("1", opened.size, opened.tobytes())
@@ -167,10 +157,8 @@ def _as_page(opened: "Image.Image") -> "Image.Image":
     return Image.alpha_composite(Image.new("RGBA", small.size, "white"), small).convert("RGB")
 
 
-def _shrink_animation(opened: "Image.Image") -> bytes:
+def _shrink_animation(opened: Image.Image) -> bytes:
     """Return an animation with all its frames scaled down."""
-    from PIL import ImageOps, ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
-
     frames_count: int = getattr(opened, "n_frames", 1)
     if opened.width * opened.height > UNPACKED_PIXELS_MAX:
         raise PictureTooLargeError
@@ -199,7 +187,7 @@ def _shrink_animation(opened: "Image.Image") -> bytes:
         frames = [ImageOps.contain(frame, (side, side)) for frame in frames]
 
 
-def _decode(opened: "Image.Image", side: int) -> "Image.Image":
+def _decode(opened: Image.Image, side: int) -> Image.Image:
     """Decode a picture into a mode that can be scaled, if it fits the memory limits."""
     pixels = opened.width * opened.height
     # A JPEG can be decoded at an eighth of its size, unless it is progressive.
@@ -216,10 +204,8 @@ def _decode(opened: "Image.Image", side: int) -> "Image.Image":
     return image
 
 
-def _strip(image: "Image.Image", opened: "Image.Image") -> "Image.Image":
+def _strip(image: Image.Image, opened: Image.Image) -> Image.Image:
     """Return a scaled picture upright, in sRGB and without metadata."""
-    from PIL import ImageOps  # noqa: PLC0415 (slow, and rarely needed)
-
     with suppress(Exception):  # damaged metadata does not matter
         image = ImageOps.exif_transpose(image)
     image = _in_srgb(image, opened.info.get("icc_profile"))
@@ -228,15 +214,13 @@ def _strip(image: "Image.Image", opened: "Image.Image") -> "Image.Image":
     return image
 
 
-def _save(image: "Image.Image", kind: str, **options: object) -> bytes:
+def _save(image: Image.Image, kind: str, **options: object) -> bytes:
     out = BytesIO()
-    if kind == "JPEG":
-        options = {"quality": QUALITY, **options}
     image.save(out, kind, **options)
     return out.getvalue()
 
 
-def _in_srgb(image: "Image.Image", profile: bytes | None) -> "Image.Image":
+def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
     """Convert a picture to sRGB, which is assumed for pictures without a profile."""
     mode = "RGBA" if image.mode == "RGBA" else "RGB"
     if profile:

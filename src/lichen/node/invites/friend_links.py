@@ -20,9 +20,9 @@ from lichen.node.values import to_json
 from lichen.people.network import BLOCKS, FOLLOWS
 from lichen.store.errors import NotSaved, StoreError
 from lichen.words import N_
+from lichen.words.words import DAY_S
 
 SETTING = "friend-links"
-DAY_S = 86_400
 LINK_CHARACTERS_MAX = 2_900
 """What the largest QR code holds."""
 OPEN_LINKS_MAX = 500

@@ -24,14 +24,12 @@ class Host(Protocol):
 
     def expects(self, key: FeedId) -> bool:
         """Return whether a key belongs to an invite, even a used or expired one."""
-        ...
 
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
         """Follow a feed for an invite, and return the answer as JSON.
 
         Raises ApiError, whose message is sent to the guest.
         """
-        ...
 
 
 class Guests(LinkOwner):

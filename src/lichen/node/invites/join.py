@@ -1,10 +1,11 @@
 """Acts on an invite, with one function for each kind in ``feed.invites``."""
 
+import asyncio
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import msgspec
+import orjson
 
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
@@ -17,20 +18,43 @@ from lichen.feed.rooms import room_of, tunnel_address
 from lichen.gossip import events
 from lichen.gossip.calls.rooms import IS_ROOM, METADATA
 from lichen.gossip.connections.staging import local_address
+from lichen.node import limits
+from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
-from lichen.node.invites.errors import flaw_error
-from lichen.node.invites.guest_client import redeem
+from lichen.node.invites.errors import (
+    ASK_FOR_NEW,
+    NOT_ACCEPTED,
+    TRY_LATER,
+    flaw_error,
+    quoted,
+    unreachable,
+)
+from lichen.node.invites.friend_links import REFUSALS
+from lichen.node.invites.guests import INVITE_USE
 from lichen.node.invites.rooms import NoRoomError
 from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
+from lichen.node.net.dialer import Dialer
+from lichen.node.net.links import Handshakes, Link, LinkOwner
 from lichen.node.net.relays import RefusalError
+from lichen.node.service import Service
 from lichen.people.network import FOLLOWS
+from lichen.wire.events import CallEnded, CallKind, MuxrpcEvent, OpenCall
+from lichen.wire.packets import missing_method
 from lichen.words import N_
 
-if TYPE_CHECKING:
-    from lichen.node.service import Service
-
 KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in")
+
+
+_CALL = 1
+_UNKNOWN = N_("This invite is used up, or the other side does not know it.")
+_REFUSED = {
+    REFUSALS["used"]: N_("Somebody has already used this invite."),
+    REFUSALS["revoked"]: N_("This invite was revoked."),
+    REFUSALS["expired"]: N_("This invite has expired."),
+    missing_method(INVITE_USE): _UNKNOWN,
+    NOT_ACCEPTED: _UNKNOWN,
+}
 
 
 class Joined(msgspec.Struct, frozen=True):
@@ -73,7 +97,7 @@ def read_invite(text: str) -> Invite:
     return invite
 
 
-async def join(service: "Service", invite: Invite) -> Joined:
+async def join(service: Service, invite: Invite) -> Joined:
     """Accept an invite of any kind. Raises ApiError."""
     require_running(service.context)
     match invite:
@@ -97,7 +121,7 @@ async def join(service: "Service", invite: Invite) -> Joined:
             return await _connect(service, invite)
 
 
-async def _befriend(service: "Service", link: invites.FriendLink) -> Joined:
+async def _befriend(service: Service, link: invites.FriendLink) -> Joined:
     friend = link.friend
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
@@ -114,10 +138,12 @@ async def _befriend(service: "Service", link: invites.FriendLink) -> Joined:
     except ApiError as error:
         raise (room_error if room_error and error.slug == "unreachable" else error) from None
     follow: JsonValue = {"type": "contact", "contact": friend.peer, "following": True}
-    return await _follow_back(service, friend, [follow], Joined("friend", friend.peer, link.name))
+    return await _follow_back(
+        service.context, friend, [follow], Joined("friend", friend.peer, link.name)
+    )
 
 
-async def _join_room_of(service: "Service", room: PeerAddress, invite_link: str) -> None:
+async def _join_room_of(service: Service, room: PeerAddress, invite_link: str) -> None:
     """Join a friend's room: as a member if its invite works, otherwise as a guest."""
     await _check_pasted(service, room)
     if invite_link and not service.shell.core.room(room.peer).metadata.membership:
@@ -128,7 +154,7 @@ async def _join_room_of(service: "Service", room: PeerAddress, invite_link: str)
     await service.rooms.join(room)
 
 
-async def _join_pub(service: "Service", invite: invites.PubInvite) -> Joined:
+async def _join_pub(service: Service, invite: invites.PubInvite) -> Joined:
     pub = invite.pub
     await _check_pasted(service, pub)
     hint = N_("The pub may be shut down. Try again later, or ask for an invite to another one.")
@@ -138,27 +164,27 @@ async def _join_pub(service: "Service", invite: invites.PubInvite) -> Joined:
         {"type": "contact", "contact": pub.peer, "following": True, "autofollow": True},
         {"type": "pub", "address": {"host": place.host, "port": place.port, "key": pub.peer}},
     ]
-    return await _follow_back(service, pub, contents, Joined("pub", pub.peer, place.host))
+    return await _follow_back(service.context, pub, contents, Joined("pub", pub.peer, place.host))
 
 
 async def _follow_back(
-    service: "Service", host: PeerAddress, contents: list[JsonValue], joined: Joined
+    context: Context, host: PeerAddress, contents: list[JsonValue], joined: Joined
 ) -> Joined:
     """Follow the peer that has just followed us, and stay connected."""
     try:
-        async with service.lock("join"):
-            if service.peer_for("").relation(host.peer) != FOLLOWS:
-                if service.shell.is_guarded:  # this peer may be the one that restores our feed
+        async with context.lock("join"):
+            if context.relation(host.peer) != FOLLOWS:
+                if context.shell.is_guarded:  # this peer may be the one that restores our feed
                     return msgspec.structs.replace(joined, kind="followed")
-                await service.publish(contents)
+                await context.publish(contents)
         return joined
     finally:
         for part in host.address.split(";"):
             address = events.Address(part, host.peer, source=events.FROM_INVITE)
-            service.shell.deliver(events.AddressAdded(address))
+            context.shell.deliver(events.AddressAdded(address))
 
 
-async def _claim(service: "Service", invite: invites.RoomInvite) -> Joined:
+async def _claim(service: Service, invite: invites.RoomInvite) -> Joined:
     room = await websites.claim(service.http_client, invite, service.keyring.id)
     await service.http_client.require_public(room.address)
     if room.peer in service.rooms.joined:
@@ -172,12 +198,12 @@ async def _claim(service: "Service", invite: invites.RoomInvite) -> Joined:
         return await _connect(service, room)
 
 
-async def _join_room(service: "Service", room: PeerAddress, website: str = "") -> Joined:
+async def _join_room(service: Service, room: PeerAddress, website: str = "") -> Joined:
     joined = await service.rooms.join(room, website)
     return Joined("room", joined.id, joined.name or joined.host)
 
 
-async def _visit(service: "Service", alias: invites.Alias) -> Joined:
+async def _visit(service: Service, alias: invites.Alias) -> Joined:
     check_peer(service.context, alias.member)
     await service.http_client.require_public(alias.room.address)
     await service.rooms.join(alias.room)
@@ -187,28 +213,78 @@ async def _visit(service: "Service", alias: invites.Alias) -> Joined:
     return Joined("peer", alias.member, alias.name)
 
 
-async def _connect(service: "Service", target: PeerAddress) -> Joined:
+async def _connect(service: Service, target: PeerAddress) -> Joined:
     room = room_of(target.address)
     if room is not None:
         await service.rooms.enter(service.rooms.find(room))
     source = events.FROM_ROOM if room else events.FROM_ADDRESS
     await reach(service.context, events.Address(target.address, target.peer, source=source))
-    if "tunnel:" not in target.address and await _is_room(service, target.peer):
+    if "tunnel:" not in target.address and await _is_room(service.context, target.peer):
         return await _join_room(service, target)
     return Joined("peer", target.peer)
 
 
-async def _is_room(service: "Service", peer: FeedId) -> bool:
+async def _is_room(context: Context, peer: FeedId) -> bool:
     with suppress(OSError):
         for name in (METADATA, IS_ROOM):
             with suppress(RefusalError):
-                return bool(await service.shell.relays.ask(peer, name))
+                return bool(await context.shell.relays.ask(peer, name))
     return False
 
 
-async def _check_pasted(service: "Service", target: PeerAddress) -> None:
+async def _check_pasted(service: Service, target: PeerAddress) -> None:
     """Refuse a host name that resolves to a private address. A literal local IP is allowed."""
     check_peer(service.context, target.peer)
     for part in target.address.split(";"):
         if room_of(part) is None and local_address(part, target.peer) is None:
             await service.http_client.require_public(part)
+
+
+class _Guest(LinkOwner):
+    """The owner of the guest's link. ``results`` receives the answer, or the failure reason."""
+
+    def __init__(self, own: FeedId) -> None:
+        self._args = orjson.dumps([{"feed": own}])
+        self.link: Link | None = None
+        self.results: asyncio.Queue[MuxrpcEvent | str] = asyncio.Queue()
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        return True
+
+    def ready(self, link: Link) -> None:
+        self.link = link
+        link.perform(OpenCall(_CALL, INVITE_USE, self._args, CallKind.ASYNC))
+
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
+        if event.call == _CALL:
+            self.results.put_nowait(event)
+
+    def lost(self, link: Link, reason: str) -> None:
+        self.results.put_nowait(reason)
+
+    def failed(self, _address: str, _peer: FeedId, reason: str) -> None:
+        self.results.put_nowait(reason)
+
+
+async def redeem(context: Context, host: PeerAddress, seed: bytes, offline_hint: str) -> None:
+    """Dial with the key of an invite, call ``invite.use`` once, and hang up. Raises ApiError."""
+    guest, keyring = _Guest(context.keyring.id), context.keyring.for_invite(seed)
+    dialer = Dialer(keyring, guest, Handshakes(), guest.failed, context.shell.transports)
+    dialer.begin(host.address, host.peer)
+    try:
+        async with asyncio.timeout(limits.DIAL_S_MAX + limits.ANSWER_S_MAX):
+            result = await guest.results.get()
+    except TimeoutError as error:
+        raise unreachable(error, offline_hint) from error
+    finally:
+        dialer.stop()
+        if guest.link is not None:
+            guest.link.close("stopping")
+    if isinstance(result, str) and result != NOT_ACCEPTED:
+        raise unreachable(ConnectionError(result), offline_hint)
+    refusal = result.error if isinstance(result, CallEnded) else result
+    if refusal == REFUSALS["failed"]:
+        raise ApiError("unreachable", N_("The other side cannot publish right now."), TRY_LATER)
+    if isinstance(refusal, str) and refusal != "already following":
+        other = N_("The invite was refused: “{words}”.", words=quoted(refusal))
+        raise ApiError("refused", _REFUSED.get(refusal, other), ASK_FOR_NEW)

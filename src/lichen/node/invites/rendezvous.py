@@ -3,7 +3,6 @@
 import asyncio
 from contextlib import suppress
 from ipaddress import ip_address
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -12,19 +11,18 @@ from lichen.feed.invites import PeerAddress, parse_direct_address
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
 from lichen.gossip.connections.attendance import Presence
+from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.invites.websites import link_in
 from lichen.node.net.connect import require_running
 from lichen.node.peer import Peer
+from lichen.node.service import Service
 from lichen.people.network import FOLLOWS
 from lichen.store.views.queries import LogPage
 from lichen.text.lines import clean_line
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 DAYS_MAX = 365
 NAME_CHARACTERS_MAX = 60
@@ -56,14 +54,14 @@ class FriendsAlias(msgspec.Struct, frozen=True):
     link: str
 
 
-async def invite_friend(service: "Service", options: LinkOptions) -> IssuedLink:
+async def invite_friend(service: Service, options: LinkOptions) -> IssuedLink:
     """Create a friend link. Raises ApiError."""
     require_running(service.context)
     own, name = service.keyring.id, options.name
     if name is None:
         name = (await service.peer_for("").faces(()))[own].name or ""
     name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(options.note, TEXT_BYTES_MAX)
-    check_link(service, options.days, name + note)
+    check_link(service.context, options.days, name + note)
     place, invite = None, ""
     if options.room or (service.rooms.joined and not options.local and not options.address):
         room = service.rooms.find(options.room) if options.room else best_rooms(service)[0]
@@ -77,13 +75,13 @@ async def invite_friend(service: "Service", options: LinkOptions) -> IssuedLink:
     )
 
 
-def check_link(service: "Service", days: int, text: str) -> None:
+def check_link(context: Context, days: int, text: str) -> None:
     """Raise ApiError if the lifetime or text is invalid, or the owner cannot publish."""
     if not 1 <= days <= DAYS_MAX:
         raise ApiError("usage", N_("A link lasts from 1 to {most} days.", most=DAYS_MAX))
     if len(text.encode()) > TEXT_BYTES_MAX:
         raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
-    if service.shell.is_guarded:
+    if context.shell.is_guarded:
         raise ApiError(
             "refused",
             N_("You cannot publish yet, so you could not follow your friend."),
@@ -91,9 +89,9 @@ def check_link(service: "Service", days: int, text: str) -> None:
         )
 
 
-async def _enter_as_attendant(service: "Service", room: JoinedRoom) -> None:
+async def _enter_as_attendant(service: Service, room: JoinedRoom) -> None:
     await service.rooms.enter(room)
-    if not _can_be_reached(service, room):
+    if not _can_be_reached(service.context, room):
         raise ApiError(
             "refused",
             N_("You are a guest in this room, so nobody can reach you through it."),
@@ -101,31 +99,29 @@ async def _enter_as_attendant(service: "Service", room: JoinedRoom) -> None:
         )
 
 
-def _can_be_reached(service: "Service", room: JoinedRoom) -> bool:
-    status = service.shell.core.room(room.id)
+def _can_be_reached(context: Context, room: JoinedRoom) -> bool:
+    status = context.shell.core.room(room.id)
     is_open = "room1" in (status.metadata.features or ())
     return status.presence is Presence.PRESENT and (status.metadata.membership or is_open)
 
 
-def best_rooms(service: "Service") -> list[JoinedRoom]:
+def best_rooms(service: Service) -> list[JoinedRoom]:
     """Return the joined rooms, first those in which a newcomer can reach this peer now."""
 
     def rank(room: JoinedRoom) -> tuple[bool, bool]:
         features = service.shell.core.room(room.id).metadata.features or ()
-        return not _can_be_reached(service, room), _ADMITTING_FEATURES.isdisjoint(features)
+        return not _can_be_reached(service.context, room), _ADMITTING_FEATURES.isdisjoint(features)
 
     return sorted(service.rooms.joined.values(), key=rank)
 
 
-def own_addresses(service: "Service", *, is_local: bool) -> list[str]:
+def own_addresses(service: Service, *, is_local: bool) -> list[str]:
     """Return the public addresses of this peer, or those on the local network.
 
     Behind a proxy there are none: they would reveal what it hides.
     """
-    found = []
-    for address in (
-        service.listeners.addresses() if service.listeners and not service.route.proxy else ()
-    ):
+    found, is_hidden = [], service.route.proxy is not None
+    for address in () if is_hidden else service.addresses():
         try:
             host = ip_address(parse_net_address(address).host)
         except ValueError:
@@ -137,7 +133,7 @@ def own_addresses(service: "Service", *, is_local: bool) -> list[str]:
     return found
 
 
-def _direct_address(service: "Service", options: LinkOptions) -> str:
+def _direct_address(service: Service, options: LinkOptions) -> str:
     if options.address:
         place = options.address.strip().replace("[", "").replace("]", "")
         given = parse_direct_address(f"{place}:{service.keyring.id}")
@@ -182,7 +178,7 @@ async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
     return {alias: link for alias, link in links.items() if link}
 
 
-async def friends_aliases(service: "Service") -> list[FriendsAlias]:
+async def friends_aliases(service: Service) -> list[FriendsAlias]:
     """Return aliases of followed people in rooms that this peer has not joined."""
     peer = service.peer_for("")
     return [

@@ -5,14 +5,19 @@ The caller imports the secret, which is needed before a peer can open.
 """
 
 import asyncio
-from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+import json
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
+import msgspec
+
+from lichen.feed.addresses import NetAddress, encode_address, make_net_address, parse_net_address
 from lichen.feed.canonical import JsonValue
-from lichen.node.home import HOPS_MAX
-from lichen.node.migration.addresses import import_addresses
+from lichen.feed.texts import MARK, find_encoding
+from lichen.gossip.events import FROM_ADDRESS, FROM_IMPORT
+from lichen.node.home import HOPS_MAX, Settings
+from lichen.node.invites import rooms
 from lichen.node.migration.config import Config, read_config
 from lichen.node.migration.folder import without_server
 from lichen.node.migration.messages import LogImport, Report
@@ -23,25 +28,34 @@ from lichen.node.migration.predecessor import (
     owner_of,
 )
 from lichen.node.neighbours.candidates import PUBS
-from lichen.node.net import blob_quota
+from lichen.node.neighbours.public import PublicRoute
+from lichen.node.net.blob_quota import QUOTA_BYTES, QUOTA_SETTING
 from lichen.node.net.transports import proxy
-from lichen.node.values import phrase_json
+from lichen.node.service import Service
+from lichen.node.values import phrase_json, to_json
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import StoreClosed
 from lichen.store.errors import reading as reading_disk
+from lichen.store.local import SavedAddress
+from lichen.text.lines import clean_line
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 BLOBS_AT_ONCE = 64
 """Blobs between two progress reports: at most a second at the usual limit of 5 MB."""
 
 
+ADDRESS_FILES = ("conn.json", "gossip.json")
+ADDRESSES_MAX = 200
+"""Only the best are imported: an old address book has thousands, most of them dead."""
+FAILURES_MAX = 10
+"""The imported failure count is capped at this."""
+_TEMPORARY = ("local", "lan", "bt", "room-endpoint", "room-attendant")
+
+
 class FolderImport:
     """One import of a folder or a single log. ``onlyNew`` skips what an earlier one did."""
 
-    def __init__(self, service: "Service", path: Path, options: Mapping[str, JsonValue]) -> None:
+    def __init__(self, service: Service, path: Path, options: Mapping[str, JsonValue]) -> None:
         self._service, self._path = service, path
         self._is_repeated = not options.get("onlyNew")
         folder = str(path.resolve())
@@ -118,11 +132,9 @@ class FolderImport:
             found = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])
         new = [each for each in found if blobs.size(each[0]) is None]
         needed = blobs.total_bytes + sum(size for _, _, size in new)
-        is_chosen = service.store.local.setting(blob_quota.QUOTA_SETTING) is not None
-        if needed > blob_quota.QUOTA_BYTES and not is_chosen:  # or they would be evicted
-            service.store.local.set_setting(
-                blob_quota.QUOTA_SETTING, needed + blob_quota.QUOTA_BYTES
-            )
+        is_chosen = service.store.local.setting(QUOTA_SETTING) is not None
+        if needed > QUOTA_BYTES and not is_chosen:  # or they would be evicted
+            service.store.local.set_setting(QUOTA_SETTING, needed + QUOTA_BYTES)
         report.step, report.blobs = "blobs", len(found) - len(new)
         for start in range(0, len(new), BLOBS_AT_ONCE):
             some = new[start : start + BLOBS_AT_ONCE]
@@ -137,3 +149,79 @@ class FolderImport:
 
     def _note(self, words: str) -> None:
         self.report.notes.append({"words": str(words), "phrase": phrase_json(words)})
+
+
+class _Entry(msgspec.Struct):
+    address: object = None
+    host: object = None
+    port: object = None
+    key: object = None
+    source: object = None
+    type: object = None
+    name: object = None
+    autoconnect: object = None
+    defunct: object = None
+    failure: int | None = None
+    duration: dict[str, object] | float | None = None
+
+    @property
+    def was_reached(self) -> bool:
+        return bool(self.duration.get("mean") if isinstance(self.duration, dict) else self.duration)
+
+    def target(self) -> NetAddress:
+        if isinstance(self.address, str):
+            return parse_net_address(self.address)
+        return make_net_address(self.host, self.port, self.key)
+
+
+def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]) -> int:
+    """Save the addresses and rooms of ssb-conn and ssb-gossip; return how many are new.
+
+    They are dialled from the next start. Both files also list every address from a ``pub`` message.
+    Such an address in a private network is imported only if the old server had connected to it.
+    """
+    local, public = service.store.local, PublicRoute(service.route, Settings())
+    found: dict[NetAddress, _Entry] = {}
+    for name in ADDRESS_FILES:
+        try:
+            found = dict(_read_entries(folder / name)) | found
+        except FileNotFoundError:
+            continue
+        except (OSError, ValueError, RecursionError) as error:
+            warn(N_("{path} cannot be read: {words}.", path=folder / name, words=error))
+    usable = [
+        (target, entry)
+        for target, entry in found.items()
+        if not (entry.defunct or entry.source in _TEMPORARY or entry.type in _TEMPORARY)
+        and not (target.seed or target.key == service.keyring.id)
+        and (entry.source not in ("pub", "stored") or entry.was_reached or public.reaches(target))
+    ]
+    usable.sort(key=lambda each: (not each[1].was_reached, each[1].failure or 0))
+    known = {saved.address for saved in local.addresses()}
+    new = [each for each in usable[:ADDRESSES_MAX] if encode_address(each[0]) not in known]
+    joined = service.rooms.joined
+    for target, entry in new:
+        address, failures = encode_address(target), min(max(entry.failure or 0, 0), FAILURES_MAX)
+        is_dialled = entry.autoconnect is not False
+        source = FROM_IMPORT if entry.source in ("pub", "stored") else FROM_ADDRESS
+        local.save_address(SavedAddress(address, target.key, is_dialled, failures, source))
+        if entry.type == "room" and is_dialled:
+            name = clean_line(str(entry.name or ""), rooms.NAME_CHARACTERS_MAX)
+            joined.setdefault(target.key, rooms.JoinedRoom(target.key, address, name))
+            local.set_setting(rooms.SETTING, to_json([*joined.values()]))
+    return len(new)
+
+
+def _read_entries(path: Path) -> Iterator[tuple[NetAddress, _Entry]]:
+    data = path.read_bytes()
+    text = data.decode(find_encoding(data[:64]), "replace").removeprefix(MARK)
+    # A file that overwrote a longer one has the remains of that at its end.
+    entries, _end = json.JSONDecoder().raw_decode(text.strip() or "[]")
+    if isinstance(entries, dict):
+        entries = [
+            each | {"address": key} for key, each in entries.items() if isinstance(each, dict)
+        ]
+    for members in entries if isinstance(entries, list) else ():
+        with suppress(ValueError, msgspec.ValidationError):  # a transport that Lichen lacks
+            entry = msgspec.convert(members, _Entry)
+            yield entry.target(), entry

@@ -59,7 +59,6 @@ class ImportCounts(msgspec.Struct):
 
 
 def _encoding_problem(text: bytes) -> str | None:
-    """Return the encoding problem of a text, or None."""
     try:
         text.decode()
     except UnicodeDecodeError:
@@ -96,7 +95,7 @@ async def ingest_batches(
         if batch is None:
             break
         counts.read += batch.read
-        work = finish(_ingest(context, batch, verifies_all))
+        work = finish(context.ingest(batch.messages, verifies_all=verifies_all))
         waiting.append(_Pending(loop.create_task(work), batch, context.store.log.last_no))
     if failure is not None:
         raise failure
@@ -126,9 +125,8 @@ async def chain_blocks(
             continue
         oldest, chained = in_flight.popleft()
         line += batch.add(oldest, await chained, line, context.format.parse, counts.refuse)
-        if len(batch.messages) >= min(
-            max(line // 2, limits.IMPORT_BATCH_FIRST), limits.IMPORT_BATCH
-        ):
+        size = min(max(line // 2, limits.IMPORT_BATCH_FIRST), limits.IMPORT_BATCH)
+        if len(batch.messages) >= size:
             yield batch
             batch = Batch()
     if batch.read:
@@ -146,14 +144,6 @@ def _chain_block(context: Context, block: Block) -> asyncio.Future[Chained]:
     if records:
         return loop.run_in_executor(None, chain_records, records, context.format)
     return loop.run_in_executor(None, chain_block, block.lines, context.format)
-
-
-async def _ingest(context: Context, batch: Batch, verifies_all: bool) -> IngestResult:
-    """Ingest a batch and report the result to the core."""
-    future = context.store.ingest(batch.messages, verifies_all=verifies_all)
-    result = await asyncio.wrap_future(future)
-    context.shell.ingested(result, None)
-    return result
 
 
 async def _count(context: Context, pending: _Pending, counts: ImportCounts) -> None:

@@ -17,6 +17,7 @@ from lichen.node.logs import log
 from lichen.node.neighbours.public import PublicRoute
 from lichen.node.net.endpoints import transports_over
 from lichen.node.net.transports.transport import Transport
+from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.store.views.queries import EVERYTHING, LogPage
@@ -140,9 +141,7 @@ class Candidates:
         while self.may_use_pubs:
             growth = self._context.hub.growth()
             if await self.scan():
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(SCAN_S_MAX):  # wait_for can lose a cancellation
-                        await growth.wait()
+                await wait_at_most(SCAN_S_MAX, growth.wait())
             await asyncio.sleep(CALM_S)
 
     def _recall_clocks(self, bytes_max: int) -> None:

@@ -13,7 +13,7 @@ from typing import Literal
 import msgspec
 import orjson
 
-from lichen.feed.message import FeedId
+from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.exchange.blob_eviction import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node import limits
@@ -21,8 +21,10 @@ from lichen.node.context import Context
 from lichen.node.net.blobs import ADDED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
 from lichen.node.replication import held_blobs
+from lichen.node.tasks import wait_at_most
 from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView
+from lichen.words.words import DAY_S
 
 QUOTA_SETTING = "blob_quota"
 QUOTA_BYTES = 5_000_000_000
@@ -34,7 +36,7 @@ OTHERS_SHARE = 0.1
 """The share of the quota that is always available for the files of others."""
 LINKS_SEARCHED_MAX = 20
 """How many of the messages that link a blob are searched for the nearest author."""
-UNSENT_S_MAX = 90 * 86_400.0
+UNSENT_S_MAX = 90 * DAY_S
 """After this time, a file whose message was never published can be evicted."""
 _PAGE = 500
 
@@ -59,13 +61,10 @@ def quota_of(context: Context) -> int:
 
 async def _is_folded(context: Context) -> bool:
     """Wait briefly for the views to cover the whole log; return whether they do."""
-    names = ["index", *([PrivateFilesView.name] if context.store.further else [])]
-    try:
-        for name in names:
-            folded = asyncio.wrap_future(context.store.wait_folded(name))
-            await asyncio.wait_for(folded, limits.FOLD_S_MAX)
-    except TimeoutError:
-        return False
+    for name in ["index", *([PrivateFilesView.name] if context.store.further else [])]:
+        folded = asyncio.wrap_future(context.store.wait_folded(name))
+        if not await wait_at_most(limits.FOLD_S_MAX, folded):
+            return False
     return True
 
 
@@ -165,7 +164,7 @@ def survey(context: Context) -> list[BlobUse]:
     arrivals = context.store.blobs.arrivals()
     marks = {blob: link_mark(blob) for blob in arrivals}
     linking = _linking(context, list(marks.values()))
-    own, private = _own_numbers(context), _private(context)
+    own, private = _numbers_of(context, context.keyring.id), _private(context)
     searched = {number for each in linking.values() for number in each[:LINKS_SEARCHED_MAX]}
     searched.update(number for mark in marks.values() for number in private.get(mark, ()))
     hops, feeds = context.shell.core.hops(), dict(_feeds(context, sorted(searched)))
@@ -206,10 +205,21 @@ def _linking(context: Context, marks: Sequence[int]) -> dict[int, list[int]]:
     return _by_mark(row for page in pages for row in context.store.views.read(ask, (page,)))
 
 
-def _own_numbers(context: Context) -> frozenset[int]:
-    log, own = context.store.log, context.keyring.id
-    last = log.last_no + 1
-    return frozenset(log.numbers_of(own, after=0, before=last, limit=last, newest_first=False))
+def linked_only_by(context: Context, feed: FeedId, blobs: Iterable[BlobId]) -> list[BlobId]:
+    """Return those of the blobs that a feed links, and no other. Call it in a thread."""
+    marks = {link_mark(blob): blob for blob in blobs}
+    its, public, private = (
+        _numbers_of(context, feed),
+        _linking(context, [*marks]),
+        _private(context),
+    )
+    links = {blob: [*public.get(mark, ()), *private.get(mark, ())] for mark, blob in marks.items()}
+    return [blob for blob, numbers in links.items() if numbers and its.issuperset(numbers)]
+
+
+def _numbers_of(context: Context, feed: FeedId) -> frozenset[int]:
+    log, last = context.store.log, context.store.log.last_no + 1
+    return frozenset(log.numbers_of(feed, after=0, before=last, limit=last, newest_first=False))
 
 
 def _feeds(context: Context, numbers: Sequence[int]) -> Iterator[tuple[int, FeedId]]:

@@ -17,7 +17,8 @@ from lichen.node import limits
 from lichen.node.keyring import Keyring
 from lichen.node.net.endpoints import dial_reason, find_parts
 from lichen.node.net.links import Handshakes, Link, LinkOwner
-from lichen.node.net.transports.transport import AnyAddress, Endpoint, Transport
+from lichen.node.net.transports.route import Endpoint
+from lichen.node.net.transports.transport import AnyAddress, Transport
 
 _OVERTAKEN = "overtaken"
 """The close reason of a link when another endpoint answered first. It is never reported."""

@@ -11,9 +11,8 @@ from collections.abc import Sequence
 from lichen.feed.addresses import NetAddress, parse_addresses
 from lichen.feed.message import FeedId
 from lichen.gossip.connections.schedule import NO_ANSWER, NO_WAY
-from lichen.node.net.transports.net import net_over
 from lichen.node.net.transports.route import NEEDS_TOR, Route
-from lichen.node.net.transports.transport import AnyAddress, Transport
+from lichen.node.net.transports.transport import AnyAddress, Transport, net_over
 from lichen.node.net.transports.websocket import websocket_over
 
 

@@ -6,10 +6,13 @@ a proxy, names are not resolved here and are checked as written. Only tests allo
 """
 
 import asyncio
+import socket
+import ssl
 from codecs import BOM_UTF8
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+from typing import NamedTuple
 from urllib.parse import quote, urljoin, urlsplit
 
 import orjson
@@ -28,13 +31,14 @@ from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
-from lichen.node.net.transports.https import Request, Response, exchange, tls_context
-from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket, open_any
+from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket, open_any, tls_context
 from lichen.words import N_
 
 REQUEST_S_MAX = 30.0  # for a request with all its redirects, perhaps through Tor
 ADDRESS_S_MAX = 3.0  # for one of several IP addresses: IPv6 is often broken
 REDIRECTS_MAX = 5  # a server needs one or two
+ANSWER_BYTES_MAX = 1 << 20  # invites and aliases are answered in a few hundred bytes
+READ_BYTES = 16 * 1024  # parsed at a time, so that an answer in tiny chunks delays nobody
 HTTPS_PORT = 443
 
 _REDIRECTS = frozenset({301, 302, 303, 307, 308})
@@ -49,6 +53,24 @@ _FAILURES = {
     "not-http": N_("its answer is incomplete or not HTTP"),
     "redirect-loop": N_("it redirects too often"),
 }
+
+
+class Request(NamedTuple):
+    """An HTTP request; ``body`` is JSON or empty."""
+
+    method: str
+    host: str
+    authority: str
+    target: str
+    body: bytes
+
+
+class Response(NamedTuple):
+    """An HTTP response; ``location`` is empty if there is none."""
+
+    status: int
+    location: str
+    body: bytes
 
 
 class HttpClient:
@@ -91,17 +113,14 @@ class HttpClient:
 
     async def _find_public(self, host: str, port: int) -> list[Socket]:
         sockets = await self._route.find(host, port)
-        own = interface_addresses()
-        if not all(self._is_allowed(each.target.sockaddr[0], own) for each in sockets):
+        hosts, own = [each.target.sockaddr[0] for each in sockets], interface_addresses()
+        if not all(is_public(each, own, allows_loopback=self._allows_loopback) for each in hosts):
             raise ApiError(
                 "refused",
                 N_("{host} is an address of this computer or of a private network.", host=host),
                 N_("Invites and aliases must lead to a public server."),
             )
         return sockets[: limits.ENDPOINTS_MAX]
-
-    def _is_allowed(self, host: str, own: set[str]) -> bool:
-        return is_public(host, own, allows_loopback=self._allows_loopback)
 
 
 def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> bool:
@@ -125,7 +144,7 @@ def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> boo
 
 def interface_addresses() -> set[str]:
     """Return the addresses of the interfaces of this machine, of which some may be public."""
-    import psutil  # noqa: PLC0415 (slow, and only for who uses an invite)
+    import psutil  # noqa: PLC0415 (slow, and only needed for invites)
 
     return {each.address for found in psutil.net_if_addrs().values() for each in found}
 
@@ -185,3 +204,42 @@ def _parse_json(body: bytes) -> JsonValue:
     except orjson.JSONDecodeError:
         return None
     return value
+
+
+async def exchange(sock: socket.socket, context: ssl.SSLContext, request: Request) -> Response:
+    """Send a request, read the response and close. Raises OSError, or ValueError with a reason."""
+    import h11  # noqa: PLC0415 (slow, and only needed for invites)
+
+    headers = [("Host", request.authority), ("Accept", "application/json"), ("Connection", "close")]
+    headers.append(("User-Agent", "Lichen"))
+    if request.body:
+        headers.append(("Content-Type", "application/json"))
+    if request.body or request.method != "GET":
+        headers.append(("Content-Length", str(len(request.body))))
+    reader, writer = await asyncio.open_connection(
+        sock=sock, ssl=context, server_hostname=request.host.rstrip(".")
+    )
+    http = h11.Connection(h11.CLIENT)
+    status, location, body, bytes_left = 0, b"", bytearray(), ANSWER_BYTES_MAX
+    try:
+        head = h11.Request(method=request.method, target=request.target, headers=headers)
+        writer.write(http.send(head) + http.send(h11.Data(request.body)))
+        while not isinstance(event := http.next_event(), h11.EndOfMessage):
+            if event is h11.NEED_DATA:
+                await asyncio.sleep(0)
+                data = await reader.read(READ_BYTES)
+                bytes_left -= len(data)
+                if bytes_left < 0:
+                    raise ValueError("answer-too-long")
+                http.receive_data(data)
+            elif isinstance(event, h11.Response):
+                status, location = event.status_code, dict(event.headers).get(b"location", b"")
+            elif isinstance(event, h11.Data):
+                body += event.data
+            elif not isinstance(event, h11.InformationalResponse):
+                raise ValueError("not-http")
+    except h11.RemoteProtocolError as error:
+        raise ValueError("not-http") from error
+    finally:
+        writer.transport.abort()
+    return Response(status, location.decode(errors="replace"), bytes(body))

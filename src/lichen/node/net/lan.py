@@ -18,8 +18,8 @@ from lichen.gossip import events
 from lichen.node import limits
 from lichen.node.context import Context
 from lichen.node.logs import log
-from lichen.node.net.interfaces import Network, own_networks
 from lichen.node.net.listeners import Listeners
+from lichen.node.net.monitor import Network, own_networks
 from lichen.wire.discovery import (
     PLAIN_PORT,
     SIGNED_PORT,

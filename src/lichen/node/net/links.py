@@ -30,9 +30,9 @@ class LinkOwner(Protocol):
     def identified(self, link: "Link", peer: FeedId) -> bool:
         """Return whether this peer may connect; called before a server's last handshake message.
 
-        The owner may call ``allow_calls`` here.
+        The owner may call ``allow_calls`` here. A plain link has no handshake, and does not ask.
         """
-        ...
+        return False
 
     def ready(self, link: "Link") -> None:
         """Handle the end of the handshake."""
@@ -48,7 +48,6 @@ class LinkOwner(Protocol):
 
     def lost(self, link: "Link", reason: str) -> None:
         """Handle the loss of the link. Called exactly once."""
-        ...
 
 
 class Link(asyncio.Protocol):

@@ -1,14 +1,15 @@
-"""Detects what no socket reports: that this machine slept, or that its network changed.
+"""This machine's networks, and what no socket reports: that it slept, or that they changed.
 
-Every two seconds it compares the clocks, and asks the routing table for the source address towards
-the internet and each connected peer. This sends no packets. Changes are reported to the core.
+Every two seconds the monitor compares the clocks, and asks the routing table for the source address
+towards the internet and each connected peer. This sends no packets. Changes go to the core.
 """
 
 import asyncio
 import socket
 import time
-from collections.abc import Callable, Iterable
-from ipaddress import ip_address
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from ipaddress import IPv4Interface, ip_address
+from typing import Protocol
 
 import msgspec
 
@@ -16,7 +17,6 @@ from lichen.gossip import events
 from lichen.gossip.events import Event
 from lichen.node import limits
 from lichen.node.logs import log
-from lichen.node.net.interfaces import own_networks
 
 WORLD = ("192.0.2.1", "2001:db8::1")
 """Unassigned addresses (RFC 5737, RFC 3849) that represent the internet."""
@@ -25,6 +25,21 @@ HERE = "here"
 _ANY_PORT = 9
 _BOOT_CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 """A clock that runs during sleep; on macOS the monotonic one does."""
+
+
+class Network(msgspec.Struct, frozen=True):
+    """An own address on a private network, and that network's broadcast address."""
+
+    host: str
+    broadcast: str
+
+
+class _InterfaceAddress(Protocol):
+    """An address of an interface, as psutil reports it."""
+
+    family: int
+    address: str
+    netmask: str | None
 
 
 class Clocks(msgspec.Struct, frozen=True):
@@ -125,3 +140,37 @@ def source_address(host: str) -> str:
             return str(probe.getsockname()[0])
     except OSError:
         return ""
+
+
+def own_networks() -> list[Network]:
+    """Return the own addresses on private networks that support broadcast."""
+    import psutil  # noqa: PLC0415 (slow, and rarely needed)
+
+    try:
+        addresses, states = psutil.net_if_addrs(), psutil.net_if_stats()
+    except (OSError, psutil.Error) as error:  # an interface disappeared during the call
+        log.warning("lan-interfaces", reason=str(error))
+        return []
+    able = (
+        name
+        for name, state in states.items()
+        # The flags are empty on platforms that do not report them.
+        if state.isup and (not state.flags or "broadcast" in state.flags.split(","))
+    )
+    return find_networks(addresses, able)
+
+
+def find_networks(
+    addresses: Mapping[str, Sequence[_InterfaceAddress]], names: Iterable[str]
+) -> list[Network]:
+    """Return the private IPv4 networks of the named interfaces, without loopback."""
+    found = []
+    for name in names:
+        for own in addresses.get(name, ()):
+            if own.family != socket.AF_INET or not own.netmask:
+                continue
+            interface = IPv4Interface(f"{own.address}/{own.netmask}")
+            network = interface.network
+            if interface.is_private and not interface.is_loopback and network.prefixlen <= 30:
+                found.append(Network(own.address, str(network.broadcast_address)))
+    return found

@@ -6,31 +6,28 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import Executor
 from functools import partial
 
+import msgspec
+
 from lichen.gossip import effects, events
 from lichen.gossip.events import ConnectionId, Event
 from lichen.node.logs import log
 from lichen.node.net.links import Link
-from lichen.node.net.runs import Run, is_short, report_run
+from lichen.node.net.runs import Run, is_short, read_run, report_run
 from lichen.store.errors import StoreError
+from lichen.store.store import Store
 from lichen.wire.events import BodyType, Command, SendItems
 
 Outgoing = Command | Run | effects.AwaitDrain
 """The effects for one peer that must stay in order."""
 
 
-class Remote:
-    """A connected peer as the shell sees it.
+class Remote(msgspec.Struct):
+    """A connected peer. While a run is being read for it, later ``commands`` wait in order."""
 
-    While a run is being read for it, later commands wait in ``commands`` to stay in order.
-    """
-
-    __slots__ = ("commands", "connection", "is_sending_run", "link")
-
-    def __init__(self, connection: ConnectionId, link: Link) -> None:
-        self.connection = connection
-        self.link = link
-        self.commands: deque[Outgoing] = deque()
-        self.is_sending_run = False
+    connection: ConnectionId
+    link: Link
+    commands: deque[Outgoing] = msgspec.field(default_factory=deque)
+    is_sending_run: bool = False
 
 
 class Sender:
@@ -39,12 +36,12 @@ class Sender:
     def __init__(
         self,
         remotes: Mapping[ConnectionId, Remote],
-        read: Callable[[Run], SendItems],
+        store: Store,
         readers: Executor,
         deliver: Callable[[Event], None],
     ) -> None:
         self._remotes = remotes
-        self._read = read
+        self._store = store
         self._readers = readers
         self._deliver = deliver
         self._loop = asyncio.get_running_loop()
@@ -81,9 +78,9 @@ class Sender:
         remote.is_sending_run = True
         if is_short(run):
             # A short run is in memory, so a thread would only add delay.
-            self._run_was_read(remote, run, partial(self._read, run))
+            self._run_was_read(remote, run, partial(read_run, self._store, run))
             return
-        future = self._readers.submit(self._read, run)
+        future = self._readers.submit(read_run, self._store, run)
         future.add_done_callback(
             lambda done: self._loop.call_soon_threadsafe(
                 self._run_was_read, remote, run, done.result

@@ -9,7 +9,7 @@ slow the link is.
 import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import suppress
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import Annotated, Literal
 
 import msgspec
 
@@ -22,12 +22,10 @@ from lichen.gossip.status import NodeStatus
 from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net.connect import parse_peer_address, refuse_blocked
+from lichen.node.service import Service
 from lichen.node.values import pause_json
 from lichen.store.errors import OwnFeedForked
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 POLL_S = 0.1
 """How often the core is polled."""
@@ -79,7 +77,7 @@ class Report(msgspec.Struct, frozen=True, rename="camel"):
 class SyncRun:
     """One sync of a peer that is online."""
 
-    def __init__(self, service: "Service", goal: Goal) -> None:
+    def __init__(self, service: Service, goal: Goal) -> None:
         """Record the initial state. Raises ApiError for an invalid peer in the goal."""
         self._service = service
         self._goal = goal

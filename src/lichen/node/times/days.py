@@ -11,8 +11,8 @@ from contextlib import suppress
 from lichen.node.errors import ApiError
 from lichen.node.times.spelling import months, plain, shown, weekdays
 from lichen.words import N_
+from lichen.words.words import DAY_S
 
-DAY_S = 86_400
 YEAR_MAX = 9998
 """Every day up to this year can be written in every time zone."""
 

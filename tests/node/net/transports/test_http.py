@@ -10,8 +10,7 @@ import pytest
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings
 from lichen.node.net import http
-from lichen.node.net.http import HttpClient
-from lichen.node.net.transports.https import ANSWER_BYTES_MAX
+from lichen.node.net.http import ANSWER_BYTES_MAX, HttpClient
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import Proxy
 

@@ -1,6 +1,6 @@
 """Reads the records of a plan in pages: from an index, from one feed, or from the log.
 
-``private.read`` decrypts all that the owner can read; other queries follow ``streams.visibility``.
+``private.read`` decrypts all that the owner can read; other queries follow ``is_visible``.
 """
 
 import asyncio
@@ -11,6 +11,7 @@ from typing import cast
 import orjson
 
 from lichen.api.call import OwnCall
+from lichen.api.ssb_server.private import open_visible
 from lichen.api.ssb_server.query.planner import Plan
 from lichen.api.ssb_server.query.steps import Pages, Row, paged
 from lichen.api.ssb_server.query.tables import (
@@ -25,7 +26,6 @@ from lichen.api.ssb_server.query.values import decode_text, encode_value
 from lichen.api.ssb_server.streams.engine import log_pages, page_sizes, ranges
 from lichen.api.ssb_server.streams.index import Hit, Span
 from lichen.api.ssb_server.streams.options import Bounds
-from lichen.api.ssb_server.streams.visibility import open_visible
 from lichen.feed.message import FeedId
 from lichen.node.app import Encoded
 from lichen.node.net.runs import encode_for_program

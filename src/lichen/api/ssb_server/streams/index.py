@@ -1,4 +1,4 @@
-"""Ordered indexes of the public messages, and of the private ones that ``visibility`` admits.
+"""Ordered indexes of the public messages, and of the private ones that ``is_visible`` admits.
 
 An index is built when a program first needs it, so other users do not pay for it. It consists of
 two late views with the same schema: public messages in views.db, decrypted ones in private.db.
@@ -16,8 +16,8 @@ import apsw
 import msgspec
 import orjson
 
+from lichen.api.ssb_server.private import is_visible
 from lichen.api.ssb_server.streams.engine import page_sizes
-from lichen.api.ssb_server.streams.visibility import is_visible
 from lichen.store.log import link_mark
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from lichen.api import streams as own
 from lichen.api.call import OwnCall
+from lichen.api.ssb_server.private import visible_row
 from lichen.api.ssb_server.streams.engine import PAGE_ITEMS_MAX, log_pages, ranges, stream
 from lichen.api.ssb_server.streams.index import Index, Place, Span
 from lichen.api.ssb_server.streams.options import (
@@ -20,7 +21,6 @@ from lichen.api.ssb_server.streams.options import (
     number_of,
     options_of,
 )
-from lichen.api.ssb_server.streams.visibility import visible_row
 from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
 from lichen.store.log import Stored

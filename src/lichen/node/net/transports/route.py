@@ -6,19 +6,22 @@ for (RFC 7686).
 """
 
 import asyncio
+import os
 import socket
+import ssl
 from collections.abc import Callable, Sequence
+from concurrent.futures import Future
 from contextlib import suppress
+from functools import lru_cache
 from itertools import chain, zip_longest
 from threading import Thread
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol, TypeVar
 from weakref import WeakSet
 
 from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
 from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
-from lichen.node.net.transports.transport import AnyProtocol
 
 GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
 PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial may take
@@ -26,6 +29,19 @@ PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial
 NEEDS_TOR = "needs-tor"
 """The failure reason for an address that has only onion names."""
 PROXY_CHANGED = "proxy-changed"
+
+
+AnyProtocol = TypeVar("AnyProtocol", bound=asyncio.BaseProtocol)
+
+
+class Endpoint(Protocol):
+    """Something that can be dialled; an address may resolve to several."""
+
+    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
+        """Connect, and attach the protocol that ``begin`` returns; hang up if that is None.
+
+        Raises OSError.
+        """
 
 
 class Route:
@@ -159,28 +175,17 @@ async def _look_up(host: str, port: int) -> list[SocketAddress]:
         raise ValueError(NEEDS_TOR)
     if is_ip(host):
         return _getaddrinfo(host, port)
-    loop = asyncio.get_running_loop()
-    answer: asyncio.Future[list[SocketAddress]] = loop.create_future()
-
-    def resolve(addresses: list[SocketAddress], error: Exception | None) -> None:
-        if answer.done():
-            return
-        if error is None:
-            answer.set_result(addresses)
-        else:
-            answer.set_exception(error)
+    answer: Future[list[SocketAddress]] = Future()
+    answer.set_running_or_notify_cancel()  # the query cannot be cancelled
 
     def ask() -> None:
-        addresses, failure = [], None
         try:
-            addresses = _getaddrinfo(host, port)
+            answer.set_result(_getaddrinfo(host, port))
         except (OSError, ValueError) as error:
-            failure = error
-        with suppress(RuntimeError):  # the loop has ended meanwhile
-            loop.call_soon_threadsafe(resolve, addresses, failure)
+            answer.set_exception(error)
 
     Thread(target=ask, name="look-up", daemon=True).start()
-    return await answer
+    return await asyncio.wrap_future(answer)
 
 
 def _getaddrinfo(host: str, port: int) -> list[SocketAddress]:
@@ -189,3 +194,14 @@ def _getaddrinfo(host: str, port: int) -> list[SocketAddress]:
     first = [address for address in addresses if address.family == addresses[0].family]
     others = [address for address in addresses if address.family != addresses[0].family]
     return [address for address in chain(*zip_longest(first, others)) if address is not None]
+
+
+async def tls_context() -> ssl.SSLContext:
+    """Return the default context of the system. Reading its certificates is slow."""
+    locations = os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")
+    return await asyncio.to_thread(_context_for, locations)
+
+
+@lru_cache(maxsize=1)
+def _context_for(_locations: tuple[str | None, str | None]) -> ssl.SSLContext:
+    return ssl.create_default_context()

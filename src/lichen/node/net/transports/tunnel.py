@@ -13,7 +13,8 @@ from lichen.feed.message import FeedId
 from lichen.feed.rooms import room_of
 from lichen.node import limits
 from lichen.node.net.links import Link
-from lichen.node.net.transports.transport import AnyAddress, AnyProtocol, Endpoint, Transport
+from lichen.node.net.transports.route import AnyProtocol, Endpoint
+from lichen.node.net.transports.transport import AnyAddress, Transport
 from lichen.wire.events import BodyType, ItemsReceived, MuxrpcEvent, SendItems
 
 if TYPE_CHECKING:

@@ -9,10 +9,8 @@ from typing import NamedTuple
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
 from lichen.node import limits
-from lichen.node.net.transports.https import tls_context
-from lichen.node.net.transports.net import TcpListener
-from lichen.node.net.transports.route import Route, Socket
-from lichen.node.net.transports.transport import AnyAddress, AnyProtocol, Endpoint, Transport
+from lichen.node.net.transports.route import AnyProtocol, Route, Socket, tls_context
+from lichen.node.net.transports.transport import Listener, Transport, net_over
 from lichen.words import N_
 
 
@@ -50,7 +48,7 @@ class WebSocket(NamedTuple):
         return protocol
 
 
-class WebSocketListener(TcpListener):
+class WebSocketListener(Listener):
     """Listens for WebSocket connections."""
 
     kind = "ws"
@@ -67,16 +65,5 @@ class WebSocketListener(TcpListener):
 
 def websocket_over(route: Route) -> Transport:
     """Return the transport of a peer that has this route."""
-
-    def dials(address: AnyAddress) -> bool:
-        return (
-            isinstance(address, NetAddress)
-            and address.transport in WEB_PORTS
-            and route.reaches(address)
-        )
-
-    async def look_up(address: AnyAddress) -> list[Endpoint]:
-        assert isinstance(address, NetAddress), "no other address is dialled"
-        return [WebSocket(each, address) for each in await route.find(address.host, address.port)]
-
-    return Transport(dials, look_up, WebSocketListener, lambda settings: settings.ws_port)
+    tcp = net_over(route, WEB_PORTS, WebSocket)
+    return Transport(tcp.dials, tcp.look_up, WebSocketListener, lambda settings: settings.ws_port)

@@ -1,7 +1,8 @@
-"""Runs a blocking iterator in threads, so that the peer keeps serving."""
+"""Helpers for asyncio: waiting with a timeout, and running a blocking iterator in threads."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Generator, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Generator, Iterator
+from contextlib import suppress
 from typing import TypeVar
 
 Step = TypeVar("Step")
@@ -22,3 +23,12 @@ async def in_threads(work: Iterator[Step]) -> AsyncGenerator[Step, None]:
             await asyncio.gather(step, return_exceptions=True)
         if isinstance(work, Generator):
             await asyncio.to_thread(work.close)
+
+
+async def wait_at_most(timeout_s: float | None, work: Awaitable[object]) -> bool:
+    """Await something, cancel it after a timeout, and return whether it finished."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(timeout_s):  # wait_for can lose a cancellation
+            await work
+        return True
+    return False
