@@ -70,8 +70,8 @@ class Run(msgspec.Struct):
         service = Service(self.home, chosen, self.apps, LOCAL_API)
         service.hub.listen(self.announce)
         # Wait if a command has locked the directory, but not if a peer has.
-        opening, gives_up = partial(service.open, is_online=True), partial(is_running, self.home)
-        await when_free(opening, HOLDER_S_MAX, self.on_wait, gives_up)
+        opening = partial(service.open, is_online=True)
+        await when_free(opening, HOLDER_S_MAX, self.on_wait, self._is_peer_there)
         try:
             self._service = service
             self._on_signals()
@@ -87,6 +87,9 @@ class Run(msgspec.Struct):
         finally:
             await service.close()
         return service
+
+    async def _is_peer_there(self) -> bool:
+        return await is_running(self.home)
 
     async def _is_free(self) -> bool:
         """Wait until the directory is unlocked; return False if asked to stop meanwhile."""

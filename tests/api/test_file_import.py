@@ -12,7 +12,7 @@ import pytest
 
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.node.migration import lines
+from lichen.node.migration import ingest
 from lichen.store import auditor
 from lichen.store.verification.chainer import Chainer
 
@@ -148,7 +148,7 @@ def test_a_bad_message_that_spans_lines_is_reported_by_its_first(
 
     async def run() -> None:
         async with open_calls() as calls:
-            monkeypatch.setattr(lines, "BLOCK_BYTES", 100)
+            monkeypatch.setattr(ingest, "BLOCK_BYTES", 100)
             told = await import_lines(calls, tmp_path / "log", [text.encode()])
             assert (told["accepted"], told["refused"]) == (2, 1)
             first = text[: text.index(spoilt)].count("\n") + 1
@@ -311,8 +311,8 @@ def test_lines_that_end_in_any_block_are_whole(
 
     async def run() -> None:
         async with open_calls() as calls:
-            monkeypatch.setattr(lines, "BLOCK_BYTES", 100)
-            monkeypatch.setattr(lines, "LINE_BYTES_MAX", 2_000)
+            monkeypatch.setattr(ingest, "BLOCK_BYTES", 100)
+            monkeypatch.setattr(ingest, "LINE_BYTES_MAX", 2_000)
             texts = [line(message) for message in alice.messages]
             told = await import_lines(calls, tmp_path / "log", [b"x" * 9_999 + b"\n", *texts])
             assert (told["accepted"], told["refused"]) == (20, 1)

@@ -7,9 +7,8 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.api.ssb_server.query.planner import make_plan
-from lichen.api.ssb_server.query.steps import compile_steps, run_steps
-from lichen.api.ssb_server.query.tables import LINKS
+from lichen.api.ssb_server.query.rules import compile_steps, run_steps
+from lichen.api.ssb_server.query.tables import LINKS, make_plan
 from lichen.api.ssb_server.query.values import inverted, order_key
 from lichen.node.errors import ApiError
 

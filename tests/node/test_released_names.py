@@ -11,6 +11,7 @@ from inspect import signature
 
 from lichen.apps.social.rules import Claim, believable_ms, choose_value, name_skeleton
 from lichen.apps.social.view import NamesView
+from lichen.node.app import finish, phrase_json, to_json
 from lichen.node.home import sync_directory
 from lichen.store.maintenance.manifest import sync
 from lichen.store.log import Log

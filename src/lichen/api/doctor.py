@@ -8,7 +8,7 @@ import shlex
 import shutil
 import stat
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 
 import apsw
@@ -56,13 +56,11 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
     With ``is_thorough`` it reads the whole log, which takes seconds per million messages.
     """
     findings: list[Finding] = []
-    for check in CHECKS:
-        if check is _log:
-            findings += await asyncio.to_thread(
-                lambda: list(_log(service, is_thorough=is_thorough))
-            )
-        else:
-            findings += check(service)
+    for check in (_versions, _apps, _secret, _clock, _disk, _feed_limit):
+        findings += check(service)
+    findings += await asyncio.to_thread(list, _log(service, is_thorough=is_thorough))
+    for check in (_signatures, _trust, _views, _blobs, _guard, _network, _lan):
+        findings += check(service)
     return findings + await _proxy(service)
 
 
@@ -190,7 +188,7 @@ def _disk(service: Service) -> Iterator[Finding]:
         yield Finding("disk", "ok", words)
 
 
-def _log(service: Service, *, is_thorough: bool = True) -> Iterator[Finding]:
+def _log(service: Service, *, is_thorough: bool) -> Iterator[Finding]:
     store = service.store
     forked = store.log.forked() - {service.keyring.id}  # _guard reports the own feed
     words = N_(
@@ -206,16 +204,12 @@ def _log(service: Service, *, is_thorough: bool = True) -> Iterator[Finding]:
         words = N_("Data on disk is damaged: {words}.", words=damage)
         yield Finding("log", "fail", words, REPAIR_HINT)
     elif forked:
-        yield Finding(
-            "log",
-            "warn",
-            N_(
-                "{count} Forked, so new messages are not accepted: {feeds}.",
-                count=words,
-                feeds=", ".join(sorted(forked)),
-            ),
-            N_("Contact the person in another way; usually, two devices share a secret key."),
+        feeds = ", ".join(sorted(forked))
+        words = N_(
+            "{count} Forked, so new messages are not accepted: {feeds}.", count=words, feeds=feeds
         )
+        remedy = N_("Contact the person in another way; usually, two devices share a secret key.")
+        yield Finding("log", "warn", words, remedy)
     else:
         yield Finding("log", "ok", words)
 
@@ -265,17 +259,12 @@ def _views(service: Service) -> Iterator[Finding]:
     failed = [Finding("views", "warn", *each) for each in failed_folds(service)]
     yield from failed
     for progress in service.store.views.progress():
-        behind = progress.total - progress.folded
-        if behind:
+        if behind := progress.total - progress.folded:
+            words = N_(
+                "{view}: {count} messages are not indexed yet.", view=progress.title, count=behind
+            )
             yield Finding(
-                "views",
-                "warn",
-                N_(
-                    "{view}: {count} messages are not indexed yet.",
-                    view=progress.title,
-                    count=behind,
-                ),
-                N_("Wait: a running peer does this automatically."),
+                "views", "warn", words, N_("Wait: a running peer does this automatically.")
             )
             return
     if not failed:
@@ -296,12 +285,9 @@ def _guard(service: Service) -> Iterator[Finding]:
     if pause := service.store.pause:
         yield Finding("publishing", "fail", pause.message, pause.hint)
     elif service.shell.is_guarded:
-        yield Finding(
-            "publishing",
-            "warn",
-            N_("Publishing waits until two peers have been asked for newer messages of yours."),
-            N_("Connect to peers that know you, or: lichen allow-publishing"),
-        )
+        words = N_("Publishing waits until two peers have been asked for newer messages of yours.")
+        remedy = N_("Connect to peers that know you, or: lichen allow-publishing")
+        yield Finding("publishing", "warn", words, remedy)
     else:
         yield Finding("publishing", "ok", N_("You can publish."))
 
@@ -321,12 +307,8 @@ def _network(service: Service) -> Iterator[Finding]:
         )
         yield Finding("network", "ok", words)
     else:
-        yield Finding(
-            "network",
-            "warn",
-            N_("No connected peers. Reachable at {addresses}", addresses=addresses),
-            N_("Connect to somebody: lichen connect ADDRESS"),
-        )
+        words = N_("No connected peers. Reachable at {addresses}", addresses=addresses)
+        yield Finding("network", "warn", words, N_("Connect to somebody: lichen connect ADDRESS"))
 
 
 def _lan(service: Service) -> Iterator[Finding]:
@@ -362,20 +344,3 @@ TITLES = {
     "proxy": N_("Proxy"),
 }
 """The title of each check."""
-
-CHECKS: tuple[Callable[[Service], Iterator[Finding]], ...] = (
-    _versions,
-    _apps,
-    _secret,
-    _clock,
-    _disk,
-    _feed_limit,
-    _log,
-    _signatures,
-    _trust,
-    _views,
-    _blobs,
-    _guard,
-    _network,
-    _lan,
-)

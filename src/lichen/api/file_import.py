@@ -13,8 +13,14 @@ from lichen.api.call import OwnCall
 from lichen.node.app import Item
 from lichen.node.errors import ApiError
 from lichen.node.migration.folder import can_import
-from lichen.node.migration.ingest import ImportCounts, chain_blocks, ingest_batches
-from lichen.node.migration.lines import READ_ERRORS, open_lines, read_blocks
+from lichen.node.migration.ingest import (
+    READ_ERRORS,
+    ImportCounts,
+    chain_blocks,
+    ingest_batches,
+    open_lines,
+    read_blocks,
+)
 from lichen.node.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import pause_json, to_json

@@ -51,8 +51,7 @@ async def publish(call: OwnCall) -> Item:
 
     Takes the content or ``{content, recps}``. A content with ``recps`` is encrypted.
     """
-    content = call.arg()
-    (stored,) = await call.peer.publish([_with_options(content)])
+    (stored,) = await call.peer.publish([_with_options(call.arg())])
     return Encoded(encode_for_program(call.service.store.log, stored))
 
 
@@ -104,9 +103,7 @@ async def get(call: OwnCall) -> Item:
 
 def find_message(call: OwnCall, wanted: JsonValue) -> Stored:
     """Return a stored message by id or ``ssb:`` URI. Raises ApiError."""
-    wanted = clean_pasted(wanted) if isinstance(wanted, str) else wanted
-    if isinstance(wanted, str) and wanted.startswith("ssb:"):
-        wanted = _sigil(wanted)
+    wanted = _with_sigil(wanted) if isinstance(wanted, str) else wanted
     if not is_msg_id(wanted):
         raise ApiError(
             "usage",
@@ -119,9 +116,10 @@ def find_message(call: OwnCall, wanted: JsonValue) -> Stored:
     return stored
 
 
-def _sigil(uri: str) -> str:
+def _with_sigil(pasted: str) -> str:
+    uri = clean_pasted(pasted)
     try:
-        return from_uri(uri)
+        return from_uri(uri) if uri.startswith("ssb:") else uri
     except ValueError as error:
         reason = phrase_of(str(error))
         raise ApiError(
@@ -135,10 +133,7 @@ async def resolve(call: OwnCall) -> JsonValue:
     kind = call.args[1] if len(call.args) > 1 else "any"
     if not isinstance(prefix, str) or not prefix:
         raise ApiError("usage", N_("Specify an id or the beginning of one."))
-    prefix = clean_pasted(prefix)
-    if prefix.startswith("ssb:"):
-        prefix = _sigil(prefix)
-    return [*await call.peer.ids_beginning(prefix, str(kind))]
+    return [*await call.peer.ids_beginning(_with_sigil(prefix), str(kind))]
 
 
 async def is_following(call: OwnCall) -> JsonValue:

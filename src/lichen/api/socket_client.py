@@ -64,16 +64,17 @@ class SocketClient(LinkOwner):
         self._async_calls += 1
         self.link.resume_reading()
         try:
-            async with aclosing(self._open(name, CallKind.ASYNC, args)) as answers:
-                async for value in answers:
-                    return value
+            async with aclosing(self._events(name, CallKind.ASYNC, args)) as events:
+                return next(iter(_values(await anext(events))), None)
         finally:
             self._async_calls -= 1
-        return None
 
-    def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
+    async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Call a source method and yield its items. Raises ApiError."""
-        return self._open(name, CallKind.SOURCE, args)
+        async with aclosing(self._events(name, CallKind.SOURCE, args)) as events:
+            async for event in events:
+                for value in _values(event):
+                    yield value
 
     async def binary(self, name: str, *args: JsonValue) -> AsyncIterator[bytes]:
         """Call a source method whose items are bytes. Raises ApiError."""
@@ -84,14 +85,6 @@ class SocketClient(LinkOwner):
                         yield item
                 else:
                     _values(event)
-
-    async def _open(
-        self, name: str, kind: CallKind, args: Sequence[JsonValue]
-    ) -> AsyncGenerator[JsonValue, None]:
-        async with aclosing(self._events(name, kind, args)) as events:
-            async for event in events:
-                for value in _values(event):
-                    yield value
 
     async def _events(
         self, name: str, kind: CallKind, args: Sequence[JsonValue]

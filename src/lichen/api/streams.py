@@ -43,7 +43,6 @@ class _Flags(msgspec.Struct, frozen=True):
     is_private: bool
 
     def encode(self, messages: Log, stored: Stored) -> JsonValue | Encoded:
-        """Return a message in the requested form."""
         if not self.values:
             return stored.key
         return Encoded(encode_for_program(messages, stored) if self.keys else stored.data)
@@ -192,12 +191,8 @@ def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[Item]:
-    flags, feed, log = (
-        _parse_flags(call.options()),
-        parse_feed_id(call.options().get("id")),
-        call.service.store.log,
-    )
-    left = flags.limit
+    flags, feed = _parse_flags(call.options()), parse_feed_id(call.options().get("id"))
+    log, left = call.service.store.log, flags.limit
     if not flags.old:
         first = max(first, log.received(feed) + 1)
     is_reverse = flags.reverse and not flags.live
@@ -218,11 +213,9 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
             last = start - 1
         else:
             first += len(found)
-        if first > last:
+        if first > last or not (found or flags.live):
             return
         if not found:
-            if not flags.live:
-                return
             await growth.wait()
 
 

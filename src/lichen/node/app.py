@@ -1,13 +1,6 @@
 """The declaration of an app: its views, API methods, pages and hooks."""
 
-from collections.abc import (
-    AsyncGenerator,
-    AsyncIterator,
-    Awaitable,
-    Callable,
-    Mapping,
-    Sequence,
-)
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import Any, Literal, TypeVar
 
@@ -20,6 +13,7 @@ from lichen.node.feed_limit import Tie
 from lichen.node.page import Page, Shown, Watch
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
+from lichen.node.values import finish, phrase_json, to_json  # noqa: F401 (released here)
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
 from lichen.store.pending_writes import track_writes
@@ -61,10 +55,7 @@ class Call:
     __slots__ = ("args", "items", "peer")
 
     def __init__(
-        self,
-        peer: Peer,
-        args: Sequence[JsonValue] = (),
-        items: AsyncIterator[Item] | None = None,
+        self, peer: Peer, args: Sequence[JsonValue] = (), items: AsyncIterator[Item] | None = None
     ) -> None:
         self.peer = peer
         self.args = args

@@ -107,9 +107,8 @@ class Home(msgspec.Struct, frozen=True):
         cannot hold sockets. No environment variable is used, since cron or su may not set it.
         """
         inside = self.directory / "run" / "lichen.socket"
-        if len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX and supports_permissions(
-            self.directory
-        ):
+        is_short = len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX
+        if is_short and supports_permissions(self.directory):
             return inside
         digest = hashlib.sha256(os.fsencode(self.directory)).hexdigest()[:16]
         return Path("/tmp") / f"lichen-{os.getuid()}" / f"{digest}.socket"  # noqa: S108 (0700, owner checked)
@@ -123,10 +122,7 @@ def find_home(flag: str | None = None) -> Home:
 
 
 def make_private_directory(path: Path) -> None:
-    """Ensure that a directory exists and only its owner can enter it.
-
-    Raises ApiError if it belongs to another user.
-    """
+    """Create or restrict a directory for its owner. Raises ApiError if that is another user."""
     try:
         make_folder(path)
         status = path.lstat()
@@ -208,8 +204,17 @@ def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
     """
     remove_temporary(home)
     identity, is_new = load_identity(home), False
+    if identity is None and (own := store.own()) is not None:
+        raise ApiError(
+            "no-identity",
+            N_(
+                "The secret file {path} is missing, but this folder contains the log of {feed}.",
+                path=home.secret,
+                feed=own,
+            ),
+            N_("Restore the secret from a copy; a new identity needs another folder (--home)."),
+        )
     if identity is None:
-        _refuse_lost_secret(home, store)
         # In this order, a crash leaves no doubt about the directory's owner.
         identity, is_new = generate_identity(os.urandom(32)), True
         store.local.set_setting(NEW_IDENTITY, identity.id, is_durable=True).result()
@@ -221,20 +226,6 @@ def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
     if store.local.setting(NEW_IDENTITY) is not None:
         store.local.set_setting(NEW_IDENTITY, None)
     return identity, is_new
-
-
-def _refuse_lost_secret(home: Home, store: "Store") -> None:
-    own = store.own()
-    if own is not None:
-        raise ApiError(
-            "no-identity",
-            N_(
-                "The secret file {path} is missing, but this folder contains the log of {feed}.",
-                path=home.secret,
-                feed=own,
-            ),
-            N_("Restore the secret from a copy; a new identity needs another folder (--home)."),
-        )
 
 
 def write_secret(home: Home, identity: Identity) -> None:

@@ -1,6 +1,6 @@
 """Ids in URL paths: the id's 32 bytes in URL-safe base64, 43 characters.
 
-The kind of id is said by the path around it (``/people/…``, ``/thread/…``, ``/blob/…``). As with
+The surrounding path gives the kind of id (``/people/…``, ``/thread/…``, ``/blob/…``). As with
 the ids themselves, 32 bytes have exactly one spelling; any other segment is refused with
 ``RefError``, which is a ``ValueError``.
 """

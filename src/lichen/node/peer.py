@@ -16,6 +16,7 @@ from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.key_guard import KeyGuard
+from lichen.node.net.blobs import PeerBlobs
 from lichen.node.private.facts import Facts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import PrivateMessages
@@ -34,7 +35,6 @@ from lichen.store.views.queries import LimitedViews, Views
 from lichen.store.views.revisions import RevisionsView
 
 if TYPE_CHECKING:
-    from lichen.node.net.blobs import PeerBlobs
     from lichen.node.service import Service
 
 Made = TypeVar("Made")
@@ -232,7 +232,7 @@ class Peer:
     # Files, notes, programs
 
     @property
-    def blobs(self) -> "PeerBlobs":
+    def blobs(self) -> PeerBlobs:
         """The peer's blobs: add, request and read them."""
         return self._service.blobs
 

@@ -96,7 +96,6 @@ class _ProcessGroup:
             os.killpg(self._process.pid, signal.SIGKILL)
 
     async def communicate(self, data: bytes, output_bytes: int) -> ProcessResult:
-        """Write the input, read the output and wait for the exit."""
         output, errors, _ = await asyncio.gather(
             self._read(self._process.stdout, output_bytes, self.end),
             self._read(self._process.stderr, _ERROR_BYTES_MAX),

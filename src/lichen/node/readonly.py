@@ -58,10 +58,7 @@ class ReadOnlyService(Service):
         refuse_other(directory, bound, Binding(network_key, wanted.hmac_key or bound.hmac_key))
         self.format = self.context.format = ClassicFormat(bound.hmac_key)
         store = ReadOnlyStore.look(
-            directory,
-            {"classic": self.format},
-            views_of(self.apps),
-            is_writable=self._is_writable,
+            directory, {"classic": self.format}, views_of(self.apps), is_writable=self._is_writable
         )
         own = store.own()
         if own is not None and own != identity.id:

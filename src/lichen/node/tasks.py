@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Generator, Iterator
 from contextlib import suppress
-from typing import TypeVar
+from typing import Any, TypeVar
 
 Step = TypeVar("Step")
 
@@ -25,7 +25,7 @@ async def in_threads(work: Iterator[Step]) -> AsyncGenerator[Step, None]:
             await asyncio.to_thread(work.close)
 
 
-async def wait_at_most(timeout_s: float | None, work: Awaitable[object]) -> bool:
+async def wait_at_most(timeout_s: float | None, work: Awaitable[Any]) -> bool:
     """Await something, cancel it after a timeout, and return whether it finished."""
     with suppress(TimeoutError):
         async with asyncio.timeout(timeout_s):  # wait_for can lose a cancellation

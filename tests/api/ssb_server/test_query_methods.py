@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from lichen.api.ssb_server.query import reader, steps
+from lichen.api.ssb_server.query import reader, rules
 from lichen.node.errors import ApiError
 
 Open = Callable[..., Any]
@@ -89,7 +89,7 @@ def test_odd_contents_are_indexed_and_found(
 def test_bad_queries_are_refused_with_their_cause(
     open_peer: Open, open_calls: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(steps, "HELD_BYTES_MAX", 2_000)
+    monkeypatch.setattr(rules, "HELD_BYTES_MAX", 2_000)
     count = {"$reduce": {"$count": True}}
 
     async def run() -> None:

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from PIL import ExifTags, Image, PngImagePlugin
 from sizes import sized
 
-from lichen.node.attachments.pictures import prepare_face
+from lichen.node.attachments.files import prepare_face
 from lichen.node.attachments.scaler import SIDE_PIXELS_MAX, shrink
 from lichen.node.errors import ApiError
 

@@ -9,8 +9,8 @@ import pytest
 from PIL import Image
 
 from lichen.node import processes
-from lichen.node.attachments import pictures, scaler
-from lichen.node.attachments.pictures import prepare_face
+from lichen.node.attachments import files, scaler
+from lichen.node.attachments.files import prepare_face
 from lichen.node.attachments.scaler import PictureTooLargeError, shrink
 from lichen.node.errors import ApiError
 
@@ -139,7 +139,7 @@ def test_what_an_iphone_takes_is_named_with_the_next_step(brand: bytes) -> None:
 def test_a_file_that_ends_or_holds_up_the_process_is_refused(
     does: str, words: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(pictures, "COMMAND", (sys.executable, "-c", does))
+    monkeypatch.setattr(files, "COMMAND", (sys.executable, "-c", does))
     if "sleep" in does:
         monkeypatch.setattr(processes, "WAITS_PER_CPU_S", 2 / processes.CPU_S_MAX)
     with pytest.raises(ApiError, match=words):

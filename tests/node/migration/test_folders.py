@@ -24,7 +24,7 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, write_secret
-from lichen.node.migration import logs, messages
+from lichen.node.migration import logs
 from lichen.node.migration.config import read_config, served_folder
 from lichen.node.migration.predecessor import Predecessors
 from lichen.node.neighbours.candidates import PUBS
@@ -91,7 +91,7 @@ def small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_an_interrupted_import_continues_unless_the_log_was_rewritten(
     old: OldFolder, open_peer: Any, monkeypatch: pytest.MonkeyPatch, is_rewritten: bool
 ) -> None:
-    monkeypatch.setattr(messages, "SAVED_EVERY_S", math.inf)  # only the interruption saves
+    monkeypatch.setattr(logs, "SAVED_EVERY_S", math.inf)  # only the interruption saves
     old.append(bytes(88))  # deleted
     old.publish(40)
 
@@ -115,7 +115,7 @@ def test_an_interrupted_import_continues_unless_the_log_was_rewritten(
 def test_progress_is_saved_on_the_way_in_case_of_a_crash(
     old: OldFolder, open_peer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(messages, "SAVED_EVERY_S", 0)
+    monkeypatch.setattr(logs, "SAVED_EVERY_S", 0)
     old.publish(40)
 
     async def scene() -> None:

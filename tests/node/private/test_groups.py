@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.feed.boxes.answers import Decline
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId, RawMessage
 from lichen.node.errors import ApiError
@@ -199,7 +200,8 @@ async def test_groups_are_there_again_with_the_own_feed_alone(
                 assert peer_of(new).groups.get(group.id).creator == ADA.id
                 if old is bob:
                     assert peer_of(new).groups.get(other.id) is None
-                    assert peer_of(new).groups.memberships.declined() == {other.id}
+                    history = peer_of(new).groups.memberships._own_history()
+                    assert {each.group for each in history if type(each) is Decline} == {other.id}
 
 
 @in_loop

@@ -103,7 +103,7 @@ def changes(call: OwnCall) -> AsyncIterator[Item]:
 
 
 async def create_wants(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream the wanted blobs, each with the negative hops of whoever wants it."""
+    """Stream the wanted blobs, each with the negative hops of the peer that wants it."""
     changed = changes_of(call, call.service.shell.core.blob_wants, 0)
     yield {str(blob): hops for blob, hops in (await anext(changed)).items()}
     async for wants in changed:

@@ -67,10 +67,8 @@ async def _fetch(service: Service, key: MsgId) -> Message | None:
 
 
 def _ask(service: Service, peer: FeedId, key: MsgId, found: asyncio.Future[Message]) -> RelayedCall:
-    call, items_left = (
-        service.shell.relays.open(peer, ("ooo", "stream"), CallKind.DUPLEX),
-        ITEMS_MAX,
-    )
+    call = service.shell.relays.open(peer, ("ooo", "stream"), CallKind.DUPLEX)
+    items_left = ITEMS_MAX
 
     def receive(event: MuxrpcEvent | None) -> None:
         nonlocal items_left

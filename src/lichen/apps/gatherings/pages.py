@@ -26,8 +26,7 @@ from lichen.apps.gatherings.queries import (
 )
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.attachments.files import label_of
-from lichen.node.attachments.pictures import prepare_picture
+from lichen.node.attachments.files import label_of, prepare_picture
 from lichen.node.times.zones import zone_names
 from lichen.sdk import BLOCKS, ApiError, network_of
 from lichen.sdk.web import (

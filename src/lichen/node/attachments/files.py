@@ -11,6 +11,7 @@ Other peers learn of a file only when ``share_files`` is called after publishing
 import asyncio
 import os
 import re
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path, PurePath
 
@@ -31,24 +32,26 @@ from lichen.node.attachments.kinds import (
     FIRST_BYTES,
     OTHER,
     PDF,
+    TOO_LARGE,
     has_location,
     is_container,
     is_picture,
     is_tall,
     media_type,
+    unsupported_format,
 )
-from lichen.node.attachments.pictures import prepare_pages, refuse_unsupported
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
 from lichen.node.page import Upload, Visit
 from lichen.node.peer import Peer
+from lichen.node.processes import run_limited
 from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
 from lichen.text.markdown import Link, links_in
 from lichen.words import N_
 
 FIELD = "files"
-"""The name of a form's file field. Further files are ``files 2``, ``files 3``, …"""
+"""The name of a form's file field. More files are ``files 2``, ``files 3``, …"""
 DESCRIBES = "describe "
 """The prefix of the form field with a picture's description; the picture's link follows."""
 NAME_CHARACTERS_MAX = 100
@@ -57,6 +60,7 @@ NAME_END_CHARACTERS = 20
 FILE_BYTES_MAX = 128 << 20
 """The most that is read of a file: enough for a photograph of 200 megapixels."""
 DESCRIPTION_CHARACTERS_MAX = 500
+COMMAND = (sys.executable, "-m", "lichen.node.attachments.scaler")
 _PLAYED = ("audio", "video")
 _SPECIAL = re.compile(r"([\\\[\]`*<]|~(?=~)|(?<=~)~|(?<![^\W_])_|_(?![^\W_]))")
 """Characters that would end a label or be markup in it. An underscore inside a word is safe."""
@@ -274,3 +278,61 @@ def shown_name(name: str) -> str:
     if len(line) <= NAME_CHARACTERS_MAX:
         return line or "file"
     return f"{line[: NAME_CHARACTERS_MAX - NAME_END_CHARACTERS - 1]}…{line[-NAME_END_CHARACTERS:]}"
+
+
+async def prepare_face(data: bytes) -> bytes:
+    """Return a picture as a small square. Raises ApiError if it cannot be read."""
+    return await prepare_pages(data, "face")
+
+
+async def prepare_picture(data: bytes) -> bytes:
+    """Return a picture scaled down for a message. Raises ApiError if it cannot be read."""
+    result = await prepare_pages(data)
+    if media_type(result) == PDF:
+        raise ApiError(
+            "usage",
+            N_("This file has several pages, and only one picture fits here."),
+            N_("Export it as JPEG or PNG, and choose that."),
+        )
+    return result
+
+
+async def prepare_pages(data: bytes, kind: str = "picture") -> bytes:
+    """Scale a picture in a separate process; a scan of several pages becomes a PDF.
+
+    A photograph records its location and camera, and publishing cannot be undone, so only the
+    pixels are kept. ``kind`` is the argument of ``scaler``.
+    """
+    refuse_unsupported(data)
+    result = await run_limited((*COMMAND, kind), data=data)
+    # A process that hit a limit had a picture that takes too much memory or time.
+    if result.code in {None, TOO_LARGE}:
+        raise ApiError("usage", N_("This picture is too large."), N_("Make it smaller first."))
+    if result.code != 0:
+        raise ApiError(
+            "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
+        )
+    return result.output
+
+
+def refuse_unsupported(data: bytes) -> None:
+    """Raise ApiError for a picture in a format that browsers do not show.
+
+    Attaching it as an ordinary file would publish its location and time.
+    """
+    name = unsupported_format(data)
+    if name == "HEIC":
+        raise ApiError(
+            "usage",
+            N_("This picture is in the format HEIC, which cannot be read here."),
+            N_(
+                "Export it as JPEG, and choose that. An iPhone takes JPEG from the start if you set"
+                " Settings, Camera, Formats to Most Compatible."
+            ),
+        )
+    if name:
+        raise ApiError(
+            "usage",
+            N_("This picture is in the format {name}, which browsers do not show.", name=name),
+            N_("Export it as JPEG or PNG, and choose that."),
+        )

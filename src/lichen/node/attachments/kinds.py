@@ -44,12 +44,7 @@ _FRAMES = {
     **dict.fromkeys(b"\xf0\xf1\xf8\xf9", "audio/aac"),
 }
 """The second byte of untagged audio: MP3 of MPEG 1, 2 and 2.5, and AAC in ADTS."""
-_BRANDS = {
-    b"avif": "image/avif",
-    b"avis": "image/avif",
-    b"M4A ": "audio/mp4",
-    b"M4B ": "audio/mp4",
-}
+_BRANDS = {b"avif": "image/avif", b"avis": "image/avif", b"M4A ": "audio/mp4", b"M4B ": "audio/mp4"}
 """Media types by ``ftyp`` brand. Other brands are classified by their tracks."""
 HEIF_BRANDS = frozenset({b"heic", b"heix", b"heim", b"heis", b"hevc", b"hevx", b"mif1", b"msf1"})
 """The brands of HEIC, which phones produce and browsers do not show."""

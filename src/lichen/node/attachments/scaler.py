@@ -71,10 +71,7 @@ def shrink(data: bytes) -> bytes:
 
 
 def shrink_whole(data: bytes) -> bytes:
-    """Return a whole picture scaled down for a message, without metadata.
-
-    Raises as ``shrink`` does.
-    """
+    """Return a whole picture scaled down for a message, without metadata. Fails like ``shrink``."""
     with Image.open(BytesIO(data), formats=MORE_KINDS) as opened:
         if opened.format in ANIMATED_KINDS and getattr(opened, "n_frames", 1) > 1:
             return _shrink_animation(opened)
@@ -158,7 +155,6 @@ def _as_page(opened: Image.Image) -> Image.Image:
 
 
 def _shrink_animation(opened: Image.Image) -> bytes:
-    """Return an animation with all its frames scaled down."""
     frames_count: int = getattr(opened, "n_frames", 1)
     if opened.width * opened.height > UNPACKED_PIXELS_MAX:
         raise PictureTooLargeError

@@ -20,13 +20,8 @@ from lichen.node.home import HOPS_MAX, Settings
 from lichen.node.invites import rooms
 from lichen.node.migration.config import Config, read_config
 from lichen.node.migration.folder import without_server
-from lichen.node.migration.messages import LogImport, Report
-from lichen.node.migration.predecessor import (
-    SETTING,
-    WAITING,
-    Predecessor,
-    owner_of,
-)
+from lichen.node.migration.logs import LogImport, Report
+from lichen.node.migration.predecessor import SETTING, WAITING, Predecessor, owner_of
 from lichen.node.neighbours.candidates import PUBS
 from lichen.node.neighbours.public import PublicRoute
 from lichen.node.net.blob_quota import QUOTA_BYTES, QUOTA_SETTING

@@ -123,7 +123,7 @@ class Predecessors:
             with without_server(folder), store_errors():
                 if not before.is_read(self.context):
                     from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
-                    from lichen.node.migration.messages import LogImport  # noqa: PLC0415
+                    from lichen.node.migration.logs import LogImport  # noqa: PLC0415
 
                     try:
                         read_config(folder).refuse_other(self.context.home.directory)

@@ -205,13 +205,12 @@ class PeerBlobs:
 
     def perform(self, effect: BlobEffect) -> None:
         """Perform a blob effect of the core."""
-        if isinstance(effect, SavePush):
-            if effect.peers is None:
-                self._store.local.forget_push(effect.blob)
-            else:
-                self._store.local.save_push(effect.blob, effect.peers)
-            return
-        self._thread.submit(self._perform, effect)
+        if not isinstance(effect, SavePush):
+            self._thread.submit(self._perform, effect)
+        elif effect.peers is None:
+            self._store.local.forget_push(effect.blob)
+        else:
+            self._store.local.save_push(effect.blob, effect.peers)
 
     def _perform(self, effect: WriteBlob | FinishBlob | DropBlob) -> None:
         event = self._incoming.perform(effect, self.bytes_max)
@@ -243,43 +242,30 @@ class _Incoming:
         """None means that a write has failed, and the remaining data is dropped."""
 
     def perform(
-        self, effect: WriteBlob | FinishBlob | DropBlob, bytes_max: int = BYTES_MAX
+        self, effect: WriteBlob | FinishBlob | DropBlob, bytes_max: int
     ) -> events.BlobStored | events.BlobFailed | None:
         key = (effect.connection, effect.call)
         if isinstance(effect, DropBlob):
             self._drop(key)
             return None
         try:
-            if isinstance(effect, WriteBlob):
-                self._write(key, effect.items, bytes_max)
-                return None
-            return self._finish(key, effect)
+            if isinstance(effect, WriteBlob) and key not in self._drafts:
+                self._drafts[key] = self._blobs.begin(bytes_max)
+            if (draft := self._drafts.get(key)) is None:
+                return None  # the failure was already reported
+            if isinstance(effect, FinishBlob):
+                draft.finish(effect.blob)
+                self._drop(key)
+                return events.BlobStored(effect.blob, draft.size, *key)
+            for item in effect.items:
+                draft.write(item)
         except StoreError as error:
-            is_lie = isinstance(error, BlobRefused)
             self._drop(key)
             if isinstance(effect, WriteBlob):
                 self._drafts[key] = None
+            is_lie = isinstance(error, BlobRefused)
             return events.BlobFailed(effect.blob, *key, str(error), is_peers_fault=is_lie)
-
-    def _write(
-        self, key: tuple[ConnectionId, int], items: tuple[bytes, ...], bytes_max: int
-    ) -> None:
-        if key not in self._drafts:
-            self._drafts[key] = self._blobs.begin(bytes_max)
-        draft = self._drafts[key]
-        if draft is not None:
-            for item in items:
-                draft.write(item)
-
-    def _finish(
-        self, key: tuple[ConnectionId, int], effect: FinishBlob
-    ) -> events.BlobStored | None:
-        draft = self._drafts.get(key)
-        if draft is None:
-            return None  # the failure was already reported
-        draft.finish(effect.blob)
-        self._drop(key)
-        return events.BlobStored(effect.blob, draft.size, *key)
+        return None
 
     def _drop(self, key: tuple[ConnectionId, int]) -> None:
         draft = self._drafts.pop(key, None)

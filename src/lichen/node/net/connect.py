@@ -1,7 +1,6 @@
 """Checks an address that the user gave, and connects to it."""
 
 import asyncio
-from collections.abc import Sequence
 
 from lichen.feed.addresses import AddressError, NetAddress, parse_addresses
 from lichen.feed.canonical import JsonValue
@@ -16,7 +15,6 @@ from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import find_parts
 from lichen.node.net.failures import explain_failure, next_step
-from lichen.node.net.transports.transport import Transport
 from lichen.people.network import BLOCKS
 from lichen.words import N_
 
@@ -25,7 +23,10 @@ async def reach(context: Context, address: events.Address) -> None:
     """Save an address and connect to it at the user's request. Raises ApiError."""
     require_running(context)
     check_peer(context, address.peer)
-    _require_transport(address.address, address.peer, context.shell.transports)
+    try:
+        find_parts(address.address, address.peer, context.shell.transports)
+    except ValueError as error:  # an address that cannot be dialled is not saved
+        raise ApiError("usage", _no_connection(address.address, error)) from error
     waiting = asyncio.ensure_future(context.shell.connected(address.peer))
     context.shell.deliver(events.AddressAdded(address))
     try:
@@ -33,25 +34,17 @@ async def reach(context: Context, address: events.Address) -> None:
             await waiting
     except (ConnectionError, TimeoutError) as error:
         is_tunnel = room_of(address.address) is not None
-        raise ApiError(
-            "unreachable",
-            N_(
-                "No connection to {address}: {reason}.",
-                address=address.peer if is_tunnel else address.address,
-                reason=explain_failure(str(error)),
-            ),
-            (is_tunnel and next_step(str(error), address.address))
-            or N_("The address is saved and tried again, at growing intervals."),
-        ) from error
+        words = _no_connection(address.peer if is_tunnel else address.address, error)
+        step = is_tunnel and next_step(str(error), address.address)
+        hint = step or N_("The address is saved and tried again, at growing intervals.")
+        raise ApiError("unreachable", words, hint) from error
 
 
 def require_running(context: Context) -> None:
     """Raise ApiError if the data directory is open without a network."""
     if not context.is_listening:
         raise ApiError(
-            "unreachable",
-            N_("A running peer is needed to connect."),
-            N_("Start one: lichen start"),
+            "unreachable", N_("A running peer is needed to connect."), N_("Start one: lichen start")
         )
 
 
@@ -75,14 +68,9 @@ def check_peer(context: Context, peer: FeedId) -> None:
         )
 
 
-def _require_transport(address: str, peer: FeedId, transports: Sequence[Transport]) -> None:
-    """Raise ApiError if no part of an address can be dialled, so that it is not saved."""
-    try:
-        find_parts(address, peer, transports)
-    except ValueError as error:
-        reason = explain_failure(str(error))
-        words = N_("No connection to {address}: {reason}.", address=address, reason=reason)
-        raise ApiError("usage", words) from error
+def _no_connection(address: str, error: Exception) -> str:
+    reason = explain_failure(str(error))
+    return N_("No connection to {address}: {reason}.", address=address, reason=reason)
 
 
 def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:

@@ -38,7 +38,6 @@ class _Candidate(Link):
         self._dial: Dial | None = dial
 
     def data_received(self, data: bytes) -> None:
-        """Close the other links at the first answer."""
         if self._dial is not None:
             self._dial.answered(self)
             self._dial = None

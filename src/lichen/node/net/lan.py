@@ -20,13 +20,7 @@ from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import Network, own_networks
-from lichen.wire.discovery import (
-    PLAIN_PORT,
-    SIGNED_PORT,
-    Announcement,
-    encode_plain,
-    parse_plain,
-)
+from lichen.wire.discovery import PLAIN_PORT, SIGNED_PORT, Announcement, encode_plain, parse_plain
 from lichen.words import N_
 
 ANNOUNCE = "announce"
@@ -95,7 +89,9 @@ class Lan:
     async def set_mode(self, mode: str) -> None:
         """Open or close the sockets, and start or stop announcing."""
         async with self._lock:
-            self._stop_announcing()
+            if self._announcing is not None:
+                self._announcing.cancel()
+            self._announcing, self._failures = None, {}
             for port in (self._plain, self._signed):
                 if mode == OFF or self._is_closed:
                     port.close()
@@ -111,19 +107,10 @@ class Lan:
         self._is_closed = True
         await self.set_mode(OFF)
 
-    def _stop_announcing(self) -> None:
-        if self._announcing is not None:
-            self._announcing.cancel()
-        self._announcing = None
-        self._failures = {}
-
     def _on_announcement(self, announcement: Announcement) -> None:
-        for address in announcement.addresses:
-            self._context.shell.deliver(
-                events.PeerSeen(
-                    encode_address(address), announcement.peer, announcement.is_verified
-                )
-            )
+        for address in map(encode_address, announcement.addresses):
+            seen = events.PeerSeen(address, announcement.peer, announcement.is_verified)
+            self._context.shell.deliver(seen)
 
     async def _announce(self) -> None:
         while True:
@@ -195,7 +182,9 @@ class _Port(asyncio.DatagramProtocol):
         self.problem = ""
         sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         try:
-            _share(sock)
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            if sys.platform != "linux":  # there the first option suffices, and Node sets only that
+                sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
             sock.setblocking(False)
             sock.bind((host, self._number))
@@ -218,13 +207,11 @@ class _Port(asyncio.DatagramProtocol):
             self._socket.sendto(data, (host, self._number))
 
     def close(self) -> None:
-        """Close the socket."""
         if self._transport is not None:
             self._transport.close()
         self._socket = self._transport = None
 
     def datagram_received(self, data: bytes, addr: tuple[str | object, int]) -> None:
-        """Read an announcement."""
         if not self.is_open or not self._throttle.admits(str(addr[0]), time.monotonic()):
             return
         announcement = self._parse(data)
@@ -232,7 +219,6 @@ class _Port(asyncio.DatagramProtocol):
             self._deliver(announcement)
 
     def error_received(self, exc: Exception) -> None:
-        """Log an error about a sent datagram."""
         log.debug("lan-error", port=self._number, reason=str(exc))
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -265,10 +251,3 @@ class Throttle:
         self._count += 1
         self._by_sender[sender] = count + 1
         return True
-
-
-def _share(sock: socket.socket) -> None:
-    """Let other peers of this machine bind the same port."""
-    sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    if sys.platform != "linux":  # on Linux the first option suffices, and Node sets only that
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)

@@ -75,13 +75,10 @@ class NetworkMonitor:
     def start(self) -> None:
         """Record the routes, so that a change before the first check counts, and start polling."""
         self._routes = find_routes(())
-        self._arm()
-
-    def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(limits.MONITOR_S, self._poll)
 
     def _poll(self) -> None:
-        self._arm()
+        self._timer = asyncio.get_running_loop().call_later(limits.MONITOR_S, self._poll)
         self.check()
 
     def stop(self) -> None:

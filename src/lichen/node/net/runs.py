@@ -25,10 +25,7 @@ def is_short(run: Run) -> bool:
 
 
 def read_run(store: Store, run: Run) -> SendItems:
-    """Read a run as the items to send; a missing blob gives none.
-
-    Raises ``StoreError``.
-    """
+    """Read a run as the items to send; a missing blob gives none. Raises ``StoreError``."""
     if isinstance(run, ReadBlob):
         data = store.blobs.read(run.blob, run.start, run.end)
         return SendItems(run.call, BodyType.BINARY, split_blob(data))

@@ -1,1 +1,1 @@
-"""For peers that are rarely online: one-shot sync, receipts for the own feed, and bundles."""
+"""For peers that are rarely online: one-shot sync, bundles, and the export to SQLite."""

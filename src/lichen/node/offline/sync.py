@@ -32,7 +32,7 @@ POLL_S = 0.1
 QUIET_S = 1.0
 """The quiet period, for follow-up work: feeds of new contacts, dials to the people in a room."""
 STRAGGLERS_S_MAX = 5.0
-"""How long further peers may take to store the own feed, once enough have it."""
+"""How long more peers may take to store the own feed, once enough have it."""
 
 State = Literal["has-all", "behind", "other-branch", "not-replicating", "no-feeds", "unreachable"]
 

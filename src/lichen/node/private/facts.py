@@ -1,19 +1,15 @@
 """Facts: private key-value data that follows the owner to other machines.
 
 ``peer.note`` stores data of this machine; ``peer.private.facts`` stores data of the person, such as
-private names or bookmarks. Each change is a message encrypted to the owner, so it returns with the
-own feed. Everybody sees that a message was written, and it cannot be deleted: use facts for the
-user's decisions, not for values that change constantly.
+private names or bookmarks. Everybody sees that a message was written for a change, and it cannot be
+deleted: use facts for the user's decisions, not for values that change constantly.
 
     facts = peer.private.facts
     await facts.set("seeds-wish", "tomato", {"count": 3})    # True: it was published
-    facts.get("seeds-wish", "tomato")                        # {"count": 3}
     facts.all("seeds-wish")                                  # {"tomato": {"count": 3}}
-    await facts.set("seeds-wish", "tomato", None)            # forget it
 
-Kinds are shared by all apps, so prefix yours with your app's name. The later message in the own
-feed wins, regardless of timestamps and folding order. Decrypted values are stored only in
-private.db, and appear in no conversation.
+The later message in the own feed wins, regardless of timestamps and folding order. Decrypted values
+are stored only in private.db, and appear in no conversation.
 """
 
 from collections.abc import Callable, Sequence
@@ -75,9 +71,10 @@ class FactsView:
 class Facts:
     """The owner's private key-value data, as ``peer.private.facts``.
 
-    Each fact has a kind and a name; prefix your kinds with your app's name. Every change publishes
-    an encrypted message, so facts return with the own feed on another machine, once it is folded.
-    Reading is thread-safe, but fails while another process has locked the data directory.
+    Each fact has a kind and a name. Kinds are shared by all apps, so prefix yours with your app's
+    name. Every change publishes an encrypted message, so facts return with the own feed on another
+    machine, once it is folded. Reading is thread-safe, but fails while another process has locked
+    the data directory.
     """
 
     __slots__ = ("_context", "_own", "_tables")

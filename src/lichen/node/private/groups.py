@@ -157,10 +157,8 @@ class Groups:
         slots = [Recipient(key, GROUP_SCHEME), *context.keyring.slots([own])]
 
         def adding(made: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
-            group, tips = (
-                _created(made, key),
-                Tips([made[-1].key], [each.key for each in made[1:2]]),
-            )
+            group = _created(made, key)
+            tips = Tips([made[-1].key], [each.key for each in made[1:2]])
             return self._letter(encode_add_member(group, feeds, tips, text), group, feeds)
 
         def named(made: Sequence[Message]) -> Letter:
@@ -259,13 +257,11 @@ class Groups:
                 await self._own_group(group)
                 return self._info(found)
             offer = await self._offer(group)
-            join = Join(offer.group, offer.creator, offer.stored.feed)
-            await self._answer(join)
-            joined = Membership(join.group, join.creator, join.invited_by)
-            self._context.keyring.add_group(join.group)
+            await self._answer(Join(offer.group, offer.creator, offer.stored.feed))
+            self._context.keyring.add_group(offer.group)
             self.memberships.refresh()
         await self.memberships.caught_up()
-        return self._info(joined)
+        return self._info(Membership(offer.group, offer.creator, offer.stored.feed))
 
     async def decline(self, group: str) -> None:
         """Decline the open invitations to a group, for all own devices. Raises ApiError."""
@@ -322,7 +318,7 @@ class Groups:
     async def seal(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[OwnContent]:
         """Encode contents for the store, as letters if their ``recps`` begin with a group.
 
-        As in ssb-tribes, ``tangles`` are set, and further feeds in ``recps`` can read them too.
+        As in ssb-tribes, ``tangles`` are set, and other feeds in ``recps`` can read them too.
         Raises ApiError if the owner is not in the group, or the content cannot be published.
         """
         sealed: list[OwnContent] = []
@@ -395,18 +391,15 @@ class Groups:
         return await asyncio.to_thread(find)
 
     async def _answer(self, answer: Join | Decline) -> None:
-        own = self._context.keyring.id
-        self.memberships.add_own(
-            await self.memberships.private.publish(encode_answer(answer), [own])
-        )
+        to_self = await self.memberships.private.publish(encode_answer(answer), ())
+        self.memberships.add_own(to_self)
 
     def _letter(self, data: bytes, group: Group, feeds: Collection[FeedId]) -> Letter:
         return Letter(data, [group.recipient, *self._context.keyring.slots(feeds)])
 
     async def _send(self, data: bytes, group: Group, feeds: Collection[FeedId] = ()) -> Stored:
-        (message,) = await self._context.publisher.publish_sealed(
-            [self._letter(data, group, feeds)]
-        )
+        letter = self._letter(data, group, feeds)
+        (message,) = await self._context.publisher.publish_sealed([letter])
         stored = self._context.store.log.get(message.key)
         assert stored is not None, "a published message is in the log"
         return stored

@@ -13,13 +13,7 @@ from threading import Lock
 from typing import Final
 
 from lichen.feed.boxes.answers import Decline, Join, parse_answer
-from lichen.feed.boxes.groups import (
-    AddMember,
-    Group,
-    GroupId,
-    identify_group,
-    parse_group_content,
-)
+from lichen.feed.boxes.groups import AddMember, Group, GroupId, identify_group, parse_group_content
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.texts import BoxKind
 from lichen.feed.message import ChainedMessage, FeedId
@@ -96,10 +90,6 @@ class Memberships:
                 found.setdefault(content.group.id, Membership(content.group, creator, None))
         return found
 
-    def declined(self) -> set[GroupId]:
-        """Return the groups that the owner has declined, also those joined later."""
-        return {content.group for content in self._own_history() if isinstance(content, Decline)}
-
     def is_declined(self, offer: Offer) -> bool:
         """Return whether the owner has declined this invitation, not just an earlier one."""
         self._read_new()
@@ -148,8 +138,7 @@ class Memberships:
         unsealed = unseal(self._context.keyring, stored) if stored.feed == own else None
         if unsealed is None:
             return None
-        answer = parse_answer(unsealed.content.value)
-        if answer is not None:
+        if (answer := parse_answer(unsealed.content.value)) is not None:
             return answer
         content = parse_group_content(unsealed.content.value)
         return content if isinstance(content, AddMember) and own in content.members else None
@@ -285,9 +274,7 @@ class Memberships:
     def _envelopes(self) -> Iterator[int]:
         """Yield the ``received_no`` of every message that may be for a group."""
         views, after = self._context.store.views, 0
-        while page := views.by_type(
-            PRIVATE, LogPage(SCANNED_AT_ONCE, after=after, newest_first=False)
-        ):
+        while page := views.by_type(PRIVATE, LogPage(SCANNED_AT_ONCE, after, newest_first=False)):
             yield from (each.received_no for each in page if _ENVELOPE in each.data)
             after = page[-1].received_no
 

@@ -1,7 +1,4 @@
-"""Private messages for apps: decrypting, querying and publishing them.
-
-Decrypted text is stored only in private.db. Never write it to another file or a log.
-"""
+"""Private messages for apps: decrypting, querying and publishing them."""
 
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -113,11 +110,8 @@ class PrivateMessages:
 
         Returns once it is durable. Raises ApiError for too many recipients or an invalid feed id.
         """
-        sealed: JsonValue = {
-            **content,
-            "recps": [*dict.fromkeys([*recps, self._context.keyring.id])],
-        }
-        (stored,) = await self._context.publish([sealed])
+        readers = dict.fromkeys([*recps, self._context.keyring.id])
+        (stored,) = await self._context.publish([{**content, "recps": [*readers]}])
         return stored
 
     @property

@@ -1,43 +1,29 @@
 """The query methods. They take ``{query, limit, reverse, live, old, sync}`` or a JSON text."""
 
 from collections.abc import AsyncIterator, Iterator
+from functools import partial
 
 from msgspec.structs import replace
 
 from lichen.api.call import OwnCall
-from lichen.api.ssb_server.query.planner import Plan, make_plan
 from lichen.api.ssb_server.query.reader import Reader
-from lichen.api.ssb_server.query.rules import has_operator, invalid
-from lichen.api.ssb_server.query.steps import compile_steps, run_steps
-from lichen.api.ssb_server.query.tables import BACKLINKS, LINKS, MESSAGES, PRIVATE, Table
+from lichen.api.ssb_server.query.rules import compile_steps, has_operator, invalid, run_steps
+from lichen.api.ssb_server.query.tables import (
+    BACKLINKS,
+    LINKS,
+    MESSAGES,
+    PRIVATE,
+    Plan,
+    Table,
+    make_plan,
+)
 from lichen.api.ssb_server.query.values import is_truthy, to_json
-from lichen.api.ssb_server.streams.engine import SYNC, stream
-from lichen.api.ssb_server.streams.options import Options, flow_of
+from lichen.api.ssb_server.streams.engine import SYNC, Options, flow_of, stream
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
-
-
-def read_messages(call: OwnCall) -> AsyncIterator[Item]:
-    """Query messages: ``{key, value, timestamp, rts}``."""
-    return _read(call, MESSAGES)
-
-
-def read_backlinks(call: OwnCall) -> AsyncIterator[Item]:
-    """Query messages, each once for every id and channel in it, which is added as ``dest``."""
-    return _read(call, BACKLINKS)
-
-
-def read_links(call: OwnCall) -> AsyncIterator[Item]:
-    """Query links: ``{source, rel, dest, ts}``."""
-    return _read(call, LINKS)
-
-
-def read_private(call: OwnCall) -> AsyncIterator[Item]:
-    """Query the private messages that the owner can read."""
-    return _read(call, PRIVATE)
 
 
 async def explain(call: OwnCall) -> Item:
@@ -51,7 +37,7 @@ async def explain(call: OwnCall) -> Item:
     return to_json({**chosen, **flags, **({"sync": options["sync"]} if "sync" in options else {})})
 
 
-def _read(call: OwnCall, table: Table) -> AsyncIterator[Item]:
+def _read(table: Table, call: OwnCall) -> AsyncIterator[Item]:
     options = _options(call)
     plan, flow, reverse = _plan(table, options), flow_of(options), bool(options.get("reverse"))
     steps = compile_steps(plan.steps, is_live=flow.live)
@@ -104,3 +90,13 @@ def _plan(table: Table, options: Options) -> Plan:
     steps = [step for step in query if is_truthy(step)]
     named = options.get("index") if table is BACKLINKS else None
     return make_plan(table, steps, named, reverse=bool(options.get("reverse")))
+
+
+read_messages = partial(_read, MESSAGES)
+"""Query messages: ``{key, value, timestamp, rts}``."""
+read_backlinks = partial(_read, BACKLINKS)
+"""Query messages, each once for every id and channel in it, which is added as ``dest``."""
+read_links = partial(_read, LINKS)
+"""Query links: ``{source, rel, dest, ts}``."""
+read_private = partial(_read, PRIVATE)
+"""Query the private messages that the owner can read."""

@@ -12,20 +12,19 @@ import orjson
 
 from lichen.api.call import OwnCall
 from lichen.api.ssb_server.private import open_visible
-from lichen.api.ssb_server.query.planner import Plan
-from lichen.api.ssb_server.query.steps import Pages, Row, paged
+from lichen.api.ssb_server.query.rules import Pages, Row, paged
 from lichen.api.ssb_server.query.tables import (
     BACKLINKS,
     MESSAGES,
     PRIVATE,
     Order,
+    Plan,
     Record,
     resolved_time,
 )
 from lichen.api.ssb_server.query.values import decode_text, encode_value
-from lichen.api.ssb_server.streams.engine import log_pages, page_sizes, ranges
+from lichen.api.ssb_server.streams.engine import Bounds, feed_pages, log_pages, page_sizes
 from lichen.api.ssb_server.streams.index import Hit, Span
-from lichen.api.ssb_server.streams.options import Bounds
 from lichen.feed.message import FeedId
 from lichen.node.app import Encoded
 from lichen.node.net.runs import encode_for_program
@@ -87,7 +86,8 @@ class Reader:
         if self._indexed is not None:
             yield from self._from_index(self._indexed, after, last)
         elif self._feed is not None:
-            yield from self._all_records(self._of_feed(FeedId(self._feed), last))
+            feed, bounds = FeedId(self._feed), self._last_bounds()
+            yield from self._all_records(feed_pages(log, feed, bounds, last, reverse=self._reverse))
         elif self._plan.table is PRIVATE:
             yield from self._all_records(self._private(after, last))
         else:
@@ -136,13 +136,6 @@ class Reader:
         if self._dest is not None:
             return [{"dest": self._dest, "rts": resolved_time(message)}]
         return [added for listed, added in order.listed(message) if listed == place]
-
-    def _of_feed(self, feed: FeedId, last: int) -> Iterator[list[Stored]]:
-        log = self._store.log
-        sequences = self._last_bounds().whole(0, log.received(feed))
-        for part in ranges(*sequences, reverse=self._reverse):
-            page = [each for each in log.run(feed, *part, EVERYTHING) if each.received_no <= last]
-            yield page[::-1] if self._reverse else page
 
     def _private(self, after: int, last: int) -> Iterator[list[Stored]]:
         private, sizes = self._call.peer.private, page_sizes()

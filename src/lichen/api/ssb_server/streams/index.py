@@ -91,8 +91,6 @@ class Index:
 
 
 class _IndexView:
-    """The public or the private view of an index."""
-
     title = N_("Index for other programs")
 
     def __init__(self, name: str, version: int, entries: Entries, *, is_private: bool) -> None:

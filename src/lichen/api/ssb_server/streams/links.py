@@ -10,10 +10,16 @@ import orjson
 from lichen.api import streams as own
 from lichen.api.call import OwnCall
 from lichen.api.ssb_server.private import visible_row
-from lichen.api.ssb_server.streams.engine import log_pages, stream
+from lichen.api.ssb_server.streams.engine import (
+    Options,
+    flow_of,
+    log_pages,
+    options_of,
+    stream,
+    wrong_type,
+)
 from lichen.api.ssb_server.streams.index import HIGHEST, Hit, Index, Span
 from lichen.api.ssb_server.streams.messages import Pages
-from lichen.api.ssb_server.streams.options import Options, flow_of, options_of, wrong_type
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
 from lichen.node.app import Encoded, Item

@@ -9,18 +9,21 @@ from msgspec.structs import replace
 from lichen.api import streams as own
 from lichen.api.call import OwnCall
 from lichen.api.ssb_server.private import visible_row
-from lichen.api.ssb_server.streams.engine import PAGE_ITEMS_MAX, log_pages, ranges, stream
-from lichen.api.ssb_server.streams.index import Index, Place, Span
-from lichen.api.ssb_server.streams.options import (
+from lichen.api.ssb_server.streams.engine import (
+    PAGE_ITEMS_MAX,
     ItemFormat,
     Options,
     bounds_of,
     feed_of,
+    feed_pages,
     flow_of,
+    log_pages,
     missing,
     number_of,
     options_of,
+    stream,
 )
+from lichen.api.ssb_server.streams.index import Index, Place, Span
 from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
 from lichen.store.log import Stored
@@ -107,9 +110,7 @@ def _stream_feed(call: OwnCall, options: Options) -> AsyncIterator[Item]:
     form, reverse = ItemFormat(call, options), bool(options.get("reverse"))
 
     def old(_after: int, last: int) -> Pages:
-        for part in ranges(*bounds.whole(0, log.received(feed)), reverse=reverse):
-            page = [each for each in log.run(feed, *part, EVERYTHING) if each.received_no <= last]
-            yield form.items(page[::-1] if reverse else page)
+        return map(form.items, feed_pages(log, feed, bounds, last, reverse=reverse))
 
     def new(after: int, last: int) -> Pages:
         # A program may watch hundreds of feeds, and most have nothing new.

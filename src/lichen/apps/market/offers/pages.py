@@ -24,7 +24,7 @@ from lichen.apps.market.paths import offer_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.pictures import prepare_picture
+from lichen.node.attachments.files import prepare_picture
 from lichen.sdk import BLOCKS, ApiError, network_of
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, segment_of
 

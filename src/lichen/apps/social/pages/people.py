@@ -25,7 +25,7 @@ from lichen.apps.social.queries.reactions import reactions
 from lichen.apps.social.service import block, follow, unfollow
 from lichen.feed.message import FeedId
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.attachments.pictures import prepare_face
+from lichen.node.attachments.files import prepare_face
 from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import ApiError, Peer, SocialNetwork, network_of

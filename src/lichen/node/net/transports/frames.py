@@ -23,8 +23,6 @@ _ONLY_WEB_SOCKETS = (
 
 
 class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
-    """The base class of both ends."""
-
     def __init__(self, side: ConnectionType) -> None:
         super().__init__()
         self._web = WSConnection(side)
@@ -36,7 +34,6 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
         """Set when the server has agreed, or the connection is lost."""
 
     def attach(self, protocol: asyncio.BaseProtocol) -> None:
-        """Attach the protocol that runs on top of the WebSocket."""
         self._protocol = cast("asyncio.Protocol", protocol)
         protocol.connection_made(self)
 

@@ -106,8 +106,6 @@ class Tunnel(asyncio.Transport):
 
 
 class _Attendant(NamedTuple):
-    """A peer in a room, as an endpoint."""
-
     relays: "Relays"
     room: FeedId
     peer: FeedId
