@@ -43,9 +43,9 @@ def test_an_internal_error_is_reported_without_its_details(
                 assert await calls.call("whoami")
 
     asyncio.run(run())
-    said = capsys.readouterr()
-    assert "in broken\nKeyError" in said.out + said.err
-    assert "private detail" not in said.out + said.err
+    output = capsys.readouterr()
+    assert "in broken\nKeyError" in output.out + output.err
+    assert "private detail" not in output.out + output.err
 
 
 def test_an_internal_error_is_reported_even_if_it_cannot_be_logged(
@@ -80,9 +80,9 @@ def test_call_on_a_peer_that_has_stopped(open_peer: OpenPeer, open_calls: OpenCa
             calls = await calls_of.__aenter__()
             listening = asyncio.create_task(collect(calls.source("lichen.hear")))
             assert await calls.call("whoami") == {"id": peer.keyring.id}
-        with pytest.raises(ApiError, match="has stopped") as told:
+        with pytest.raises(ApiError, match="has stopped") as raised:
             await listening
-        assert told.value.slug == "unreachable"
+        assert raised.value.slug == "unreachable"
         with pytest.raises(ApiError, match="has stopped"):
             await calls.call("whoami")
         await calls_of.__aexit__(None, None, None)

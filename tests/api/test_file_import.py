@@ -29,16 +29,16 @@ def line(message: Any, key: str | None = None) -> bytes:
 
 async def import_lines(calls: Any, path: Path, lines: list[bytes], **options: Any) -> Any:
     await asyncio.to_thread(path.write_bytes, b"".join(lines))
-    told = [
+    report = [
         item async for item in calls.source("lichen.importFile", {"path": str(path), **options})
     ]
-    assert [item["done"] for item in told] == [False] * (len(told) - 1) + [True]
-    return told[-1]
+    assert [item["done"] for item in report] == [False] * (len(report) - 1) + [True]
+    return report[-1]
 
 
-async def collect(source: AsyncIterator[Any], told: list[Any]) -> None:
+async def collect(source: AsyncIterator[Any], report: list[Any]) -> None:
     async for item in source:
-        told.append(item)  # noqa: PERF401 (items before an error count)
+        report.append(item)  # noqa: PERF401 (items before an error count)
 
 
 @pytest.fixture(autouse=True, params=["here", "elsewhere"])
@@ -67,15 +67,15 @@ def test_both_kinds_of_lines_and_gzip(
         async with open_calls() as calls:
             file = tmp_path / "log.jsonl"
             lines = [line(message) for message in alice.messages[:10]]
-            told = await import_lines(calls, file, [*lines, b"\n", b"  \n"])
-            assert (told["read"], told["accepted"], told["refused"]) == (10, 10, 0)
+            report = await import_lines(calls, file, [*lines, b"\n", b"  \n"])
+            assert (report["read"], report["accepted"], report["refused"]) == (10, 10, 0)
             lines = [message.data + b"\r\n" for message in alice.messages[5:20]]
-            told = await import_lines(calls, file, lines)
-            assert (told["accepted"], told["duplicates"]) == (10, 5)
+            report = await import_lines(calls, file, lines)
+            assert (report["accepted"], report["duplicates"]) == (10, 5)
             lines = [line(message) for message in alice.messages]
             lines[-1] = lines[-1].rstrip()
-            told = await import_lines(calls, file, [gzip.compress(b"".join(lines))])
-            assert (told["accepted"], told["duplicates"]) == (10, 20)
+            report = await import_lines(calls, file, [gzip.compress(b"".join(lines))])
+            assert (report["accepted"], report["duplicates"]) == (10, 20)
             stream = calls.source("createUserStream", {"id": alice.id})
             keys = [item["key"] async for item in stream]
             assert keys == [message.key for message in alice.messages]
@@ -111,8 +111,8 @@ def test_messages_in_every_layout_that_programs_save(
 
     async def run() -> None:
         async with open_calls() as calls:
-            told = await import_lines(calls, tmp_path / "log", [save(alice.messages)])
-            assert (told["read"], told["accepted"], told["refused"]) == (30, 30, 0), told
+            report = await import_lines(calls, tmp_path / "log", [save(alice.messages)])
+            assert (report["read"], report["accepted"], report["refused"]) == (30, 30, 0), report
 
     asyncio.run(run())
 
@@ -128,9 +128,9 @@ def test_a_file_in_a_code_page_is_refused_with_its_name(
     async def run() -> None:
         async with open_calls() as calls:
             data = [western.encode("cp1252"), other.encode("cp1251")]
-            told = await import_lines(calls, tmp_path / "log", data)
-            assert told["accepted"] == 0
-            first, second = (each["reason"] for each in told["rejected"])
+            report = await import_lines(calls, tmp_path / "log", data)
+            assert report["accepted"] == 0
+            first, second = (each["reason"] for each in report["rejected"])
             assert "iconv -f windows-1252" in first
             assert "save the file as UTF-8" in second
 
@@ -143,16 +143,16 @@ def test_a_bad_message_that_spans_lines_is_reported_by_its_first(
     alice, bob = author(2), author(3)
     alice.write(2)
     bob.write(1)
-    spoilt = printed(bob.messages).replace("message 1", "massage 1")
-    text = printed(alice.messages[:1]) + spoilt + printed(alice.messages[1:])
+    damaged = printed(bob.messages).replace("message 1", "massage 1")
+    text = printed(alice.messages[:1]) + damaged + printed(alice.messages[1:])
 
     async def run() -> None:
         async with open_calls() as calls:
             monkeypatch.setattr(ingest, "BLOCK_BYTES", 100)
-            told = await import_lines(calls, tmp_path / "log", [text.encode()])
-            assert (told["accepted"], told["refused"]) == (2, 1)
-            first = text[: text.index(spoilt)].count("\n") + 1
-            assert [each["line"] for each in told["rejected"]] == [first]
+            report = await import_lines(calls, tmp_path / "log", [text.encode()])
+            assert (report["accepted"], report["refused"]) == (2, 1)
+            first = text[: text.index(damaged)].count("\n") + 1
+            assert [each["line"] for each in report["rejected"]] == [first]
 
     asyncio.run(run())
 
@@ -163,8 +163,8 @@ def test_bad_lines_are_reported_with_their_number_and_reason(
     alice, bob = author(2), author(3)
     alice.write(4)
     bob.write(4)
-    spoilt = json.loads(bob.messages[1].data)
-    spoilt["content"]["text"] = "changed"
+    damaged = json.loads(bob.messages[1].data)
+    damaged["content"]["text"] = "changed"
 
     async def run() -> None:
         async with open_calls() as calls:
@@ -177,16 +177,16 @@ def test_bad_lines_are_reported_with_their_number_and_reason(
                 b'{"key":7}\n',
                 b"\xff\xfe\n",
                 line(bob.messages[0]),
-                json.dumps(spoilt).encode() + b"\n",
+                json.dumps(damaged).encode() + b"\n",
                 line(bob.messages[2]),
                 *(line(message) for message in alice.messages[1:]),
             ]
-            told = await import_lines(calls, tmp_path / "log", lines)
-            assert told["accepted"] == 5
-            assert {2, 3, 4, 5, 6, 7, 9, 10} == {each["line"] for each in told["rejected"]}
-            reasons = {each["reason"] for each in told["rejected"]}
+            report = await import_lines(calls, tmp_path / "log", lines)
+            assert report["accepted"] == 5
+            assert {2, 3, 4, 5, 6, 7, 9, 10} == {each["line"] for each in report["rejected"]}
+            reasons = {each["reason"] for each in report["rejected"]}
             assert "the signature does not match the author and the text" in reasons
-            assert told["refused"] == len(told["rejected"])
+            assert report["refused"] == len(report["rejected"])
 
     asyncio.run(run())
 
@@ -202,8 +202,8 @@ def test_line_with_a_surrogate_that_stands_alone(
     async def run() -> None:
         async with open_calls() as calls:
             lines = [line(message) for message in alice.messages]
-            told = await import_lines(calls, tmp_path / "log.jsonl", lines)
-            assert (told["accepted"], told["refused"]) == (3, 0), told
+            report = await import_lines(calls, tmp_path / "log.jsonl", lines)
+            assert (report["accepted"], report["refused"]) == (3, 0), report
 
     asyncio.run(run())
 
@@ -219,15 +219,15 @@ def test_id_that_its_text_does_not_have_is_reported(
         async with open_calls() as calls:
             first, second, third = alice.messages
             lines = [line(first), line(second, wrong), line(third)]
-            told = await import_lines(calls, tmp_path / "log", lines)
-            assert told["accepted"] == 3
-            assert told["refused"] == 1
-            assert told["rejected"][0]["key"] == wrong
+            report = await import_lines(calls, tmp_path / "log", lines)
+            assert report["accepted"] == 3
+            assert report["refused"] == 1
+            assert report["rejected"][0]["key"] == wrong
             bob = author(44)
             bob.write(1)
-            spoilt = bob.messages[0].data.replace(b"message 1", b"massage 1")
-            told = await import_lines(calls, tmp_path / "log", [*lines, spoilt])
-            assert told["refused"] == 2, "one bad line does not hide another"
+            damaged = bob.messages[0].data.replace(b"message 1", b"massage 1")
+            report = await import_lines(calls, tmp_path / "log", [*lines, damaged])
+            assert report["refused"] == 2, "one bad line does not hide another"
 
     asyncio.run(run())
 
@@ -243,8 +243,8 @@ def test_fork_in_a_file_is_counted(
     async def run() -> None:
         async with open_calls() as calls:
             lines = [line(message) for message in [*alice.messages, other.messages[2]]]
-            told = await import_lines(calls, tmp_path / "log", lines)
-            assert (told["accepted"], told["forks"]) == (3, 1)
+            report = await import_lines(calls, tmp_path / "log", lines)
+            assert (report["accepted"], report["forks"]) == (3, 1)
             assert (await calls.call("status"))["forkedFeeds"] == [alice.id]
 
     asyncio.run(run())
@@ -290,12 +290,12 @@ def test_all_signatures_are_checked_at_once_or_waited_for(
             monkeypatch.setattr(auditor, "CALM_S", 1e6)
             monkeypatch.setattr(auditor, "WAIT_S_MAX", 1e6)
             file = tmp_path / "log"
-            told = await import_lines(calls, file, map(line, alice.messages), verify="all")
-            assert (told["accepted"], told["unaudited"]) == (40, 0)
-            told = await import_lines(calls, file, map(line, bob.messages[:20]))
-            assert (told["accepted"], told["unaudited"]) == (20, 19)
-            told = await import_lines(calls, file, map(line, bob.messages[20:]), waitAudit=True)
-            assert (told["accepted"], told["unaudited"], told["cut"]) == (20, 0, 0)
+            report = await import_lines(calls, file, map(line, alice.messages), verify="all")
+            assert (report["accepted"], report["unaudited"]) == (40, 0)
+            report = await import_lines(calls, file, map(line, bob.messages[:20]))
+            assert (report["accepted"], report["unaudited"]) == (20, 19)
+            report = await import_lines(calls, file, map(line, bob.messages[20:]), waitAudit=True)
+            assert (report["accepted"], report["unaudited"], report["cut"]) == (20, 0, 0)
             with pytest.raises(ApiError) as refused:
                 await import_lines(calls, file, [], verify="none")
             assert refused.value.slug == "usage"
@@ -314,9 +314,9 @@ def test_lines_that_end_in_any_block_are_whole(
             monkeypatch.setattr(ingest, "BLOCK_BYTES", 100)
             monkeypatch.setattr(ingest, "LINE_BYTES_MAX", 2_000)
             texts = [line(message) for message in alice.messages]
-            told = await import_lines(calls, tmp_path / "log", [b"x" * 9_999 + b"\n", *texts])
-            assert (told["accepted"], told["refused"]) == (20, 1)
-            assert told["rejected"][0]["line"] == 1
+            report = await import_lines(calls, tmp_path / "log", [b"x" * 9_999 + b"\n", *texts])
+            assert (report["accepted"], report["refused"]) == (20, 1)
+            assert report["rejected"][0]["line"] == 1
 
     asyncio.run(run())
 
@@ -337,21 +337,21 @@ def test_broken_gzip_keeps_what_was_read_and_says_so(
     async def run() -> None:
         async with open_calls() as calls:
             file = tmp_path / "log.gz"
-            told = []
+            report = []
             file.write_bytes(broken)
             with pytest.raises(ApiError, match="cannot be read completely") as refused:
-                await collect(calls.source("lichen.importFile", {"path": str(file)}), told)
+                await collect(calls.source("lichen.importFile", {"path": str(file)}), report)
             count = (await calls.call("status"))["messages"]
             if how == "no gzip":
                 assert (refused.value.slug, count) == ("failed", 0)
             else:
                 assert refused.value.slug == "partly-done"
                 assert 2000 < count < 2500, "also what was read of an unfinished batch"
-                assert told[-1]["accepted"] == count, "all that is kept was told"
+                assert report[-1]["accepted"] == count, "all that is kept was told"
             file.write_bytes(whole)
             options = {"path": str(file)}
-            told = [item async for item in calls.source("lichen.importFile", options)]
-            assert told[-1]["accepted"] + count == 2500
+            report = [item async for item in calls.source("lichen.importFile", options)]
+            assert report[-1]["accepted"] + count == 2500
 
     asyncio.run(run())
 

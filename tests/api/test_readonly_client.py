@@ -101,20 +101,20 @@ def test_waiting_ends_and_says_for_whom(
 ) -> None:
     monkeypatch.setattr(readonly_client, "HOLDER_S_MAX", 0.3)
     monkeypatch.setattr(readonly_client, "NOTIFY_AFTER_S", 0.0)
-    said: list[str] = []
+    notices: list[str] = []
 
     async def run() -> None:
         await write(open_calls, "one")
         with held(tmp_path / "peer"):
             async with open_calls() as calls:
-                calls.tell = said.append
+                calls.tell = notices.append
                 with pytest.raises(ApiError, match="in use by") as caught:
                     await calls.call("publish", post("two"))
         assert caught.value.slug == "locked"
 
     asyncio.run(run())
-    assert len(said) == 1
-    assert "in use by process" in said[0]
+    assert len(notices) == 1
+    assert "in use by process" in notices[0]
 
 
 def test_a_waiting_command_reaches_the_peer_that_comes_up(

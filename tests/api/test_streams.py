@@ -64,17 +64,17 @@ def test_programs_learn_which_signatures_are_not_checked_yet(
             await asyncio.wrap_future(peer.store.ingest(batch, verifies_all=False))
             whole = {"id": anna.id, "author": anna.id, "dest": ROOT, "type": "post"}
 
-            async def told() -> list[Any]:
+            async def received() -> list[Any]:
                 streams = ("createLogStream", "createHistoryStream", "messagesByType", "links")
                 found = [item for name in streams async for item in calls.source(name, whole)]
                 key = anna.messages[0].key
                 return [*found, await calls.call("get", {"id": key, "meta": True})]
 
-            items = await told()
+            items = await received()
             assert len(items) == 13
             assert [item.get("audited") for item in items] == [False, False, None] * 4 + [False]
             await asyncio.wrap_future(peer.store.wait_audited())
-            assert all("audited" not in item for item in await told())
+            assert all("audited" not in item for item in await received())
 
     asyncio.run(run())
 

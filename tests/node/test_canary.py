@@ -192,14 +192,14 @@ async def ask_everything(service: Service, key: str) -> dict[str, str]:
     for name, method in service.methods.items():
         if name in ENDLESS | {"rebuild"} or name.startswith(TELLING):
             continue
-        told = []
+        output = []
         for argument in arguments:
             with suppress(ApiError):
                 if method.kind == "async":
-                    told.append(await client.call(name, argument))
+                    output.append(await client.call(name, argument))
                 elif method.kind == "source":
-                    told += [item async for item in client.source(name, argument)]
-        answers[name] = json.dumps(told, default=str)
+                    output += [item async for item in client.source(name, argument)]
+        answers[name] = json.dumps(output, default=str)
     return answers
 
 
@@ -257,9 +257,9 @@ def test_private_text_is_revealed_to_nobody_else(tmp_path: Path) -> None:
             records = await write_records(service)
             answers = await ask_everything(service, key)
             assert LOUD in answers["createLogStream"]
-            assert [name for name, told in answers.items() if CANARY in told] == []
-            assert [name for name, told in answers.items() if "groupKey" in told] == []
-            assert {name for name, told in answers.items() if LETTER in told} == QUERIES
+            assert [name for name, output in answers.items() if CANARY in output] == []
+            assert [name for name, output in answers.items() if "groupKey" in output] == []
+            assert {name for name, output in answers.items() if LETTER in output} == QUERIES
             assert [name for name in (*QUERIES, "links") if ENEMY in answers[name]] == []
             listed = answers["links"] + answers["messagesByType"] + answers["backlinks.read"]
             assert [each for each in (key, *records) if f'"key": "{each}"' in listed] == []
@@ -270,9 +270,9 @@ def test_private_text_is_revealed_to_nobody_else(tmp_path: Path) -> None:
         finally:
             await service.close()
 
-    with capture_logs() as told:
+    with capture_logs() as output:
         asyncio.run(run())
-    assert CANARY not in str(told)
+    assert CANARY not in str(output)
     assert holding(tmp_path) == {PRIVATE_FILE}
 
 
@@ -297,17 +297,17 @@ def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
         public, _ = await create_token(local, "public", 0, ["read"])
         private, _ = await create_token(local, "private", 0, ["read-private"])
         settings = local.settings()
-        told = await read(twins, private)
-        assert CANARY in told
+        output = await read(twins, private)
+        assert CANARY in output
         enemy = {f"/people/{segment_of(ENEMY)}.json"}
         assert '"mine":"blocks"' in await read(enemy, private)
         assert '"mine":"none"' in await read(enemy, public)
-        assert "groupKey" not in told
+        assert "groupKey" not in output
         assert local.settings() == settings
         feeds = {feed_url(local, "", path) for path in paths}
-        for told in (await read(twins, public), await read(feeds)):
-            assert LOUD in told
-            assert [each for each in (CANARY, ENEMY, group.id) if each in told] == []
+        for output in (await read(twins, public), await read(feeds)):
+            assert LOUD in output
+            assert [each for each in (CANARY, ENEMY, group.id) if each in output] == []
 
     visit(scene)
 
@@ -364,17 +364,17 @@ def test_no_command_prints_or_writes_private_text(
     files = {"DEST": "backup", "SRC": "backup", "FILE": "file", "FILES": "file", "SECRETFILE": "no"}
     values = {name: str(tmp_path / file) for name, file in files.items()}
     values |= {"WORDS": CANARY[:4], "ADDRESS": f"net:127.0.0.1:1~shs:{own[1:45]}", "NAME": "Me"}
-    told = {}
+    output = {}
     umask = os.umask(0o077)
     for words in commands_in(build_group()):
         for ref in (key, own):
             arguments = [values.get(word, ref) if word.isupper() else word for word in words]
-            if (line := " ".join(arguments)) not in told:
+            if (line := " ".join(arguments)) not in output:
                 run([*arguments])
-                told[line] = "".join(capfd.readouterr())
+                output[line] = "".join(capfd.readouterr())
     os.umask(umask)
-    assert any(LOUD in text for text in told.values())
-    telling = {words.split()[0] for words, text in told.items() if CANARY in text}
+    assert any(LOUD in text for text in output.values())
+    telling = {words.split()[0] for words, text in output.items() if CANARY in text}
     assert telling == {"private", "group"}
     assert (tmp_path / "backup").is_dir()
     assert holding(tmp_path) == set(), "conversations hold no texts"
@@ -393,18 +393,20 @@ def test_readers_while_the_folder_is_locked_copy_nothing_private(
         await holder.open()
         try:
             key, _text = await write_some(holder)
-            beside = ReadOnlyService(home, settings, APPS, LOCAL_API, is_writable=True)
-            await beside.open()
+            read_only = ReadOnlyService(home, settings, APPS, LOCAL_API, is_writable=True)
+            await read_only.open()
             try:
-                client = OfflineClient(beside)
+                client = OfflineClient(read_only)
                 opened: Any = await client.call("get", {"id": key, "private": True})
                 assert opened["content"]["text"] == CANARY
                 with pytest.raises(ApiError):
-                    beside.peer_for("social").private.views.read("SELECT 1 FROM private_messages")
+                    read_only.peer_for("social").private.views.read(
+                        "SELECT 1 FROM private_messages"
+                    )
                 assert any(scratch.rglob("views.db"))
                 assert holding(scratch) == set()
             finally:
-                await beside.close()
+                await read_only.close()
         finally:
             await holder.close()
 

@@ -149,8 +149,8 @@ def check(cores: list[Recorder]) -> list[Compared]:
 def kinds(core: Recorder) -> Counter[str]:
     """Count the events and effects of a recording by kind."""
     steps = core.recording().steps
-    told = Counter(str(step.event["is"]) for step in steps)
-    return told + Counter(str(effect["is"]) for step in steps for effect in step.effects)
+    counts = Counter(str(step.event["is"]) for step in steps)
+    return counts + Counter(str(effect["is"]) for step in steps for effect in step.effects)
 
 
 def test_exchange_over_ebt_with_blobs_and_a_block(
@@ -240,14 +240,14 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
     alice, bob = author(1), author(2)
     alice.write(10)
     bob.write(10)
-    spoilt = [message.data for message in alice.messages]
-    value = json.loads(spoilt[5])
+    damaged = [message.data for message in alice.messages]
+    value = json.loads(damaged[5])
     value["signature"] = "A" * 86 + "==.sig.ed25519"
-    spoilt[5] = json.dumps(value, indent=2).encode()
+    damaged[5] = json.dumps(value, indent=2).encode()
     twin = bob.on_another_machine(6)
     twin.write(6, {"type": "post", "text": "another life"})
 
-    def has_told(what: str) -> bool:
+    def has_reported(what: str) -> bool:
         steps = recorded[0].recording().steps
         return any(step.event[what] for step in steps if step.event["is"] == "Ingested")
 
@@ -256,9 +256,9 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
             await anna.publish([follow(alice.id), follow(bob.id)])
             await until(lambda: anna.shell.core.snapshot().feeds_wanted == 3)
             for texts, is_taken in (
-                (spoilt, lambda: has_told("rejected")),
+                (damaged, lambda: has_reported("rejected")),
                 ([m.data for m in bob.messages], lambda: anna.store.log.received(bob.id) == 10),
-                ([m.data for m in twin.messages], lambda: has_told("forks")),
+                ([m.data for m in twin.messages], lambda: has_reported("forks")),
             ):
                 liar = await Stranger(anna).connect()
                 args = b'[{"version":3,"format":"classic"}]'
@@ -285,7 +285,7 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
 def test_letters_changed_on_the_way_are_found_by_the_audit(
     recorded: list[Recorder], open_peer: OpenPeer, author: MakeAuthor, until: Until
 ) -> None:
-    alice, crook, friend = author(1), author(2), author(3)
+    alice, faulty, friend = author(1), author(2), author(3)
     alice.write(40)
     alice.write(1, {"type": "post", "text": "Łx"})
     alice.write(9)
@@ -294,9 +294,9 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
 
     async def run() -> None:
         async with open_peer("anna") as anna:
-            await anna.publish([follow(each.id) for each in (alice, crook, friend)])
+            await anna.publish([follow(each.id) for each in (alice, faulty, friend)])
             await until(lambda: anna.shell.core.snapshot().feeds_wanted == 4)
-            for sender, texts in ((crook, lowered), (friend, honest)):
+            for sender, texts in ((faulty, lowered), (friend, honest)):
                 peer = await Stranger(anna, sender.identity).connect()
                 args = b'[{"version":3,"format":"classic"}]'
                 await peer.say(OpenCall(1, ("ebt", "replicate"), args, CallKind.DUPLEX))
@@ -305,7 +305,7 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
                 await peer.until(lambda peer=peer: alice.id in str(peer.heard))
                 start = anna.store.log.received(alice.id)
                 await peer.say(SendItems(1, BodyType.JSON, texts[start:]))
-                whole = 40 if sender is crook else 50
+                whole = 40 if sender is faulty else 50
                 for held in (anna.store.log.received, anna.store.log.audited):
                     await until(lambda held=held, whole=whole: held(alice.id) == whole)
                 peer.hang_up()
@@ -313,13 +313,13 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
             held = anna.store.log.run_texts(alice.id, 1, 50, 1 << 30)
             assert [data for _, data in held] == honest
         async with open_peer("anna") as anna:
-            assert anna.shell.core.snapshot().distrusted == (crook.id,)
+            assert anna.shell.core.snapshot().distrusted == (faulty.id,)
 
     asyncio.run(run())
     anna, _again = check(recorded)
     assert anna.reports["AuditFailed"] == 1
-    told = kinds(recorded[0])
-    assert told["Audited"] >= 2
+    counts = kinds(recorded[0])
+    assert counts["Audited"] >= 2
 
 
 def test_a_core_that_behaves_differently_is_detected(

@@ -54,7 +54,7 @@ def test_both_receive_what_either_writes(
 def test_own_message_is_on_disk_before_it_is_sent(
     open_peer: OpenPeer, link_up: LinkUp, until: Until, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    told: list[str] = []
+    steps: list[str] = []
     append, read_run = LogWriter.append, sender.read_run
 
     def is_on_disk(peer: Any) -> bool:
@@ -77,26 +77,26 @@ def test_own_message_is_on_disk_before_it_is_sent(
                 if is_own and writer is anna.store._log_writer:
                     assert not is_on_disk(anna)
                     append(writer, messages, *args, **more)
-                    told.append(f"written, durable={more.get('is_durable')}")
+                    steps.append(f"written, durable={more.get('is_durable')}")
                     assert is_on_disk(anna)
                 else:
                     append(writer, messages, *args, **more)
 
-            def read_and_tell(*args: Any) -> Any:
-                told.append("read for a peer")
+            def read_and_record(*args: Any) -> Any:
+                steps.append("read for a peer")
                 return read_run(*args)
 
             monkeypatch.setattr(LogWriter, "append", append_and_tell)
-            monkeypatch.setattr(sender, "read_run", read_and_tell)
-            anna.hub.listen(lambda notice: told.append(f"heard {notice.topic}"))
+            monkeypatch.setattr(sender, "read_run", read_and_record)
+            anna.hub.listen(lambda notice: steps.append(f"heard {notice.topic}"))
             await anna.publish([{"type": "post", "text": "secret"}])
-            told.append("answered")
+            steps.append("answered")
             await until(lambda: bert.store.log.received(anna.keyring.id) == 2)
 
     asyncio.run(run())
-    assert told[0] == "written, durable=True"
-    told = [each for each in told if each != "heard disconnected"]
-    assert sorted(told[1:]) == ["answered", "heard message", "read for a peer"]
+    assert steps[0] == "written, durable=True"
+    steps = [each for each in steps if each != "heard disconnected"]
+    assert sorted(steps[1:]) == ["answered", "heard message", "read for a peer"]
 
 
 def test_message_that_cannot_be_written_is_sent_to_nobody(

@@ -52,7 +52,7 @@ async def live():
         await house.call("social.post", {"text": "before"})
         await house.receive()  # every view is written, the private ones too
         fill()
-        # What fails says so with the next step, as often as it is tried; it is told once.
+        # Each failed attempt shows the error and its remedy; the notice is sent once.
         said = "x" * 3000
         for _ in range(3):
             answer = await house.post("/write", {"text": said, "act": "publish"})

@@ -38,6 +38,6 @@ def test_log_writes_warnings_and_leaves_out_the_rest(capsys: pytest.CaptureFixtu
     log.to_stderr("warning")
     log.info("usual")
     log.warning("unusual", count=2)
-    said = capsys.readouterr()
-    assert not said.out
-    assert said.err.partition(" ")[2] == "level=warning event=unusual count=2\n"
+    output = capsys.readouterr()
+    assert not output.out
+    assert output.err.partition(" ")[2] == "level=warning event=unusual count=2\n"

@@ -108,9 +108,9 @@ def test_in_the_terminal(start: Any, open_peer: Any, capfd: pytest.CaptureFixtur
         assert await lichen("metered", "OFF") == "off\n"
         async with open_peer() as other:
             await lichen("connect", other.listeners.addresses()[0])
-            told = await lichen("peers", "--why")
-            assert "You asked for this connection. New messages: 0." in told
-            assert "up to 8.\nNobody you follow is connected." in told
+            output = await lichen("peers", "--why")
+            assert "You asked for this connection. New messages: 0." in output
+            assert "up to 8.\nNobody you follow is connected." in output
             row = json.loads(await lichen("peers", "--why", "--json"))
             assert (row["peer"], row["why"]) == (other.keyring.id, "asked")
 

@@ -61,19 +61,21 @@ def _wait_for_text(file: Path) -> None:
 
 @pytest.mark.parametrize("turns", [2, 50])
 def test_its_children_are_killed_when_the_caller_is_cancelled(tmp_path: Path, turns: int) -> None:
-    told = tmp_path / "pid"
+    pid_file = tmp_path / "pid"
 
     async def run() -> None:
-        work = asyncio.create_task(run_limited(["sh", "-c", f"sleep 600 & echo $! > {told}; wait"]))
+        work = asyncio.create_task(
+            run_limited(["sh", "-c", f"sleep 600 & echo $! > {pid_file}; wait"])
+        )
         for _ in range(turns):
             await asyncio.sleep(0)
-        _wait_for_text(told)  # blocks the loop while it is still connecting the pipes
+        _wait_for_text(pid_file)  # blocks the loop while it is still connecting the pipes
         work.cancel()
         with pytest.raises(asyncio.CancelledError):
             await work
 
     asyncio.run(run())
-    pid = int(told.read_text())
+    pid = int(pid_file.read_text())
     deadline = time.monotonic() + 30
     while _is_running(pid):
         assert time.monotonic() < deadline

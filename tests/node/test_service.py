@@ -168,10 +168,10 @@ def test_of_twenty_simultaneous_starts_one_wins(tmp_path: Path) -> None:
     command = [sys.executable, "-c", RACERS, str(tmp_path / "peer")]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe) as racers:
-        said = [racers.stdout.readline().decode().split(maxsplit=2) for _ in range(20)]
-        winners = [words[0] for words in said if words[1] == "won"]
-        assert len(winners) == 1, said
-        for words in said:
+        lines = [racers.stdout.readline().decode().split(maxsplit=2) for _ in range(20)]
+        winners = [words[0] for words in lines if words[1] == "won"]
+        assert len(winners) == 1, lines
+        for words in lines:
             if words[0] not in winners:
                 assert words[1] == "locked", words
                 assert f"process {winners[0]}" in words[2] or "another process" in words[2]
@@ -381,10 +381,10 @@ def test_views_are_rebuilt_when_they_are_damaged(open_peer: OpenPeer) -> None:
             await asyncio.wrap_future(peer.store.wait_folded())
             assert peer.store.views.progress()[0].folded == 50
 
-    with capture_logs() as told:
+    with capture_logs() as entries:
         asyncio.run(run())
-    said = [each["words"] for each in told if each["event"] == "store"]
-    assert any("made anew from the log" in words for words in said), "it is written down"
+    lines = [each["words"] for each in entries if each["event"] == "store"]
+    assert any("made anew from the log" in words for words in lines), "it is written down"
 
 
 @pytest.mark.parametrize(("owner", "step"), [(Store, "bind_own"), (Local, "begin_run")])
@@ -421,7 +421,7 @@ def test_a_crash_in_the_very_first_start_does_not_close_publishing(
 def test_a_sender_is_distrusted_if_the_audit_fails_before_the_core_starts(
     open_peer: OpenPeer, author: Callable[[int], Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    alice, crook = author(1), author(2)
+    alice, faulty = author(1), author(2)
     texts = [alice.write(1, {"type": "post", "text": text})[0] for text in ("Łx", "y")]
     batch = [RawMessage(alice.id, 1, texts[0].data.replace("Ł".encode(), b"A")), texts[1]]
     contacts = Store.contacts
@@ -432,12 +432,12 @@ def test_a_sender_is_distrusted_if_the_audit_fails_before_the_core_starts(
 
     async def run() -> None:
         async with open_peer(listens=False) as peer:
-            ingested = peer.store.ingest(batch, source=crook.id, verifies_all=False)
+            ingested = peer.store.ingest(batch, source=faulty.id, verifies_all=False)
             await asyncio.wrap_future(ingested)
             assert peer.store.log.received(alice.id) == 2
         monkeypatch.setattr(Store, "contacts", after_the_audit)
         async with open_peer(listens=False) as peer:
             assert peer.store.log.received(alice.id) == 0
-            assert peer.shell.core.snapshot().distrusted == (crook.id,)
+            assert peer.shell.core.snapshot().distrusted == (faulty.id,)
 
     asyncio.run(run())

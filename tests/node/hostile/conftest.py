@@ -301,9 +301,9 @@ def victim(
         async with open_client(running.home, Settings(), all_apps()) as calls:
             follow = {"type": "contact", "contact": archive.id, "following": True}
             await calls.call("publish", follow)
-            async for told in calls.source("lichen.importFile", {"path": str(file)}):
-                if told["done"]:
-                    assert told["accepted"] == len(archive.messages)
+            async for report in calls.source("lichen.importFile", {"path": str(file)}):
+                if report["done"]:
+                    assert report["accepted"] == len(archive.messages)
             while True:  # peers get the archive only once it is wanted and audited
                 status = await calls.call("status")
                 if not status["unaudited"] and status["network"]["feeds_wanted"] > 1:

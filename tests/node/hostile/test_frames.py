@@ -74,8 +74,8 @@ def test_boxes_that_were_changed_on_the_way(siege: BeginSiege) -> None:
                 boxer = attacker.connection._boxer
                 first = boxer.box(frame(JSON, 1, WHOAMI))
                 second = boxer.box(frame(JSON, 2, WHOAMI))
-                spoilt = first[:-1] + bytes([first[-1] ^ 1])
-                changed = (second + first, first + first, spoilt + second, second)[change]
+                damaged = first[:-1] + bytes([first[-1] ^ 1])
+                changed = (second + first, first + first, damaged + second, second)[change]
                 await attacker.write(changed)
                 await attacker.until_cut()
                 await under.counted("box-tampered", change + 1)

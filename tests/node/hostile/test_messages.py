@@ -39,9 +39,9 @@ def test_invalid_message_between_valid_ones(siege: BeginSiege, author: MakeAutho
             alice.write(10)
             bob.write(10)
             attacker = await ready_to_give(under, alice, bob)
-            spoilt = texts(alice)
-            spoilt[5] = spoil_signature(spoilt[5])
-            mixed = [each for pair in zip(spoilt, texts(bob), strict=True) for each in pair]
+            damaged = texts(alice)
+            damaged[5] = spoil_signature(damaged[5])
+            mixed = [each for pair in zip(damaged, texts(bob), strict=True) for each in pair]
             await attacker.items(*mixed)
             await under.has(bob.id, 10)
             await under.has(alice.id, 5)

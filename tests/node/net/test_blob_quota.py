@@ -124,9 +124,9 @@ def test_local_programs_see_and_change_the_quota(open_peer: OpenPeer, open_calls
     async def run() -> None:
         async with open_peer() as service, open_calls() as calls:
             blob = await service.blobs.add(b"12345")
-            told = await calls.call("blobs.room")
-            assert told["total"] == 5
-            assert told["kinds"]["own"] == {"count": 1, "size": 5}
+            usage = await calls.call("blobs.room")
+            assert usage["total"] == 5
+            assert usage["kinds"]["own"] == {"count": 1, "size": 5}
             assert (await calls.call("blobs.room", {"quota": 10**9}))["quota"] == 10**9
             for quota in (5, 10**15, "1", 1.5):
                 with pytest.raises(ApiError) as caught:

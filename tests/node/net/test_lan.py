@@ -169,8 +169,8 @@ def test_a_peer_is_announced_only_with_consent(
             client = OfflineClient(service)
             await asyncio.sleep(0.2)
             assert (hear(plain), hear(signed)) == (None, None)
-            told = await client.call("lichen.lan", "announce")
-            assert told == {"mode": "announce", "is_chosen": True, "is_open": True, "problems": []}
+            state = await client.call("lichen.lan", "announce")
+            assert state == {"mode": "announce", "is_chosen": True, "is_open": True, "problems": []}
             heard = await until(lambda: hear(signed))
             own = parse_signed(heard, network_key_default())
             assert own is not None

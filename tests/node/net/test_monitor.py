@@ -29,7 +29,7 @@ class Machine:
     def __init__(self) -> None:
         self.clocks = Clocks(loop=1000.0, boot=5000.0, wall=1.6e9)
         self.ways = {WORLD[0]: "10.0.0.2", WORLD[1]: ""}
-        self.told: list[events.Event] = []
+        self.reported: list[events.Event] = []
 
     def pass_time(self, loop_s: float, boot_s: float, wall_s: float) -> None:
         before = self.clocks
@@ -46,9 +46,9 @@ def machine(monkeypatch: pytest.MonkeyPatch) -> Machine:
 
 def watch_over(machine: Machine) -> NetworkMonitor:
     """Return a monitor that has checked once."""
-    seen = NetworkMonitor(machine.told.append, list)
+    seen = NetworkMonitor(machine.reported.append, list)
     seen.check()
-    assert machine.told == []
+    assert machine.reported == []
     return seen
 
 
@@ -57,10 +57,10 @@ def look_after(machine: Machine, **passed: float) -> list[events.Event]:
     seen = watch_over(machine)
     machine.pass_time(**passed)
     seen.check()
-    told, machine.told[:] = list(machine.told), []
+    reported, machine.reported[:] = list(machine.reported), []
     seen.check()
-    assert machine.told == [], "it is told once"
-    return told
+    assert machine.reported == [], "it is told once"
+    return reported
 
 
 def test_nothing_is_reported_for_an_ordinary_moment(machine: Machine) -> None:
@@ -79,14 +79,14 @@ def test_nothing_is_reported_for_an_ordinary_moment(machine: Machine) -> None:
 def test_a_suspension_is_reported(
     machine: Machine, passed: dict[str, float], clock_ms: float | None
 ) -> None:
-    told = look_after(machine, **passed)
-    assert told[-1] == events.Resumed()
-    assert told[:-1] == ([] if clock_ms is None else [events.ClockSet(clock_ms)])
+    reported = look_after(machine, **passed)
+    assert reported[-1] == events.Resumed()
+    assert reported[:-1] == ([] if clock_ms is None else [events.ClockSet(clock_ms)])
 
 
 def test_a_clock_that_was_set_back_is_reported(machine: Machine) -> None:
-    told = look_after(machine, loop_s=2.0, boot_s=2.0, wall_s=-86400.0)
-    assert told == [events.ClockSet((1.6e9 - 1000 - 86402) * 1000)]
+    reported = look_after(machine, loop_s=2.0, boot_s=2.0, wall_s=-86400.0)
+    assert reported == [events.ClockSet((1.6e9 - 1000 - 86402) * 1000)]
 
 
 def test_a_clock_that_is_corrected_bit_by_bit_is_reported_in_the_end(machine: Machine) -> None:
@@ -94,7 +94,7 @@ def test_a_clock_that_is_corrected_bit_by_bit_is_reported_in_the_end(machine: Ma
     for _ in range(12):
         machine.pass_time(2.0, 2.0, 2.1)
         seen.check()
-    assert [type(event) for event in machine.told] == [events.ClockSet]
+    assert [type(event) for event in machine.reported] == [events.ClockSet]
 
 
 def test_another_network_is_reported(machine: Machine) -> None:
@@ -110,24 +110,24 @@ def test_another_network_is_reported(machine: Machine) -> None:
         machine.ways = ways
         seen.check()
         seen.check()
-        assert machine.told == [events.NetworkChanged(is_online)]
-        machine.told.clear()
+        assert machine.reported == [events.NetworkChanged(is_online)]
+        machine.reported.clear()
 
 
 def test_a_start_without_network_is_reported(machine: Machine) -> None:
     machine.ways = {WORLD[0]: "", WORLD[1]: "", HERE: ""}
-    NetworkMonitor(machine.told.append, list).check()
-    assert machine.told == [events.NetworkChanged(is_online=False)]
+    NetworkMonitor(machine.reported.append, list).check()
+    assert machine.reported == [events.NetworkChanged(is_online=False)]
 
 
 def test_a_new_connection_is_no_other_network(machine: Machine) -> None:
     seen = watch_over(machine)
     machine.ways["10.0.0.7"] = "10.0.0.2"
     seen.check()
-    assert machine.told == []
+    assert machine.reported == []
     machine.ways["10.0.0.7"] = ""
     seen.check()
-    assert machine.told == [events.NetworkChanged(is_online=True)]
+    assert machine.reported == [events.NetworkChanged(is_online=True)]
 
 
 def test_the_system_is_asked_for_routes(monkeypatch: pytest.MonkeyPatch) -> None:

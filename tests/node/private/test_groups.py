@@ -146,24 +146,24 @@ async def test_members_are_fetched_however_far_they_are_and_only_while_one_is_in
             for service in (bob, dan):
                 await until(peer_of(service).groups.invitations)
             await peer_of(dan).groups.accept(group.id)
-            said = await peer_of(dan).groups.publish(post("dan is here"), group.id)
-            await until(lambda: texts(ada, said) == ["dan is here"])
+            published = await peer_of(dan).groups.publish(post("dan is here"), group.id)
+            await until(lambda: texts(ada, published) == ["dan is here"])
             assert not peer_of(bob).is_kept(DAN.id)
             assert bob.store.log.received(DAN.id) == 0
 
             await peer_of(bob).groups.accept(group.id)
-            assert await until(lambda: texts(bob, said) == ["dan is here"])
+            assert await until(lambda: texts(bob, published) == ["dan is here"])
             assert peer_of(bob).is_kept(DAN.id)
 
         async with open_peer("bob", identity=BOB, hops=1) as bob:
             assert await until(lambda: peer_of(bob).is_kept(DAN.id))
-            assert texts(bob, said) == ["dan is here"]
+            assert texts(bob, published) == ["dan is here"]
             await peer_of(bob).groups.leave(group.id)
             assert await until(lambda: not peer_of(bob).is_kept(DAN.id))
             [left] = peer_of(bob).groups.all()
             assert left.is_left
             assert BOB.id not in left.members
-            assert texts(bob, said) == ["dan is here"]
+            assert texts(bob, published) == ["dan is here"]
             with pytest.raises(ApiError, match="You are no longer in this group"):
                 await peer_of(bob).groups.publish(post("one more thing"), group.id)
             with pytest.raises(ApiError, match="You are no longer in this group"):
@@ -191,11 +191,13 @@ async def test_groups_are_there_again_with_the_own_feed_alone(
         assert peer_of(bob).groups.invitations() == []
         ours = await peer_of(ada).groups.publish(post("from ada"), group.id)
         theirs = await peer_of(bob).groups.publish(post("from bob"), group.id)
-        for name, old, said in (("new-ada", ada, ours), ("new-bob", bob, theirs)):
+        for name, old, published in (("new-ada", ada, ours), ("new-bob", bob, theirs)):
             async with open_peer(name, identity=old.keyring._identity, listens=False) as new:
                 await copy_own_feed(old, new)
                 await until(lambda new=new: peer_of(new).groups.get(group.id))
-                assert await until(lambda new=new, said=said: None not in texts(new, said))
+                assert await until(
+                    lambda new=new, published=published: None not in texts(new, published)
+                )
                 await until(lambda new=new: peer_of(new).is_kept(ADA.id))
                 assert peer_of(new).groups.get(group.id).creator == ADA.id
                 if old is bob:
@@ -211,16 +213,16 @@ async def test_a_newcomer_reads_what_was_written_before(
     async with open_peer("ada", identity=ADA) as ada, open_peer("bob", identity=BOB) as bob:
         await befriend(ada, bob)
         group = await peer_of(ada).groups.create()
-        said = [await peer_of(ada).groups.publish(post(f"{n}"), group.id) for n in range(5)]
+        published = [await peer_of(ada).groups.publish(post(f"{n}"), group.id) for n in range(5)]
         await link_up(ada, bob)
         await until(lambda: bob.store.log.received(ADA.id) == ada.store.log.received(ADA.id))
         await until(lambda: not bob.store.further["private.db"].behind("private"))
-        assert texts(bob, *said) == [None] * 5
+        assert texts(bob, *published) == [None] * 5
         await peer_of(ada).groups.invite(group.id, [BOB.id])
         await until(peer_of(bob).groups.invitations)
         await peer_of(bob).groups.accept(group.id)
-        await until(lambda: listed(bob) >= {each.key for each in said})
-        assert texts(bob, *said) == [f"{n}" for n in range(5)]
+        await until(lambda: listed(bob) >= {each.key for each in published})
+        assert texts(bob, *published) == [f"{n}" for n in range(5)]
 
 
 @in_loop
@@ -261,23 +263,23 @@ async def test_a_crash_between_joining_and_reading_old_messages_loses_nothing(
         async with open_peer("bob", identity=BOB) as bob:
             await befriend(ada, bob)
             group = await peer_of(ada).groups.create()
-            said = await peer_of(ada).groups.publish(post("old"), group.id)
+            published = await peer_of(ada).groups.publish(post("old"), group.id)
             await peer_of(ada).groups.invite(group.id, [BOB.id])
             await link_up(ada, bob)
             await until(peer_of(bob).groups.invitations)
             monkeypatch.setattr(Memberships, "_read_old", _crash)
             await peer_of(bob).groups.accept(group.id)
-            assert said.key not in listed(bob)
+            assert published.key not in listed(bob)
         monkeypatch.undo()
         async with open_peer("bob", identity=BOB) as bob:
-            await until(lambda: said.key in listed(bob))
+            await until(lambda: published.key in listed(bob))
             await asyncio.wrap_future(bob.store.rebuild(["private", "groups"]))
-            await until(lambda: said.key in listed(bob))
+            await until(lambda: published.key in listed(bob))
             await until(lambda: peer_of(bob).groups.all()[0].members == (ADA.id, BOB.id))
         # A damaged file is replaced by an empty one.
         delete_database(bob.home.directory / PRIVATE_FILE)
         async with open_peer("bob", identity=BOB) as bob:
-            await until(lambda: said.key in listed(bob))
+            await until(lambda: published.key in listed(bob))
             await until(lambda: peer_of(bob).groups.all()[0].members == (ADA.id, BOB.id))
 
 

@@ -242,7 +242,7 @@ class _Incoming:
         """None means that a write has failed, and the remaining data is dropped."""
 
     def perform(
-        self, effect: WriteBlob | FinishBlob | DropBlob, bytes_max: int
+        self, effect: WriteBlob | FinishBlob | DropBlob, bytes_max: int = BYTES_MAX
     ) -> events.BlobStored | events.BlobFailed | None:
         key = (effect.connection, effect.call)
         if isinstance(effect, DropBlob):

@@ -60,8 +60,8 @@ def test_a_change_ends_direct_connections_and_nothing_falls_back(
             await calls.call("conn.connect", address)
             world.dialled.clear()
             async with world.serve(world.socks) as port:
-                told = await calls.call("lichen.proxy", f"ada:wrong@127.0.0.1:{port}")
-                assert told["problem"] == "proxy-password"
+                state = await calls.call("lichen.proxy", f"ada:wrong@127.0.0.1:{port}")
+                assert state["problem"] == "proxy-password"
                 assert ada.shell.close_reasons == {"proxy-changed": 1}
                 await calls.call("lichen.proxy", f"127.0.0.1:{port}")
                 await until(lambda: ada.shell.core.snapshot().peers)
