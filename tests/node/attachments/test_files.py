@@ -136,8 +136,8 @@ def test_a_voice_note_is_sound_although_only_its_end_says_so(
 
 def test_a_location_is_found_only_where_a_recording_is_described() -> None:
     apple = box(b"meta", box(b"mdta", b"com.apple.quicktime.location.ISO6709"))
-    for location in (PLACE, apple, box(b"udta", box(b"loci", bytes(20)))):
-        film = mp4(b"vide", location=location)
+    for beside in (PLACE, apple, box(b"udta", box(b"loci", bytes(20)))):
+        film = mp4(b"vide", beside=beside)
         assert has_location(film)
         assert not any(has_location(film[:end]) for end in range(40))
     assert has_location(b"\x1aE\xdf\xa3 V_VP9 \x45\xa3\x88LOCATION")
