@@ -15,8 +15,8 @@ from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.home import network_key_default
 from lichen.node.net import lan
-from lichen.node.net.interfaces import Network, find_networks
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Throttle
+from lichen.node.net.monitor import Network, find_networks
 from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.service import Service
 from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, parse_signed
@@ -169,8 +169,8 @@ def test_a_peer_is_announced_only_with_consent(
             client = OfflineClient(service)
             await asyncio.sleep(0.2)
             assert (hear(plain), hear(signed)) == (None, None)
-            told = await client.call("lichen.lan", "announce")
-            assert told == {"mode": "announce", "is_chosen": True, "is_open": True, "problems": []}
+            state = await client.call("lichen.lan", "announce")
+            assert state == {"mode": "announce", "is_chosen": True, "is_open": True, "problems": []}
             heard = await until(lambda: hear(signed))
             own = parse_signed(heard, network_key_default())
             assert own is not None

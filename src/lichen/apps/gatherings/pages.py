@@ -16,8 +16,7 @@ from lichen.apps.gatherings.app import path_of
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.attachments.files import label_of
-from lichen.node.attachments.pictures import prepare_picture
+from lichen.node.attachments.files import label_of, prepare_picture
 from lichen.node.times.zones import zone_names
 from lichen.sdk import BLOCKS, ApiError, network_of
 from lichen.sdk.web import (

@@ -13,6 +13,8 @@ from contextlib import suppress
 
 OTHER = "application/octet-stream"
 PDF = "application/pdf"
+TOO_LARGE = 3
+"""The scaler's exit code for a picture beyond its limits; any other failure: it is unreadable."""
 FIRST_BYTES = 4096
 """Enough to detect a file's type, except whether a container holds audio or video."""
 TALL_RATIO_MIN = 2.5
@@ -42,12 +44,7 @@ _FRAMES = {
     **dict.fromkeys(b"\xf0\xf1\xf8\xf9", "audio/aac"),
 }
 """The second byte of untagged audio: MP3 of MPEG 1, 2 and 2.5, and AAC in ADTS."""
-_BRANDS = {
-    b"avif": "image/avif",
-    b"avis": "image/avif",
-    b"M4A ": "audio/mp4",
-    b"M4B ": "audio/mp4",
-}
+_BRANDS = {b"avif": "image/avif", b"avis": "image/avif", b"M4A ": "audio/mp4", b"M4B ": "audio/mp4"}
 """Media types by ``ftyp`` brand. Other brands are classified by their tracks."""
 HEIF_BRANDS = frozenset({b"heic", b"heix", b"heim", b"heis", b"hevc", b"hevx", b"mif1", b"msf1"})
 """The brands of HEIC, which phones produce and browsers do not show."""

@@ -17,7 +17,8 @@ from lichen.node import limits
 from lichen.node.keyring import Keyring
 from lichen.node.net.endpoints import dial_reason, find_parts
 from lichen.node.net.links import Handshakes, Link, LinkOwner
-from lichen.node.net.transports.transport import AnyAddress, Endpoint, Transport
+from lichen.node.net.transports.route import Endpoint
+from lichen.node.net.transports.transport import AnyAddress, Transport
 
 _OVERTAKEN = "overtaken"
 """The close reason of a link when another endpoint answered first. It is never reported."""
@@ -37,7 +38,6 @@ class _Candidate(Link):
         self._dial: Dial | None = dial
 
     def data_received(self, data: bytes) -> None:
-        """Close the other links at the first answer."""
         if self._dial is not None:
             self._dial.answered(self)
             self._dial = None
