@@ -76,6 +76,20 @@ class IngestResults:
             is_changed = state.replication.add(contact) or is_changed
         if is_changed:
             state.timers.set_if_unset("graph", now + GRAPH_DEBOUNCE_S)
+            self._close_blocked(event)
+
+    def _close_blocked(self, event: Ingested) -> None:
+        """Disconnect those whom the owner has just blocked, before anything more is sent.
+
+        New connections are refused without the debounced update. The sender of an own block is
+        left to that update: it is restoring the own feed, and may be about to send the unblock.
+        """
+        state = self._state
+        for contact in event.contacts:
+            if contact.source == state.own and state.replication.is_blocked(contact.target):
+                session = self._lifecycle.session_with(contact.target)
+                if session is not None and session.connection != event.connection:
+                    state.close(session, "blocked")
 
     def _count_pending(self, event: Ingested | IngestFailed) -> Session | None:
         state = self._state
