@@ -152,7 +152,7 @@ def _try_all(home: Path, count: int) -> dict[str, float]:
 
 
 def _private_views(service: Service) -> Sequence[ViewProgress]:
-    return service.store.further[PRIVATE_FILE].progress()
+    return service.store.extra_views[PRIVATE_FILE].progress()
 
 
 def _compare(

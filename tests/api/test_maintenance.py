@@ -200,7 +200,7 @@ def test_a_message_that_the_disk_has_changed_is_given_to_nobody(
             await bert.publish([follow(anna)])
             spoil(tmp_path / "anna", 41)
             await link_up(bert, anna)
-            await until(lambda: anna.store.faults.damage)
+            await until(lambda: anna.store.health.damage)
             await until(lambda: bert.store.log.received(anna.keyring.id) == 40)
             (peer,) = bert.shell.core.snapshot().peers
             assert peer.faults == 0

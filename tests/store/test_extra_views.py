@@ -102,8 +102,8 @@ def opened(log: Log, interval: Interval, keys: frozenset[int]) -> list[FoldRow]:
     return rows
 
 
-def further(source: Any, *views: View) -> dict[str, object]:
-    return {"further": [ViewsFile(FILE, views or (Opened(), Texts()), source)]}
+def extra_files(source: Any, *views: View) -> dict[str, object]:
+    return {"extra_files": [ViewsFile(FILE, views or (Opened(), Texts()), source)]}
 
 
 def talk(author: MakeAuthor) -> list[Any]:
@@ -246,10 +246,10 @@ def test_files_end_alike_in_any_order(
 
 def test_rows_come_late_and_keys_later(open_store: OpenStore, author: MakeAuthor) -> None:
     boxes = Boxes(0)
-    store = open_store(**further(boxes))
+    store = open_store(**extra_files(boxes))
     store.ingest(talk(author)).result(10)
     store.wait_folded("index").result(10)
-    opened_views, every = store.further[FILE], store.wait_folded(*OPENED)
+    opened_views, every = store.extra_views[FILE], store.wait_folded(*OPENED)
     assert not every.done()
     store.wait_folded().result(10)
     store.wait_newest().result(10)
@@ -275,7 +275,7 @@ def test_rows_asked_for_before_a_cut_are_not_taken(
     open_store: OpenStore, author: MakeAuthor
 ) -> None:
     boxes = Boxes(*range(KEYS))
-    store = open_store(**further(boxes))
+    store = open_store(**extra_files(boxes))
     store.ingest(talk(author)).result(10)
     store.wait_folded("index").result(10)
     store._submit(lambda: None).result(10)
@@ -287,24 +287,28 @@ def test_rows_asked_for_before_a_cut_are_not_taken(
 
     store._submit(cut).result(10)
     boxes.answer_until(store.wait_folded(*OPENED))
-    assert store.further[FILE].read("SELECT max(received_no), count(*) FROM texts") == [(54, 18)]
+    assert store.extra_views[FILE].read("SELECT max(received_no), count(*) FROM texts") == [
+        (54, 18)
+    ]
     store._submit(lambda: store._folding.forget([50])).result(10)
     assert store.views.read("SELECT 1 FROM messages WHERE received_no = 50") == []
-    assert store.further[FILE].read("SELECT 1 FROM messages WHERE received_no = 50") == []
-    assert store.further[FILE].read("SELECT 1 FROM texts") == [], "made anew without it"
+    assert store.extra_views[FILE].read("SELECT 1 FROM messages WHERE received_no = 50") == []
+    assert store.extra_views[FILE].read("SELECT 1 FROM texts") == [], "made anew without it"
 
 
 def test_nothing_private_leaves_its_file(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path
 ) -> None:
     notices: list[str] = []
-    store = open_store(on_notice=notices.append, directory=tmp_path, **further(boxes := Boxes(0)))
+    store = open_store(
+        on_notice=notices.append, directory=tmp_path, **extra_files(boxes := Boxes(0))
+    )
     ada = author(1)
     for text in ("quiet words", "bad words"):
         store.ingest(ada.write_private(box(0, type="post", text=text))).result(10)
     store.ingest(author(2).write({"type": "post", "text": "loud words"})).result(10)
     boxes.answer_until(store.wait_folded(*OPENED))
-    views = store.further[FILE]
+    views = store.extra_views[FILE]
     assert views.read("SELECT text FROM texts") == [("quiet words",)]
     assert views.read("SELECT * FROM view_faults") == [("texts", 2, "ValueError")]
     assert views.read("PRAGMA temp_store") == [(2,)], "in memory"
@@ -327,7 +331,7 @@ def test_source_that_fails_is_reported_to_those_who_wait_for_it(
         return rows
 
     notices: list[str] = []
-    store = open_store(on_notice=notices.append, **further(fail))
+    store = open_store(on_notice=notices.append, **extra_files(fail))
     store.ingest(author(1).posts(2_000)).result(10)
     public = store.wait_folded("index")
     with pytest.raises(StoreReadFailed):
@@ -340,7 +344,7 @@ def test_waiters_are_notified_when_the_store_closes(
     open_store: OpenStore, author: MakeAuthor
 ) -> None:
     boxes = Boxes(0)
-    store = open_store(**further(boxes))
+    store = open_store(**extra_files(boxes))
     store.ingest(author(1).posts(1)).result(10)
     waiting = store.wait_folded(*OPENED)
     store.close()
@@ -360,7 +364,7 @@ def test_nearest_people_come_first_in_extra_files(
         asked.append(interval)
         return log_rows(log, interval, types)
 
-    store = open_store(**further(note, Opened()))
+    store = open_store(**extra_files(note, Opened()))
     store.hold_folding()
     store.bind_own(me.id)
     follow = {"type": "contact", "contact": friend.id, "following": True}

@@ -126,7 +126,7 @@ def test_a_message_that_is_corrupt_is_damage_and_stops_nothing_else(
     store = open_store()
     store.ingest(ada.posts(3)).result(10)
     store.wait_folded().result(10)
-    assert store.faults.damage == ""
+    assert store.health.damage == ""
     store.close()
     db = apsw.Connection(str(store.directory / "log.db"))
     db.execute("UPDATE messages SET data = ? WHERE sequence = 2", (text,))
@@ -136,7 +136,7 @@ def test_a_message_that_is_corrupt_is_damage_and_stops_nothing_else(
     with pytest.raises(StoreReadFailed) as caught:
         store.wait_folded().result(10)
     assert "lichen fsck --heal" in caught.value.hint
-    assert store.faults.damage == "the database is damaged"
+    assert store.health.damage == "the database is damaged"
     assert store.ingest(bob.posts(2)).result(10).count == 2
 
 
@@ -154,10 +154,10 @@ def test_a_page_that_cannot_be_read_is_remembered(
         file.seek(page * 8192)
         file.write(b"\xa5" * 64)
     store = open_store()
-    assert store.faults.damage == ""
+    assert store.health.damage == ""
     with pytest.raises(StoreReadFailed):
         store.log.run(ada.id, 1, 200, 1 << 20)
-    assert store.faults.damage == "the database is damaged"
+    assert store.health.damage == "the database is damaged"
 
 
 @pytest.mark.parametrize("damage", ["key = zeroblob(32)", "key = zeroblob(32), data = x'7b7d'"])
@@ -176,7 +176,7 @@ def test_messages_after_a_damaged_one_wait_and_stop_nothing_else(
     assert [grown.feed for grown in result.progress] == [bob.id]
     assert {refused.reason for refused in result.rejected} == {Reason.DEPENDS}, "no fault of a peer"
     assert store.log.forked() == frozenset()
-    assert store.faults.damage == "the database is damaged"
+    assert store.health.damage == "the database is damaged"
 
 
 def test_a_message_of_no_feed_is_damage_and_stops_nothing_else(
@@ -193,5 +193,5 @@ def test_a_message_of_no_feed_is_damage_and_stops_nothing_else(
     store = open_store()
     with pytest.raises(StoreReadFailed):
         store.wait_folded().result(10)
-    assert store.faults.damage == "the database is damaged"
+    assert store.health.damage == "the database is damaged"
     assert store.ingest(bob.posts(2)).result(10).count == 2

@@ -235,7 +235,7 @@ def test_what_follows_a_damaged_message_is_not_published(
     with pytest.raises(StoreReadFailed) as caught:
         publish(store, ada, "three")
     assert "lichen fsck --heal" in caught.value.hint
-    assert store.faults.damage == "the database is damaged"
+    assert store.health.damage == "the database is damaged"
     assert store.trouble is None, "the disk takes what is written"
 
 

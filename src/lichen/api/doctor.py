@@ -200,8 +200,8 @@ def _log(service: Service, *, is_thorough: bool = True) -> Iterator[Finding]:
     )
     damage = store.log.damage() if is_thorough else ""
     if damage:
-        store.faults.note_error(StoreReadFailed(DAMAGED))
-    damage = damage or phrase_of(store.faults.damage)
+        store.health.note_error(StoreReadFailed(DAMAGED))
+    damage = damage or phrase_of(store.health.damage)
     if damage:
         words = N_("Data on disk is damaged: {words}.", words=damage)
         yield Finding("log", "fail", words, REPAIR_HINT)

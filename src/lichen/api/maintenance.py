@@ -64,7 +64,7 @@ async def fsck(call: OwnCall) -> AsyncIterator[Item]:
     formats = {service.format.name: service.format}
     async for record in check(service.home.directory, formats, options, is_throttled=True):
         if found_damage(record):
-            service.store.faults.note_error(StoreReadFailed(DAMAGED))
+            service.store.health.note_error(StoreReadFailed(DAMAGED))
         yield record
 
 

@@ -167,7 +167,7 @@ class LocalSession:
                         await self._take_turn(link)
         except (ApiError, StoreError, JsonError) as error:
             if isinstance(error, StoreError):
-                self._service.store.faults.note_error(error)
+                self._service.store.health.note_error(error)
             end = _end_with(event.call, error)
         except asyncio.CancelledError:
             end = EndCall(event.call)

@@ -21,7 +21,7 @@ BEHIND_MAX = 200
 
 def health_of(store: Store, *, needs_views: bool) -> Literal["ok", "failing", "paused", "indexing"]:
     """Return whether the store and publishing work, and optionally whether views are complete."""
-    if store.trouble is not None or store.faults.damage:
+    if store.trouble is not None or store.health.damage:
         return "failing"
     if store.pause is not None:
         return "paused"
@@ -54,7 +54,7 @@ async def status(call: OwnCall) -> JsonValue:
         "blobs": {"count": service.store.blobs.count, "bytes": service.store.blobs.total_bytes},
         "freeBytes": free_bytes(service),
         "writeTrouble": to_json(service.store.trouble),
-        "damage": service.store.faults.damage or None,
+        "damage": service.store.health.damage or None,
         "distrustedPeers": [*distrusted_peers(service)],
         "forkedFeeds": [*sorted(service.store.log.forked())],
         "limitedFeeds": [*service.feed_limit.feeds()],

@@ -354,7 +354,7 @@ class Service:
                 formats={"classic": self.format},
                 verify=self.settings.verify,
                 views=views_of(self.apps),
-                further=[
+                extra_files=[
                     ViewsFile(
                         PRIVATE_FILE,
                         private_views_of(self.apps),
@@ -367,7 +367,7 @@ class Service:
                 on_trouble=self._store_events.on_trouble,
             )
             opened.callback(store.close)
-            store.faults.on_damage = self._store_events.on_damage
+            store.health.on_damage = self._store_events.on_damage
             identity, self.is_new_identity = open_identity(self.home, store)
             opened.pop_all()
         self.keyring = self.context.keyring = Keyring(identity, network_key)

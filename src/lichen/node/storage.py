@@ -180,4 +180,4 @@ class Storage:
     def _links(self, marks: list[int]) -> Iterator[tuple[object, ...]]:
         store, asked = self._context.store, (orjson.dumps(marks).decode(),)
         yield from store.views.read(_LINKS, asked)
-        yield from store.further[PRIVATE_FILE].read(_PRIVATE_LINKS, asked)
+        yield from store.extra_views[PRIVATE_FILE].read(_PRIVATE_LINKS, asked)

@@ -69,9 +69,9 @@ class ReadOnlyStore(Store):
         Unless ``is_writable``, ``trouble`` reports that the directory is read-only.
         """
         store = cls(directory, formats)
-        store.faults = TroubleWatch(store._clock_ms, None)
+        store.health = TroubleWatch(store._clock_ms, None)
         if not is_writable:
-            store.faults.now = Trouble(READ_ONLY, store._clock_ms())
+            store.health.now = Trouble(READ_ONLY, store._clock_ms())
         with ExitStack() as opened:
             with opening(Path(tempfile.gettempdir())):
                 scratch = opened.enter_context(tempfile.TemporaryDirectory(prefix="lichen-"))
@@ -108,7 +108,7 @@ class ReadOnlyStore(Store):
         directory = self.directory
         with opening(directory / LOG_FILE):
             self._own = self._read_own()
-            readers = PassiveReaders(directory / LOG_FILE, self.faults.note_error)
+            readers = PassiveReaders(directory / LOG_FILE, self.health.note_error)
             opened.callback(readers.close)
             self.log = _LogSnapshot(directory / LOG_FILE, readers=readers)
         with opening(directory / LOCAL_FILE):
@@ -131,7 +131,7 @@ class ReadOnlyStore(Store):
                 views,
                 lambda _notice: None,  # it concerns only the temporary copy
                 self.own,
-                self.faults.note_error,
+                self.health.note_error,
             )
             opened.callback(self._engine.close)
             found = correct_receive_times(self.log, self._own, self._clock_ms())

@@ -92,7 +92,7 @@ class Store:
         self.directory = directory
         self.log: Log
         self.views: Views
-        self.further: dict[str, Views] = {}  # by the names of their files
+        self.extra_views: dict[str, Views] = {}  # by file name
         self.local: Local
         self.blobs: Blobs
         self.chainer: Chainer
@@ -100,7 +100,7 @@ class Store:
         self._clock_ms: Callable[[], float] = wall_clock_ms
         self._opened = ExitStack()
         self._own: FeedId | None = None
-        self.faults: TroubleWatch
+        self.health: TroubleWatch
         self.register: AuditRegister
         self._verifies_all = self._is_deciding = self._is_copy = False
         self._log_writer: LogWriter
@@ -124,7 +124,7 @@ class Store:
         binding: Binding,
         formats: Mapping[str, FeedFormat],
         views: Sequence[View],
-        further: Sequence[ViewsFile] = (),
+        extra_files: Sequence[ViewsFile] = (),
         on_notice: Callable[[str], None] | None = None,
         on_trouble: Callable[[Trouble | None], None] | None = None,
         verify: Verify = "chain",
@@ -134,7 +134,7 @@ class Store:
     ) -> "Store":
         """Open or create a data directory. Raises ``StoreError``.
 
-        ``further`` are extra files of views. ``verify="all"`` defers no signature to the audit.
+        ``extra_files`` hold more views. ``verify="all"`` defers no signature to the audit.
         ``on_audit`` gets the audit's results in the writer thread, once they are written.
         ``on_notice`` reports automatic repairs. ``on_trouble`` is called when writes start to fail,
         and with None when they work again. ``signature_threads`` defaults to one for each
@@ -142,10 +142,10 @@ class Store:
         """
         store = cls(directory, formats)
         store._clock_ms = clock_ms
-        store.faults = TroubleWatch(clock_ms, on_trouble)
+        store.health = TroubleWatch(clock_ms, on_trouble)
         store._verifies_all = verify == "all"
         with ExitStack() as opened:
-            store._open_files(binding, views, further, on_notice or _drop_notice, opened)
+            store._open_files(binding, views, extra_files, on_notice or _drop_notice, opened)
             store._threads = SignatureThreads(signature_threads)
             opened.callback(store._threads.close)
             store._writer.start()
@@ -278,7 +278,7 @@ class Store:
     @property
     def trouble(self) -> Trouble | None:
         """Return why and since when writing fails, None while it works."""
-        return self.faults.now
+        return self.health.now
 
     def follow_clock(self) -> None:
         """Correct receive times if the clock went back, even without new messages."""
@@ -341,7 +341,7 @@ class Store:
         claims = [task.asked for task in tasks]
         self._is_deciding = True
         try:
-            with self.faults.watching(is_proof=False), writing():
+            with self.health.watching(is_proof=False), writing():
                 decided = decide(
                     claims, self.formats, log, self._threads, self._own, self._abandoned_ms()
                 )
@@ -350,10 +350,10 @@ class Store:
         finally:
             self._is_deciding = False
         if decided.messages:
-            self.faults.note(None)
+            self.health.note(None)
         self._auditor.grew(len(decided.messages), decided.doubted)
         if any(log.is_audited(feed, sequence) for feed, sequence in decided.doubted):
-            self.faults.note_error(StoreReadFailed(DAMAGED))  # it was valid when audited
+            self.health.note_error(StoreReadFailed(DAMAGED))  # it was valid when audited
         for task, result in zip(tasks, decided.results, strict=True):
             task.future.set_result(result)
 
@@ -374,7 +374,7 @@ class Store:
         made = publish_all(ready, own, self._log_writer, self._threads, now_ms, self.chainer)
         for task in ready:
             if task.asked.contents:
-                self.faults.note(task.future.exception())
+                self.health.note(task.future.exception())
         if made:
             self.local.note_published(LogEnd(self.log.last_no, made[-1].key))
 
@@ -398,7 +398,7 @@ class Store:
 
     def _submit_write(self, job: Job, lane: Lane[Job, None] | None = None) -> Future[None]:
         def write() -> None:
-            with self.faults.watching(), writing():
+            with self.health.watching(), writing():
                 job()
 
         return self._writer.submit(lane or self._noting, write)
@@ -409,11 +409,11 @@ class Store:
         self,
         binding: Binding,
         views: Sequence[View],
-        further: Sequence[ViewsFile],
+        extra_files: Sequence[ViewsFile],
         on_notice: Callable[[str], None],
         opened: ExitStack,
     ) -> None:
-        directory, on_error = self.directory, self.faults.note_error
+        directory, on_error = self.directory, self.health.note_error
         with opening(directory):
             make_folder(directory)
         opened.callback(DirectoryLock(directory).release)
@@ -446,13 +446,13 @@ class Store:
                 directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_error
             )
             opened.callback(self._engine.close)
-            for file in further:
+            for file in extra_files:
                 engine = self._folding.open(directory, file, self.log, on_notice, on_error)
                 opened.callback(engine.close)
-                self.further[file.name] = Views(self.log, engine, self._folding.fold_soon)
+                self.extra_views[file.name] = Views(self.log, engine, self._folding.fold_soon)
             if self.log.last_no:
                 self._now_ms()
-        others = self._folding.further.values()
+        others = self._folding.extra.values()
         self.views = Views(self.log, self._engine, self._folding.fold_soon, others)
 
     def _flush_log(self) -> LogEnd:

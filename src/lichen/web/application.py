@@ -403,7 +403,7 @@ def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     """Convert an error to ApiError. A store error is also recorded by the store."""
     if isinstance(error, ApiError):
         return error
-    visit.service.store.faults.note_error(error)
+    visit.service.store.health.note_error(error)
     return from_store_error(error)
 
 

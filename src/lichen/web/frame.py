@@ -142,7 +142,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
         reason = words.translate(phrase_of(trouble.reason))
         text = words.gettext("Cannot write to disk: {reason}").format(reason=reason)
         return {"text": text, "mood": "off", "place": "/status"}
-    if service.store.faults.damage:
+    if service.store.health.damage:
         text = words.gettext("Data on disk is damaged")
         return {"text": text, "mood": "off", "place": "/status"}
     if service.store.pause is not None:

@@ -59,7 +59,7 @@ def open_store(
         binding=BINDING,
         formats={"classic": FORMAT},
         views=views,
-        further=[PRIVATE],
+        extra_files=[PRIVATE],
         on_notice=on_notice,
         clock_ms=lambda: now_ms,
         signature_threads=0,

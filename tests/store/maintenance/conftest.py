@@ -52,7 +52,7 @@ class Peer:
 
     def open(self) -> Store:
         private = ViewsFile(PRIVATE_FILE, private_base_views(), log_rows)
-        return self._open_store(directory=self.directory, further=[private])
+        return self._open_store(directory=self.directory, extra_files=[private])
 
     def change(self, sql: str, *bindings: Any, name: str = "log.db") -> None:
         """Change a database directly, bypassing the store."""

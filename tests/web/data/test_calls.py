@@ -161,7 +161,7 @@ def test_health_follows_the_store(visit: Any, monkeypatch: pytest.MonkeyPatch) -
         assert await states() == [(200, "ok")] * 2
         monkeypatch.setattr(type(store.views), "behind", lambda _: SimpleNamespace(messages=201))
         assert await states() == [(200, "ok"), (503, "indexing")]
-        store.faults.damage = "log.db"
+        store.health.damage = "log.db"
         assert await states() == [(503, "failing")] * 2
 
     visit(scene)

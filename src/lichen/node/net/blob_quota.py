@@ -59,7 +59,7 @@ def quota_of(context: Context) -> int:
 
 async def _is_folded(context: Context) -> bool:
     """Wait briefly for the views to cover the whole log; return whether they do."""
-    names = ["index", *([PrivateFilesView.name] if context.store.further else [])]
+    names = ["index", *([PrivateFilesView.name] if context.store.extra_views else [])]
     try:
         for name in names:
             folded = asyncio.wrap_future(context.store.wait_folded(name))
@@ -220,7 +220,7 @@ def _feeds(context: Context, numbers: Sequence[int]) -> Iterator[tuple[int, Feed
 
 def _private(context: Context) -> dict[int, list[int]]:
     """Return the numbers of the private messages that link each blob, by its mark."""
-    tables = context.store.further.get(PRIVATE_FILE)
+    tables = context.store.extra_views.get(PRIVATE_FILE)
     rows = [] if tables is None else tables.read("SELECT target, received_no FROM private_files")
     return _by_mark(rows)
 

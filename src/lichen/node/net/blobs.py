@@ -170,7 +170,7 @@ class PeerBlobs:
         return None
 
     def _is_private(self, blob: BlobId) -> bool:
-        tables = self._store.further.get(PRIVATE_FILE)
+        tables = self._store.extra_views.get(PRIVATE_FILE)
         with suppress(StoreError):  # files stay readable while private.db is rebuilt
             return tables is not None and is_private_file(tables, blob)
         return False

@@ -75,7 +75,7 @@ def _count_intact(store: Store, feed: FeedId, texts: Sequence[tuple[bytes, bytes
     feed_format = store.formats.get(store.log.format_of(feed))
     for number, (key, data) in enumerate(texts):
         if feed_format is None or not feed_format.has_key(data, key):
-            store.faults.note_error(StoreReadFailed(DAMAGED))
+            store.health.note_error(StoreReadFailed(DAMAGED))
             return number
     return len(texts)
 

@@ -56,7 +56,7 @@ def _contacts_in(keyring: Keyring, messages: Iterable[Stored]) -> Iterator[Conta
 
 def _numbers(own: FeedId, store: Store) -> set[int]:
     """Return the ``received_no`` of own messages that are private contacts or not yet folded."""
-    views, last_no = store.further.get(PRIVATE_FILE), store.log.last_no
+    views, last_no = store.extra_views.get(PRIVATE_FILE), store.log.last_no
     if views is None:
         return set(_own_messages(own, store.log, (1, last_no)))
     found: set[int] = set()

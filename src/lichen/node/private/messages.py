@@ -170,7 +170,7 @@ class PrivateMessages:
         return self._names[1]
 
     def _tables(self) -> Views:
-        tables = self._context.store.further.get(PRIVATE_FILE)
+        tables = self._context.store.extra_views.get(PRIVATE_FILE)
         if tables is None:
             raise ApiError(
                 "locked",

@@ -23,7 +23,7 @@ class FoldCoordinator:
     thread-safe; all other methods are for the writer.
     """
 
-    __slots__ = ("_first", "_is_held", "_names", "_submit", "_waiting", "further")
+    __slots__ = ("_first", "_is_held", "_names", "_submit", "_waiting", "extra")
 
     def __init__(
         self, first: Callable[[], FoldEngine], submit: Callable[[Callable[[], None]], Future[None]]
@@ -33,7 +33,7 @@ class FoldCoordinator:
         self._is_held = False
         self._names: list[frozenset[str]] | None = None
         self._waiting: list[Wanted] = []
-        self.further: dict[str, FoldEngine] = {}
+        self.extra: dict[str, FoldEngine] = {}
 
     def open(
         self,
@@ -44,7 +44,7 @@ class FoldCoordinator:
         on_error: Callable[[StoreError], None],
     ) -> FoldEngine:
         """Open an extra file, before the writer starts."""
-        engine = self.further[file.name] = FoldEngine(
+        engine = self.extra[file.name] = FoldEngine(
             directory / file.name,
             log,
             file.views,
@@ -60,7 +60,7 @@ class FoldCoordinator:
 
     def add(self, view: View, file: str | None) -> None:
         """Add a late view to an extra file, or to views.db if ``file`` is None."""
-        (self._first() if file is None else self.further[file]).add(view)
+        (self._first() if file is None else self.extra[file]).add(view)
 
     def wait_for(self, names: Collection[str], interval: Interval) -> Future[None]:
         """Return a future for when these views, or all of views.db, cover an interval.
@@ -121,7 +121,7 @@ class FoldCoordinator:
 
     def read_again(self, file: str, numbers: Iterable[int], note: Note | None = None) -> None:
         """Fold the ranges around these messages into an extra file again."""
-        self.further[file].fold_again(*stretches_of(numbers), note=note)
+        self.extra[file].fold_again(*stretches_of(numbers), note=note)
 
     def forget(self, numbers: Sequence[int]) -> None:
         """Remove messages from all views, durably, before they are deleted from the log."""
@@ -140,7 +140,7 @@ class FoldCoordinator:
         return []
 
     def _engines(self) -> tuple[FoldEngine, ...]:
-        return (self._first(), *self.further.values())
+        return (self._first(), *self.extra.values())
 
     def _wait(self, wanted: Wanted) -> None:
         self._waiting.append(wanted)

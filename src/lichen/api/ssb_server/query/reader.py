@@ -178,7 +178,7 @@ class Reader:
     def _readable(self, page: list[Stored]) -> set[object]:
         """Return which messages are worth decrypting: an attempt costs as much as ten messages."""
         boxed = [each.received_no for each in page if BOXED_MARK in each.data]
-        views = self._store.further.get(PRIVATE_FILE)
+        views = self._store.extra_views.get(PRIVATE_FILE)
         if not boxed or views is None:
             return {*boxed}
         sql = "SELECT value FROM json_each(?) CROSS JOIN private_messages ON received_no = value"

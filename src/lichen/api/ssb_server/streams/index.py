@@ -86,7 +86,7 @@ class Index:
                 at = page[-1]
 
     def _sides(self, store: Store) -> list[tuple[Views, "_IndexView"]]:
-        private = store.further.get(PRIVATE_FILE) if self._opens else None
+        private = store.extra_views.get(PRIVATE_FILE) if self._opens else None
         return [(store.views, self._public), *([(private, self._private)] if private else [])]
 
 
