@@ -24,7 +24,7 @@ VIEW_ROOMS: tuple[str, ...] = (
     "store/views/order.py",
     "store/views/groups.py",
 )
-VIEW_ROOMS += ("store/views/revisions.py", "store/current_log.py")
+VIEW_ROOMS += ("store/views/base.py", "store/current_log.py")
 LOG_ROOMS = ("store/log/reader.py",)
 FILLINGS = {
     "_direction(page)": "DESC",

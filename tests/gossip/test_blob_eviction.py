@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.gossip.exchange.blob_eviction import HeldBlob, choose_evicted
+from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.limits import BLOB_FRESH_S
 
 NOW_S = 1_000_000.0

@@ -358,7 +358,7 @@ def test_blocking_a_peer_closes_the_connection(make_probe: Any) -> None:
     assert probe.node.may_connect(probe.ids[1])
     block = Contact(probe.own, probe.ids[1], -1, 99)
     probe.dispatch(events.Ingested(None, 0, (), contacts=(block,)))
-    assert probe.closed(probe.wait(0.2, step_s=0.2)) == ["blocked"]
+    assert probe.closed() == ["blocked"]
     assert not probe.node.may_connect(probe.ids[1])
     probe.connect(1)
     assert probe.closed() == ["blocked"]

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import ChainedMessage, Message, RawMessage, Reason
 from lichen.store.ingest import Claimed, Grown, IngestResult, decide
-from lichen.store.ingest.settlement import Answer
+from lichen.store.ingest.decision import Answer
 from lichen.store.store import Store
 from lichen.store.verification.signatures import SignatureThreads
 

@@ -24,10 +24,9 @@ from lichen.store.errors import (
     StoreWriteFailed,
     WrongIdentity,
 )
-from lichen.store.publish import next_timestamp
+from lichen.store.publish import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack, next_timestamp
 from lichen.store.store import Store
 from lichen.store.verification.chainer import Chainer
-from lichen.store.verification.readback import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack
 from lichen.store.verification.signatures import SignatureThreads
 
 MakeAuthor = Callable[[int], Any]

@@ -3,7 +3,7 @@
 import pytest
 
 from lichen.words import N_, words_for
-from lichen.words.bidi import isolate, isolate_parts
+from lichen.words.words import isolate, isolate_parts
 
 
 @pytest.mark.parametrize(

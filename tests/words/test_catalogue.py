@@ -9,9 +9,9 @@ import pytest
 from babel import Locale
 from babel.messages.catalog import Message
 
-from lichen.words.bidi import isolate_parts
 from lichen.words.catalogue import CatalogueError, parse_catalogue, read_catalogue
 from lichen.words.languages import RIGHT_TO_LEFT
+from lichen.words.words import isolate_parts
 
 COLLECT = runpy.run_path(str(Path(__file__).with_name("collect.py")))
 CATALOGUES = sorted(COLLECT["SOURCE"].rglob("locale/*.po"))

@@ -26,7 +26,11 @@ from lichen.gossip.events import ConnectionId
 from lichen.wire.events import Command, MuxrpcEvent
 
 
-class Send(msgspec.Struct, frozen=True):
+class Effect(msgspec.Struct, frozen=True):
+    """Something for the shell to do, as ``Node.handle`` returns it."""
+
+
+class Send(Effect, frozen=True):
     """Put one command on a connection's muxrpc session."""
 
     connection: ConnectionId
@@ -41,7 +45,7 @@ class MessageForm(Enum):
     KEY = "key"
 
 
-class SendMessages(msgspec.Struct, frozen=True):
+class SendMessages(Effect, frozen=True):
     """Stream messages ``first`` to ``last`` of a feed from the log as items of an open call."""
 
     connection: ConnectionId
@@ -52,59 +56,59 @@ class SendMessages(msgspec.Struct, frozen=True):
     form: MessageForm = MessageForm.VALUE
 
 
-class AwaitDrain(msgspec.Struct, frozen=True):
+class AwaitDrain(Effect, frozen=True):
     """Report ``Drained`` as soon as the send buffer has space, which may be at once."""
 
     connection: ConnectionId
 
 
-class Dial(msgspec.Struct, frozen=True):
+class Dial(Effect, frozen=True):
     """Connect to an address."""
 
     address: str
     peer: FeedId
 
 
-class Reached(msgspec.Struct, frozen=True):
+class Reached(Effect, frozen=True):
     """Notify those waiting for a peer that it has answered its probe."""
 
     peer: FeedId
 
 
-class CallOpened(msgspec.Struct, frozen=True):
+class CallOpened(Effect, frozen=True):
     """Use this number for the call that was just requested."""
 
     connection: ConnectionId
     call: int
 
 
-class Relay(msgspec.Struct, frozen=True):
+class Relay(Effect, frozen=True):
     """Handle data on a relayed call, or serve a new relayed call."""
 
     connection: ConnectionId
     event: MuxrpcEvent
 
 
-class Close(msgspec.Struct, frozen=True):
+class Close(Effect, frozen=True):
     """Close a connection; ``reason`` is counted and shown."""
 
     connection: ConnectionId
     reason: str
 
 
-class PauseReading(msgspec.Struct, frozen=True):
+class PauseReading(Effect, frozen=True):
     """Pause reading from a connection, because its share of the ingest queue is full."""
 
     connection: ConnectionId
 
 
-class ResumeReading(msgspec.Struct, frozen=True):
+class ResumeReading(Effect, frozen=True):
     """Resume reading from a paused connection."""
 
     connection: ConnectionId
 
 
-class Ingest(msgspec.Struct, frozen=True):
+class Ingest(Effect, frozen=True):
     """Validate and store messages, in order. The result is attributed to ``connection``.
 
     With ``verifies_all`` False, only the last signature in each author's run is verified now, and
@@ -117,21 +121,21 @@ class Ingest(msgspec.Struct, frozen=True):
     verifies_all: bool = True
 
 
-class SaveClock(msgspec.Struct, frozen=True):
+class SaveClock(Effect, frozen=True):
     """Save a peer's clock: feed to sequence, or -1 if it does not replicate the feed."""
 
     peer: FeedId
     clock: dict[FeedId, int]
 
 
-class SaveReceipt(msgspec.Struct, frozen=True):
+class SaveReceipt(Effect, frozen=True):
     """Save the last own message that a peer has."""
 
     peer: FeedId
     sequence: int
 
 
-class SaveAddress(msgspec.Struct, frozen=True):
+class SaveAddress(Effect, frozen=True):
     """Save an address with its number of failures."""
 
     address: str
@@ -141,19 +145,19 @@ class SaveAddress(msgspec.Struct, frozen=True):
     source: str
 
 
-class ForgetAddress(msgspec.Struct, frozen=True):
+class ForgetAddress(Effect, frozen=True):
     """Delete an address from the address book."""
 
     address: str
 
 
-class WakeAt(msgspec.Struct, frozen=True):
+class WakeAt(Effect, frozen=True):
     """Send ``Woke`` at this time, in seconds on the clock passed to ``handle``."""
 
     at: float
 
 
-class Notify(msgspec.Struct, frozen=True):
+class Notify(Effect, frozen=True):
     """Notify the user of something that happened.
 
     ``topic`` is ``connected``, ``disconnected``, ``dial-failed``, ``nearby``, ``nearby-gone``,
@@ -168,14 +172,14 @@ class Notify(msgspec.Struct, frozen=True):
     detail: str = ""
 
 
-class SaveGuard(msgspec.Struct, frozen=True):
+class SaveGuard(Effect, frozen=True):
     """Save the state of the publishing guard. ``is_guarded`` False allows publishing."""
 
     is_guarded: bool
     asked_peers: tuple[FeedId, ...]
 
 
-class ReadBlob(msgspec.Struct, frozen=True):
+class ReadBlob(Effect, frozen=True):
     """Stream the bytes of a blob from ``start`` up to ``end`` as items of an open call."""
 
     connection: ConnectionId
@@ -185,7 +189,7 @@ class ReadBlob(msgspec.Struct, frozen=True):
     end: int
 
 
-class WriteBlob(msgspec.Struct, frozen=True):
+class WriteBlob(Effect, frozen=True):
     """Append received bytes to a download; the first ones create it."""
 
     connection: ConnectionId
@@ -194,7 +198,7 @@ class WriteBlob(msgspec.Struct, frozen=True):
     items: tuple[bytes, ...]
 
 
-class FinishBlob(msgspec.Struct, frozen=True):
+class FinishBlob(Effect, frozen=True):
     """Store a download if its hash matches, and discard it otherwise."""
 
     connection: ConnectionId
@@ -202,42 +206,15 @@ class FinishBlob(msgspec.Struct, frozen=True):
     blob: BlobId
 
 
-class DropBlob(msgspec.Struct, frozen=True):
+class DropBlob(Effect, frozen=True):
     """Discard a download. No event follows."""
 
     connection: ConnectionId
     call: int
 
 
-class SavePush(msgspec.Struct, frozen=True):
+class SavePush(Effect, frozen=True):
     """Save which peers have a pushed blob. ``peers`` is None once the push is over."""
 
     blob: BlobId
     peers: tuple[FeedId, ...] | None
-
-
-Effect = (
-    Send
-    | SendMessages
-    | AwaitDrain
-    | Dial
-    | Reached
-    | CallOpened
-    | Relay
-    | Close
-    | PauseReading
-    | ResumeReading
-    | Ingest
-    | SaveClock
-    | SaveReceipt
-    | SaveAddress
-    | ForgetAddress
-    | SaveGuard
-    | ReadBlob
-    | WriteBlob
-    | FinishBlob
-    | DropBlob
-    | SavePush
-    | WakeAt
-    | Notify
-)

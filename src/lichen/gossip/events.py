@@ -41,7 +41,11 @@ class Address(msgspec.Struct, frozen=True):
     """Failures before this run. Peers that answered last time are dialled first."""
 
 
-class Started(msgspec.Struct, frozen=True):
+class Event(msgspec.Struct, frozen=True):
+    """Something that happened, as ``Node.handle`` takes it."""
+
+
+class Started(Event, frozen=True):
     """The first event of a run, with the stored contacts and the address book."""
 
     contacts: tuple[Contact, ...]
@@ -65,7 +69,7 @@ class Started(msgspec.Struct, frozen=True):
     """Only blobs smaller than this are fetched."""
 
 
-class Connected(msgspec.Struct, frozen=True):
+class Connected(Event, frozen=True):
     """A handshake is complete.
 
     ``is_client``: we dialled. ``saved_clock``: what the peer had at the end of its last session,
@@ -79,28 +83,28 @@ class Connected(msgspec.Struct, frozen=True):
     saved_clock: dict[FeedId, int]
 
 
-class Disconnected(msgspec.Struct, frozen=True):
+class Disconnected(Event, frozen=True):
     """A connection is gone, for whatever reason."""
 
     connection: ConnectionId
     reason: str
 
 
-class FromPeer(msgspec.Struct, frozen=True):
+class FromPeer(Event, frozen=True):
     """A muxrpc event was received on an open connection."""
 
     connection: ConnectionId
     event: MuxrpcEvent
 
 
-class Drained(msgspec.Struct, frozen=True):
+class Drained(Event, frozen=True):
     """A connection's send buffer has space again; ``queued_bytes`` remain in it."""
 
     connection: ConnectionId
     queued_bytes: int
 
 
-class MessagesSent(msgspec.Struct, frozen=True):
+class MessagesSent(Event, frozen=True):
     """A ``SendMessages`` was performed up to and including ``last``.
 
     ``last`` is ``first - 1`` when nothing was found. ``queued_bytes`` now wait in the pipe.
@@ -123,7 +127,7 @@ class Progress(msgspec.Struct, frozen=True):
     key: MsgId
 
 
-class Ingested(msgspec.Struct, frozen=True):
+class Ingested(Event, frozen=True):
     """A batch was validated, and the accepted messages are in the log.
 
     ``connection`` is None for own messages and imports. ``count`` is the size of the whole batch.
@@ -139,13 +143,13 @@ class Ingested(msgspec.Struct, frozen=True):
     """(feed, sequence) of messages that the log had already."""
 
 
-class Audited(msgspec.Struct, frozen=True):
+class Audited(Event, frozen=True):
     """Signatures of stored messages were verified: pairs of feed and last audited sequence."""
 
     progress: tuple[tuple[FeedId, int], ...]
 
 
-class AuditFailed(msgspec.Struct, frozen=True):
+class AuditFailed(Event, frozen=True):
     """A stored message had an invalid signature. The feed now ends before ``sequence``.
 
     ``source`` is the peer that sent it, or None if it did not come from a peer.
@@ -156,7 +160,7 @@ class AuditFailed(msgspec.Struct, frozen=True):
     source: FeedId | None
 
 
-class IngestFailed(msgspec.Struct, frozen=True):
+class IngestFailed(Event, frozen=True):
     """A batch could not be written, and none of it is in the log; the disk may be full."""
 
     connection: ConnectionId | None
@@ -164,33 +168,33 @@ class IngestFailed(msgspec.Struct, frozen=True):
     reason: str
 
 
-class DialFailed(msgspec.Struct, frozen=True):
+class DialFailed(Event, frozen=True):
     """A ``Dial`` failed."""
 
     address: str
     reason: str
 
 
-class AddressAdded(msgspec.Struct, frozen=True):
+class AddressAdded(Event, frozen=True):
     """The user asked to connect to an address: now, and again later with ``autoconnect``."""
 
     address: Address
 
 
-class AddressesOffered(msgspec.Struct, frozen=True):
+class AddressesOffered(Event, frozen=True):
     """Addresses were discovered. They may be dialled, and are not saved."""
 
     addresses: tuple[Address, ...]
 
 
-class ClockRecalled(msgspec.Struct, frozen=True):
+class ClockRecalled(Event, frozen=True):
     """A saved clock shows which feeds a peer carries. May precede ``Started``."""
 
     peer: FeedId
     clock: dict[FeedId, int]
 
 
-class LinksChanged(msgspec.Struct, frozen=True):
+class LinksChanged(Event, frozen=True):
     """A dial setting has changed; None leaves one unchanged. May precede ``Started``."""
 
     is_metered: bool | None = None
@@ -198,32 +202,32 @@ class LinksChanged(msgspec.Struct, frozen=True):
     """All saved addresses and friends nearby are dialled, until each True was followed by False."""
 
 
-class IntroductionWanted(msgspec.Struct, frozen=True):
+class IntroductionWanted(Event, frozen=True):
     """The user chose to connect to this peer. With ``is_anew``, its profile is fetched again."""
 
     peer: FeedId
     is_anew: bool = False
 
 
-class AddressForgotten(msgspec.Struct, frozen=True):
+class AddressForgotten(Event, frozen=True):
     """The user deleted an address. An open connection to it remains."""
 
     address: str
 
 
-class PeerDismissed(msgspec.Struct, frozen=True):
+class PeerDismissed(Event, frozen=True):
     """The user disconnected a peer, until they ask for it again or the next run starts."""
 
     peer: FeedId
 
 
-class PeerTrusted(msgspec.Struct, frozen=True):
+class PeerTrusted(Event, frozen=True):
     """The user trusts a peer again that once failed an audit."""
 
     peer: FeedId
 
 
-class PeerSeen(msgspec.Struct, frozen=True):
+class PeerSeen(Event, frozen=True):
     """A peer was announced on the local network; ``is_verified`` if it signed that itself."""
 
     address: str
@@ -231,21 +235,21 @@ class PeerSeen(msgspec.Struct, frozen=True):
     is_verified: bool
 
 
-class RoomsChanged(msgspec.Struct, frozen=True):
+class RoomsChanged(Event, frozen=True):
     """The rooms that the user has joined, and those in which the user has an alias."""
 
     rooms: tuple[FeedId, ...]
     with_alias: tuple[FeedId, ...] = ()
 
 
-class TunnelRefused(msgspec.Struct, frozen=True):
+class TunnelRefused(Event, frozen=True):
     """A stranger proved its identity in a tunnel and was not let in."""
 
     room: FeedId
     peer: FeedId
 
 
-class CallRequested(msgspec.Struct, frozen=True):
+class CallRequested(Event, frozen=True):
     """The shell wants to call a peer. ``CallOpened`` follows if the peer is connected."""
 
     peer: FeedId
@@ -254,26 +258,26 @@ class CallRequested(msgspec.Struct, frozen=True):
     kind: CallKind
 
 
-class CallDropped(msgspec.Struct, frozen=True):
+class CallDropped(Event, frozen=True):
     """The shell has finished with a call that was relayed to it."""
 
     connection: ConnectionId
     call: int
 
 
-class HopsChanged(msgspec.Struct, frozen=True):
+class HopsChanged(Event, frozen=True):
     """The user changed the hops limit."""
 
     hops_max: int
 
 
-class MembersChanged(msgspec.Struct, frozen=True):
+class MembersChanged(Event, frozen=True):
     """The known members of the owner's private groups, oldest first."""
 
     feeds: tuple[FeedId, ...]
 
 
-class FeedsSought(msgspec.Struct, frozen=True):
+class FeedsSought(Event, frozen=True):
     """A holder's extra feeds, with byte quotas per feed and in total. Replaces its last event.
 
     ``stopped`` feeds are not fetched any further, however near they are. With ``is_private`` the
@@ -287,7 +291,7 @@ class FeedsSought(msgspec.Struct, frozen=True):
     is_private: bool = False
 
 
-class BlobsSought(msgspec.Struct, frozen=True):
+class BlobsSought(Event, frozen=True):
     """A holder's wanted blobs by feed, with quotas per feed and in total. Replaces its last event.
 
     They do not count against the limit of the user's own wants.
@@ -299,7 +303,7 @@ class BlobsSought(msgspec.Struct, frozen=True):
     quota_bytes: float
 
 
-class FeedWithheld(msgspec.Struct, frozen=True):
+class FeedWithheld(Event, frozen=True):
     """A feed is withheld from a peer as if its author had blocked it, or is released again."""
 
     feed: FeedId
@@ -307,24 +311,24 @@ class FeedWithheld(msgspec.Struct, frozen=True):
     is_withheld: bool
 
 
-class GuardLifted(msgspec.Struct, frozen=True):
+class GuardLifted(Event, frozen=True):
     """The user explicitly allowed publishing, although too few peers were asked."""
 
 
-class ReceiptRecalled(msgspec.Struct, frozen=True):
+class ReceiptRecalled(Event, frozen=True):
     """The saved receipt of a new connection's peer was loaded; changes are to be reported."""
 
     connection: ConnectionId
     sequence: int
 
 
-class ReceiptsWanted(msgspec.Struct, frozen=True):
+class ReceiptsWanted(Event, frozen=True):
     """The own feed has grown or, with ``is_urgent``, the user wants receipts right now."""
 
     is_urgent: bool = False
 
 
-class BlobRead(msgspec.Struct, frozen=True):
+class BlobRead(Event, frozen=True):
     """A ``ReadBlob`` was performed up to ``end``. A short read means that the blob is gone."""
 
     connection: ConnectionId
@@ -334,7 +338,7 @@ class BlobRead(msgspec.Struct, frozen=True):
     queued_bytes: int
 
 
-class BlobStored(msgspec.Struct, frozen=True):
+class BlobStored(Event, frozen=True):
     """A blob is stored durably. ``connection`` and ``call`` are None if it was added locally."""
 
     blob: BlobId
@@ -343,7 +347,7 @@ class BlobStored(msgspec.Struct, frozen=True):
     call: int | None = None
 
 
-class BlobFailed(msgspec.Struct, frozen=True):
+class BlobFailed(Event, frozen=True):
     """A download was not stored: its bytes were wrong, or the disk failed."""
 
     blob: BlobId
@@ -353,32 +357,32 @@ class BlobFailed(msgspec.Struct, frozen=True):
     is_peers_fault: bool
 
 
-class BlobWanted(msgspec.Struct, frozen=True):
+class BlobWanted(Event, frozen=True):
     """The user wants a blob."""
 
     blob: BlobId
 
 
-class BlobPushed(msgspec.Struct, frozen=True):
+class BlobPushed(Event, frozen=True):
     """The user wants other peers to have a stored blob."""
 
     blob: BlobId
 
 
-class BlobRemoved(msgspec.Struct, frozen=True):
+class BlobRemoved(Event, frozen=True):
     """The user deleted a blob."""
 
     blob: BlobId
 
 
-class BlobsNamed(msgspec.Struct, frozen=True):
+class BlobsNamed(Event, frozen=True):
     """New own messages link blobs: publicly, or privately for these recipients."""
 
     public: tuple[BlobId, ...]
     private: Mapping[BlobId, tuple[FeedId, ...]]
 
 
-class BlobsOffered(msgspec.Struct, frozen=True):
+class BlobsOffered(Event, frozen=True):
     """A holder, such as an app, started or stopped offering blobs to any peer that asks."""
 
     holder: str
@@ -386,7 +390,7 @@ class BlobsOffered(msgspec.Struct, frozen=True):
     withdrawn: tuple[BlobId, ...] = ()
 
 
-class DisclosureChanged(msgspec.Struct, frozen=True):
+class DisclosureChanged(Event, frozen=True):
     """A disclosure setting has changed; None leaves one unchanged. May precede ``Started``."""
 
     tells_all: bool | None = None
@@ -395,11 +399,11 @@ class DisclosureChanged(msgspec.Struct, frozen=True):
     """Every stored blob is served to any peer that asks."""
 
 
-class Resumed(msgspec.Struct, frozen=True):
+class Resumed(Event, frozen=True):
     """The machine or process was suspended, so connections may have died."""
 
 
-class NetworkChanged(msgspec.Struct, frozen=True):
+class NetworkChanged(Event, frozen=True):
     """This machine has other addresses or routes than before: connections may be dead.
 
     ``is_online`` False: it has no network at all, and can reach only itself.
@@ -408,60 +412,11 @@ class NetworkChanged(msgspec.Struct, frozen=True):
     is_online: bool
 
 
-class ClockSet(msgspec.Struct, frozen=True):
+class ClockSet(Event, frozen=True):
     """The wall clock was set; ``clock_ms`` as in ``Started``."""
 
     clock_ms: float
 
 
-class Woke(msgspec.Struct, frozen=True):
+class Woke(Event, frozen=True):
     """The time asked for by ``WakeAt`` has come."""
-
-
-Event = (
-    Started
-    | Connected
-    | Disconnected
-    | FromPeer
-    | Drained
-    | MessagesSent
-    | Ingested
-    | Audited
-    | AuditFailed
-    | IngestFailed
-    | DialFailed
-    | AddressAdded
-    | AddressesOffered
-    | ClockRecalled
-    | LinksChanged
-    | IntroductionWanted
-    | AddressForgotten
-    | PeerDismissed
-    | PeerTrusted
-    | PeerSeen
-    | RoomsChanged
-    | TunnelRefused
-    | CallRequested
-    | CallDropped
-    | HopsChanged
-    | MembersChanged
-    | FeedsSought
-    | BlobsSought
-    | FeedWithheld
-    | GuardLifted
-    | ReceiptRecalled
-    | ReceiptsWanted
-    | BlobRead
-    | BlobStored
-    | BlobFailed
-    | BlobWanted
-    | BlobPushed
-    | BlobRemoved
-    | BlobsNamed
-    | BlobsOffered
-    | DisclosureChanged
-    | Resumed
-    | NetworkChanged
-    | ClockSet
-    | Woke
-)

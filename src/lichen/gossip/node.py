@@ -19,9 +19,8 @@ from lichen.gossip.connections.ingest_results import IngestResults
 from lichen.gossip.connections.lifecycle import Lifecycle
 from lichen.gossip.connections.neighbours import Neighbours
 from lichen.gossip.connections.pauses import Pauses
-from lichen.gossip.connections.probes import Probes
 from lichen.gossip.effects import Effect, WakeAt
-from lichen.gossip.events import ConnectionId, Event, FeedsSought, FeedWithheld
+from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.exchange.replication import Changes, FollowGraph
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.limits import (
@@ -47,7 +46,6 @@ class Node:
         "_lifecycle",
         "_neighbours",
         "_pauses",
-        "_probes",
         "_state",
         "_timer_handlers",
     )
@@ -59,12 +57,10 @@ class Node:
         self._state = CoreState(own, log, parse, blobs)
         self._neighbours = neighbours = Neighbours(self._state, rng)
         self._calls = Calls(self._state, neighbours.schedule)
-        self._lifecycle = Lifecycle(self._state, self._calls, neighbours)
-        self._probes = Probes(self._state, self._lifecycle, self._calls.whoami)
+        self._lifecycle = lifecycle = Lifecycle(self._state, self._calls, neighbours)
         self._guard = Guard(self._state, self._calls.history)
         self._pauses = Pauses(self._state, self._calls.history)
         self._armed_at: float | None = None
-        lifecycle = self._lifecycle
         results = IngestResults(self._state, lifecycle, self._guard, self._calls)
         self._handlers: dict[type, Callable[..., None]] = {
             events.Started: self._on_started,
@@ -86,11 +82,11 @@ class Node:
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.DisclosureChanged: self._on_disclosure_changed,
-            FeedsSought: self._on_feeds_kept,
-            FeedWithheld: self._on_feed_withheld,
+            events.FeedsSought: self._on_feeds_sought,
+            events.FeedWithheld: self._on_feed_withheld,
             events.GuardLifted: self._guard.on_lifted,
-            events.Resumed: self._probes.on_resumed,
-            events.NetworkChanged: self._probes.on_network_changed,
+            events.Resumed: lifecycle.on_resumed,
+            events.NetworkChanged: lifecycle.on_network_changed,
             events.AddressesOffered: neighbours.on_offered,
             events.ClockRecalled: neighbours.on_clock_recalled,
             events.LinksChanged: neighbours.on_links_changed,
@@ -105,13 +101,13 @@ class Node:
             "dial": lambda _, now: lifecycle.dial(now),
             "compare": lambda _, now: lifecycle.dial(now),
             "review": lambda _, now: neighbours.review(now),
-            "mass-failure": lambda _, now: self._probes.test_all(now),
-            "silent": self._probes.check_silent,
+            "mass-failure": lambda _, now: lifecycle.test_all(now),
+            "silent": lifecycle.check_silent,
             "nearby": lifecycle.check_nearby,
             "guard": lambda _, now: self._guard.open(now),
             "drain": lifecycle.check_drain,
             "idle": lifecycle.check_idle,
-            "test": self._probes.check,
+            "test": lifecycle.check_probe,
             **self._calls.timers,
         }
 
@@ -262,7 +258,7 @@ class Node:
             distrusted=tuple(state.distrusted),
             blobs_wanted=len(state.blobs.wants),
             blobs_fetching=len(state.blobs.downloads),
-            blob_faults=state.blobs.fault_count,
+            blob_faults=state.blobs.lie_count,
         )
 
     # Start, settings, time
@@ -299,7 +295,7 @@ class Node:
             self._state.blobs.disclosure.offers_all = event.offers_all
         self._review_confidants(now)
 
-    def _on_feeds_kept(self, event: FeedsSought, now: float) -> None:
+    def _on_feeds_sought(self, event: events.FeedsSought, now: float) -> None:
         state = self._state
         state.quotas.grant(event, sum(each.pending_bytes for each in state.sessions.values()))
         if state.replication.set_extra(state.quotas.feeds()):
@@ -307,7 +303,7 @@ class Node:
         else:
             self._pauses.review(now)
 
-    def _on_feed_withheld(self, event: FeedWithheld, now: float) -> None:
+    def _on_feed_withheld(self, event: events.FeedWithheld, now: float) -> None:
         self._state.replication.withhold(event.feed, event.peer, event.is_withheld)
         self._update_replication(now)
 
@@ -372,10 +368,8 @@ class Node:
         self._calls.history.leave(session, author)
 
     def _check_stalls(self, now: float) -> None:
-        state = self._state
-        busy = {session.connection for session in state.sessions.values() if session.pending}
-        sources = state.ebt.sources
-        sources.check_stalls(now, busy)
+        busy = {each.connection for each in self._state.sessions.values() if each.pending}
+        self._state.ebt.sources.check_stalls(now, busy)
         self._guard.check_liars()
 
     # Traffic of peers

@@ -10,7 +10,6 @@ class Log(Protocol):
 
     def received(self, feed: FeedId) -> int:
         """Return the sequence of the last message held of a feed, 0 for none. Never blocks."""
-        ...
 
     def audited(self, feed: FeedId) -> int:
         """Return the last sequence up to which every signature is verified. Never blocks.
@@ -18,7 +17,6 @@ class Log(Protocol):
         It never decreases within a run. It equals ``received`` unless the feed has messages of
         which only the hash chain was checked.
         """
-        ...
 
 
 class Blobs(Protocol):
@@ -26,7 +24,6 @@ class Blobs(Protocol):
 
     def size(self, blob: BlobId) -> int | None:
         """Return the size of a stored blob, or None. Never blocks."""
-        ...
 
 
 class Random(Protocol):
@@ -34,4 +31,3 @@ class Random(Protocol):
 
     def random(self) -> float:
         """Return a number in [0, 1)."""
-        ...

@@ -120,8 +120,4 @@ class CoreState:
         if guard.is_news:
             guard.is_news = False
             self.out.append(SaveGuard(guard.is_guarded, tuple(guard.asked)))
-        opens_at = guard.opens_at
-        if opens_at is None:
-            self.timers.cancel("guard")
-        else:
-            self.timers.set("guard", opens_at)
+        self.timers.set_or_cancel("guard", guard.opens_at)

@@ -40,6 +40,13 @@ class Timers:
         if (kind, connection) not in self._at:
             self.set(kind, at, connection)
 
+    def set_or_cancel(self, kind: str, at: float | None) -> None:
+        """Set a timer of the whole node, or cancel it if ``at`` is None."""
+        if at is None:
+            self.cancel(kind)
+        else:
+            self.set(kind, at)
+
     def cancel(self, kind: str, connection: int = 0) -> None:
         """Cancel a timer if it is set."""
         if self._at.pop((kind, connection), None) is not None:

@@ -24,8 +24,8 @@ from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
 from lichen.store.pending_writes import track_writes
 from lichen.store.views import View, base_views
+from lichen.store.views.base import RevisionsView
 from lichen.store.views.private import PrivateFilesView, private_base_views
-from lichen.store.views.revisions import RevisionsView
 from lichen.words import Phrase
 
 

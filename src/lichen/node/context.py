@@ -23,7 +23,7 @@ from lichen.node.net.transports.route import Route
 from lichen.node.shell import Shell
 from lichen.store.log import Stored
 from lichen.store.store import Store
-from lichen.store.views.revisions import RevisionsView
+from lichen.store.views.base import RevisionsView
 
 
 class Publisher(Protocol):

@@ -30,8 +30,8 @@ from lichen.store.disk import make_folder
 from lichen.store.drafts import Drafts
 from lichen.store.log import Log, Stored
 from lichen.store.views import base_views
+from lichen.store.views.base import RevisionsView
 from lichen.store.views.queries import LimitedViews, Views
-from lichen.store.views.revisions import RevisionsView
 
 if TYPE_CHECKING:
     from lichen.node.net.blobs import PeerBlobs

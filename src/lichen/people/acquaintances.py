@@ -64,16 +64,12 @@ def acquaintances(
     everybody = {feed for feeds in meant.values() for feed in feeds}
     seen = faces(store, viewer, everybody, network=network)
     introducers = introducers_of(store, network, everybody)
-    return {
-        name: tuple(
-            sorted(
-                (_acquaintance(feed, seen[feed], network, writers, introducers) for feed in feeds),
-                key=lambda each: (_WAYS.index(each.way), each.feed),
-            )
-        )
-        for name, feeds in meant.items()
-        if feeds
-    }
+
+    def closest_first(feeds: list[FeedId]) -> tuple[Acquaintance, ...]:
+        known = (_acquaintance(feed, seen[feed], network, writers, introducers) for feed in feeds)
+        return tuple(sorted(known, key=lambda each: (_WAYS.index(each.way), each.feed)))
+
+    return {name: closest_first(feeds) for name, feeds in meant.items() if feeds}
 
 
 def _meant(typed: str, names: Mapping[FeedId, list[Name]], viewer: FeedId) -> list[FeedId]:

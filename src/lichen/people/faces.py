@@ -1,6 +1,6 @@
 """The name and picture shown for a person, and where the name comes from.
 
-``rank_names`` chooses the name. The picture is the one that the viewer gave, else the person's own,
+``rank_users`` chooses the name. The picture is the one that the viewer gave, else the person's own,
 else the most common one. A whole page takes a few queries. Names cannot break the line or change
 the text direction.
 """
@@ -21,7 +21,6 @@ from lichen.people.rules import (
     Source,
     choose_value,
     plain_name,
-    rank_names,
 )
 from lichen.store.records import Records
 
@@ -104,14 +103,6 @@ def _images(store: Records, viewer: FeedId, feeds: Collection[FeedId]) -> dict[s
     }
 
 
-def face_of(
-    feed: FeedId, names: Sequence[Claim], images: Sequence[Claim], network: SocialNetwork
-) -> Face:
-    """Choose a face from all public claims."""
-    ranked = rank_names(names, network.viewer, network.follows, feed)
-    return _face(feed, ranked, images, network.viewer, None)
-
-
 def _face(
     feed: FeedId,
     names: Sequence[Name],
@@ -192,9 +183,7 @@ def nearest(
     feeds: Collection[FeedId], network: SocialNetwork, near: Collection[FeedId] = ()
 ) -> tuple[FeedId, ...]:
     """Return feeds ordered by distance: the viewer, the followed, those in ``near``, the others."""
-    return tuple(
-        sorted(feeds, key=lambda feed: (network.steps(feed), feed not in near, feed)),
-    )
+    return tuple(sorted(feeds, key=lambda feed: (network.steps(feed), feed not in near, feed)))
 
 
 def lookalikes(

@@ -167,16 +167,16 @@ def plain_words(text: str) -> str:
 def has_word(content: Mapping[str, JsonValue], muted: Iterable[str]) -> bool:
     """Return whether a content has one of these words or phrases, not as part of a longer word.
 
-    An id is matched only as a whole, because its letters spell words by chance.
+    An id is matched only as a whole, because its letters can spell words by accident.
     """
     texts = [text for text in map(content.get, _TEXTS) if isinstance(text, str)]
     if isinstance(channel := content.get("channel"), str):
         texts.append(f"#{channel}")
     text = "\n".join(map(plain_words, texts))
-    return any(word in text and _stands_in(word, text) for word in muted)
+    return any(word in text and _occurs_in(word, text) for word in muted)
 
 
-def _stands_in(word: str, text: str) -> bool:
+def _occurs_in(word: str, text: str) -> bool:
     has_id = without_references(word) != word
     return re.search(_as_whole(word), text if has_id else without_references(text)) is not None
 

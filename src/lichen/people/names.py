@@ -37,11 +37,9 @@ class Acquainted(Protocol):
 
     def private_names(self) -> Mapping[str, str]:
         """Return the names that the owner gave in private, by subject."""
-        ...
 
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` that connected strangers have sent."""
-        ...
 
 
 def _is_acquainted(store: object) -> TypeGuard[Acquainted]:

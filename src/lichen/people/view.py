@@ -50,16 +50,13 @@ class NamesView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Store the values that are newer than the stored ones."""
-        fields = []
-        for row in rows:
-            about = parse_about(row.content)
-            if about is not None:
-                fields += [
-                    (about.subject, field, row.feed, row.sequence, value, *_shapes(field, value))
-                    for field, value in about.fields
-                ]
-        if fields:
-            db.executemany(_SET_FIELD, fields)
+        fields = [
+            (about.subject, field, row.feed, row.sequence, value, *_shapes(field, value))
+            for row in rows
+            if (about := parse_about(row.content)) is not None
+            for field, value in about.fields
+        ]
+        db.executemany(_SET_FIELD, fields)
 
 
 class PrivateNamesView:

@@ -25,8 +25,8 @@ from lichen.node.net.runs import encode_key_value
 from lichen.node.peer import Peer
 from lichen.people.rules import believable_ms
 from lichen.store.log import Stored
-from lichen.store.log.values import Revised
-from lichen.store.views.revisions import RevisionsView
+from lichen.store.log.reader import Revised
+from lichen.store.views.base import RevisionsView
 from lichen.store.views.rows import decode_value
 from lichen.text.excerpts import first_line
 from lichen.text.excerpts import first_line as first_words

@@ -26,6 +26,7 @@ from lichen.store.local import Local, LogEnd
 from lichen.store.log import Log, LogWriter
 from lichen.store.verification.signatures import cores
 from lichen.store.views.coordinator import FoldCoordinator
+from lichen.store.writer import resolve
 
 JOB_MESSAGES = 256
 """Messages that one thread verifies without a break: about 20 ms."""
@@ -233,7 +234,7 @@ class Auditor:
                 waiters, self._waiters = self._waiters, []
             try:
                 is_whole = self._round(is_urgent=bool(waiters))
-            except (StoreError, StoreClosed) as error:
+            except StoreError as error:
                 _answer(waiters, error)
                 self._pause()
                 continue
@@ -368,9 +369,4 @@ class Auditor:
 
 def _answer(waiters: list[Future[None]], error: Exception | None = None) -> None:
     for waiter in waiters:
-        if not waiter.set_running_or_notify_cancel():
-            continue
-        if error is None:
-            waiter.set_result(None)
-        else:
-            waiter.set_exception(error)
+        resolve(waiter, error)

@@ -4,6 +4,7 @@ It is stored in the log. Messages of two networks in one log would look invalid 
 either, and two identities that write to one log would fork each other's feeds.
 """
 
+from contextlib import closing
 from pathlib import Path
 
 import apsw
@@ -33,11 +34,8 @@ def read_binding(directory: Path) -> Binding | None:
     if is_absent(path):
         return None
     try:
-        db = open_to_read(path)
-        try:
+        with closing(open_to_read(path)) as db:
             facts: dict[str, bytes] = dict(db.execute("SELECT name, value FROM meta"))
-        finally:
-            db.close(True)
     except (apsw.Error, UnicodeDecodeError) as error:
         raise Unreadable(path, phrase_of(reason_of(error))) from error
     if "network_key" not in facts:

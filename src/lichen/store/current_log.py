@@ -13,7 +13,7 @@ from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
 from lichen.feed.revisions import DELETION, EDIT, Content, revise
 from lichen.store.log import Log, Stored
-from lichen.store.log.values import Revised
+from lichen.store.log.reader import Revised
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import decode_value
 

@@ -305,8 +305,8 @@ class BackupDamaged(BackupRefused):
 DISK_FULL = N_("disk full")
 DAMAGED = N_("the database is damaged")
 NO_DATABASE = N_("it is not a database")
-DISK_FAULT = N_("the disk reports an input or output error")
-DAMAGES = frozenset({DAMAGED, NO_DATABASE, DISK_FAULT})
+DISK_ERROR = N_("the disk reports an input or output error")
+DAMAGES = frozenset({DAMAGED, NO_DATABASE, DISK_ERROR})
 """Reasons that persist until a repair."""
 REPAIR_HINT = N_(
     "Repair it with: lichen fsck --heal. This keeps all valid data; a running peer pauses "
@@ -333,7 +333,7 @@ _REASONS: tuple[tuple[type[apsw.Error], str], ...] = (
     (apsw.CorruptError, DAMAGED),
     (apsw.NotADBError, NO_DATABASE),
     (apsw.NoMemError, N_("out of memory")),
-    (apsw.IOError, DISK_FAULT),
+    (apsw.IOError, DISK_ERROR),
 )
 
 

@@ -179,15 +179,8 @@ class Local:
     def save_address(self, saved: SavedAddress) -> Future[None]:
         """Save an entry of the address book."""
         self._addresses[saved.address] = saved
-        return self._write(
-            "REPLACE INTO addresses(address, peer, autoconnect, failures, source)"
-            " VALUES(?,?,?,?,?)",
-            saved.address,
-            saved.peer,
-            int(saved.autoconnect),
-            saved.failures,
-            saved.source,
-        )
+        sql = "REPLACE INTO addresses(address, peer, autoconnect, failures, source)"
+        return self._write(f"{sql} VALUES(?,?,?,?,?)", *msgspec.structs.astuple(saved))
 
     def forget_address(self, address: str) -> Future[None]:
         """Take an entry out of the address book."""
@@ -333,11 +326,8 @@ class Local:
         # Read marks refer to ``received_no`` of the old log.
         self.read_marks.clear()
         self._guard = Guard(is_guarded=True)
-        self._write_guard(self._guard)
-
-    def _write_guard(self, guard: Guard) -> None:
         with durable(self._db):
-            self._db.execute(_SET_GUARD, _guard_row(guard))
+            self._db.execute(_SET_GUARD, _guard_row(self._guard))
 
     def _write_run(self, *, is_dirty: bool) -> None:
         with durable(self._db):

@@ -61,17 +61,10 @@ class DirectoryLock:
 def is_locked(directory: Path, file: str = LOCK_FILE) -> bool:
     """Return whether a process holds a lock."""
     try:
-        descriptor = os.open(directory / file, os.O_RDWR | os.O_CLOEXEC)
-    except OSError:
-        return False
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return True
-    except OSError:
-        return False
-    finally:
-        os.close(descriptor)
+        with (directory / file).open("r+b") as opened:
+            fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
     return False
 
 

@@ -8,9 +8,9 @@ migrated or repaired.
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 import apsw
 
@@ -89,17 +89,13 @@ class ReadOnlyStore(Store):
         verifies_all: bool = True,
     ) -> Future[IngestResult]:
         """Refuse messages."""
-        refused: Future[IngestResult] = Future()
-        refused.set_exception(StoreWriteFailed(READ_ONLY))
-        return refused
+        return _refused()
 
     def publish(
         self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
     ) -> Future[list[Message]]:
         """Refuse to publish: only the directory's holder knows the end of the own feed."""
-        refused: Future[list[Message]] = Future()
-        refused.set_exception(StoreWriteFailed(READ_ONLY))
-        return refused
+        return _refused()
 
     def follow_clock(self) -> None:
         """Do nothing: receive times were corrected when the log was opened."""
@@ -146,17 +142,20 @@ class ReadOnlyStore(Store):
         Raises ``NewerFormat`` or ``NotWritable``.
         """
         path = self.directory / LOG_FILE
-        db = open_to_read(path)
-        try:
+        with closing(open_to_read(path)) as db:
             found = db.pragma("user_version")
             if LOG_SCHEMA.is_newer(found):
                 raise NewerFormat(path, found, LOG_SCHEMA.version)
             if found != LOG_SCHEMA.version:
                 raise NotWritable(path, N_("it has an older format and must be upgraded first"))
             own: bytes | None = db.execute("SELECT value FROM meta WHERE name = 'own'").get
-        finally:
-            db.close(True)
         return None if own is None else FeedId(own.decode())
+
+
+def _refused() -> Future[Any]:
+    refused: Future[Any] = Future()
+    refused.set_exception(StoreWriteFailed(READ_ONLY))
+    return refused
 
 
 class _LogSnapshot(Log):

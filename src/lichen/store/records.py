@@ -14,11 +14,9 @@ class KnownFacts(Protocol):
 
     def all(self, kind: str) -> Mapping[str, JsonValue]:
         """Return all facts of a kind by name."""
-        ...
 
     def changes(self) -> int | None:
         """Return a counter that grows when facts may have changed; None if unreadable."""
-        ...
 
 
 class Records(Protocol):
@@ -27,32 +25,25 @@ class Records(Protocol):
     @property
     def log(self) -> Log:
         """Return the log."""
-        ...
 
     @property
     def views(self) -> Views:
         """Return the views."""
-        ...
 
     def own(self) -> FeedId | None:
         """Return the owner's feed."""
-        ...
 
     def relations(self) -> Mapping[FeedId, int] | None:
         """Return the owner's relations, including secret ones; None to use the views.
 
         1 is a follow, -1 a block, -2 neither.
         """
-        ...
 
     def known_facts(self) -> KnownFacts | None:
         """Return the owner's private facts; None without the key to decrypt them."""
-        ...
 
     def home_types(self) -> Collection[str]:
         """Return the types of messages, other than posts, that begin a card in a timeline."""
-        ...
 
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
-        ...

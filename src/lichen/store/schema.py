@@ -110,15 +110,10 @@ def refuse_newer(path: Path, schema: Schema) -> None:
     if is_absent(path):
         return
     try:
-        db = connect(path)
+        with closing(connect(path)) as db:
+            found_id, found = db.pragma("application_id"), db.pragma("user_version")
     except apsw.Error:
         return  # opening it for writing reports the problem
-    try:
-        found_id, found = db.pragma("application_id"), db.pragma("user_version")
-    except apsw.Error:
-        return
-    finally:
-        db.close(True)
     if found_id == schema.application_id and schema.is_newer(found):
         raise NewerFormat(path, found, schema.version)
 

@@ -260,11 +260,9 @@ class Store:
 
     def relations(self) -> None:
         """Return None, so that follows and blocks are read from the views."""
-        return
 
     def known_facts(self) -> None:
         """Return None: a store has no key to decrypt private facts."""
-        return
 
     def home_types(self) -> tuple[str, ...]:
         """Return no types: a store has no apps."""

@@ -94,13 +94,23 @@ class Lane(Generic[Asked, Got]):
                     task.future.set_exception(error)
 
 
+def resolve(waiter: Future[None], error: Exception | None = None) -> None:
+    """Resolve a future, unless it is done or cancelled."""
+    if waiter.done() or not waiter.set_running_or_notify_cancel():
+        return
+    if error is None:
+        waiter.set_result(None)
+    else:
+        waiter.set_exception(error)
+
+
 def do_jobs(tasks: Sequence[Task[Job, None]]) -> None:
     """Run jobs in order; a failure affects only its own future."""
     for task in tasks:
         try:
             with writing():
                 task.asked()
-        except (StoreError, StoreClosed) as error:
+        except StoreError as error:
             task.future.set_exception(error)
         else:
             task.future.set_result(None)

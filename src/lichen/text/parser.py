@@ -116,7 +116,6 @@ def _keep_uri(state: StateInline, silent: bool) -> bool:
 
 
 def _link_references(state: StateCore) -> None:
-    """Make bare references links."""
     for token in state.tokens:
         if token.type == "inline" and token.children:
             token.children = list(_linked(token.children))

@@ -66,19 +66,15 @@ class Links(Protocol):
 
     def feed(self, feed: FeedId, /) -> str:
         """Return the path of a person's page."""
-        ...
 
     def message(self, key: MsgId, /) -> str:
         """Return the path of a message's page."""
-        ...
 
     def blob(self, blob: BlobId, unbox: str = "", /) -> str:
         """Return the path of a blob's bytes; ``unbox`` is the key of one that is boxed."""
-        ...
 
     def channel(self, name: str, /) -> str:
         """Return the path of a channel's page; the name has no ``#``."""
-        ...
 
 
 class Target(msgspec.Struct, frozen=True):

@@ -6,6 +6,7 @@ HTML tags, entities and web addresses are left unchanged.
 """
 
 import re
+from functools import lru_cache
 
 _LETTERS = str.maketrans(
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz",
@@ -17,8 +18,10 @@ _KEPT = re.compile(
 _VOWELS = re.compile("[aeiou]")
 GROWTH = 0.35
 """How much longer than English a text becomes; German and Finnish are about that."""
+TEXTS_KEPT_MAX = 4096
 
 
+@lru_cache(TEXTS_KEPT_MAX)
 def pseudolocalize(text: str) -> str:
     """Return an English text with accents, longer, in brackets; an empty one stays empty."""
     if not text.strip():

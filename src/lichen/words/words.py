@@ -6,12 +6,12 @@ starts quickly.
 """
 
 import datetime as dt
+import re
 from collections.abc import Callable
 from copy import copy
 from functools import cache, lru_cache
 from pathlib import Path
 
-from lichen.words.bidi import isolate, isolate_parts
 from lichen.words.catalogue import Catalogue, read_catalogue
 from lichen.words.languages import DEFAULT, LANGUAGES, LOCALE_DIRECTORY, PSEUDO, RIGHT_TO_LEFT, TAGS
 from lichen.words.phrases import Phrase
@@ -30,6 +30,11 @@ TEXTS_KEPT_MAX = 4096
 """Formatted texts cached of each kind: a page needs the same dates each time it is shown."""
 _TIME_S_MAX = 253_402_214_400.0
 _SIZE_UNITS = ("kB", "MB", "GB", "TB")
+_PLACEHOLDER = r"\{\w+\}|%\(\w+\)[sd]"
+_WORD = rf"(?:[.:]*(?:{_PLACEHOLDER}|[\w@%&#/~=+*…-]))+"
+_PART = re.compile(rf"<[^<>]*>|&\w+;|\{{\{{.*?\}}\}}|(lichen(?: {_WORD})+|{_WORD})", re.ASCII)
+_PLAIN = re.compile(r"\W+|\w(?:[^{(]*\w)?", re.ASCII)
+"""What is shown in order anyway. It gets no invisible characters, because people copy commands."""
 
 
 class Words:
@@ -111,9 +116,9 @@ class Words:
                 if form == 0 and n != 1 and self._catalogue.form_of(1) == 0:
                     # French has the singular for 0, too, but "One peer" cannot stand for it.
                     form = -1 if _count_values(one) < _count_values(many) else 0
-                return _isolated(forms[form]) if self._is_isolating else forms[form]
+                return isolate_parts(forms[form]) if self._is_isolating else forms[form]
         english = one if n == 1 else many
-        return _disguised(english) if self.language == PSEUDO else english
+        return pseudolocalize(english) if self.language == PSEUDO else english
 
     def ago(self, then_s: float, now_s: float) -> str:
         """Return a short relative time such as "5 min" or "yesterday", else the date."""
@@ -178,12 +183,12 @@ class Words:
         return self.ngettext("{n} day", "{n} days", days).format(n=self.number(days))
 
 
-_spoken: dict[str, Words] = {}
+_languages: dict[str, Words] = {}
 
 
 def words_for(language: str) -> Words:
     """Return the ``Words`` for a language code; an unknown code raises ``ValueError``."""
-    return _spoken.get(language) or _spoken.setdefault(language, Words(language))
+    return _languages.get(language) or _languages.setdefault(language, Words(language))
 
 
 def add_locale(directory: Path) -> None:
@@ -193,18 +198,8 @@ def add_locale(directory: Path) -> None:
     for path in directory.glob("*.po"):
         read_catalogue(path)
     _app_locales.append(directory)
-    for words in tuple(_spoken.values()):
+    for words in tuple(_languages.values()):
         words.add(directory)
-
-
-@lru_cache(TEXTS_KEPT_MAX)
-def _disguised(text: str) -> str:
-    return pseudolocalize(text)
-
-
-@lru_cache(TEXTS_KEPT_MAX)
-def _isolated(template: str) -> str:
-    return isolate_parts(template)
 
 
 def _count_values(template: str) -> int:
@@ -257,3 +252,22 @@ def _decimal(tag: str, n: float) -> str:
 
 def _locale(tag: str) -> str:
     return DEFAULT if tag == TAGS[PSEUDO] else tag.replace("-", "_")
+
+
+def isolate(text: str) -> str:
+    """Wrap a text in isolates, so that its first letter decides its direction."""
+    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}"
+
+
+@lru_cache(TEXTS_KEPT_MAX)
+def isolate_parts(template: str) -> str:
+    """Isolate the ids, paths, flags and placeholders of a right-to-left text. Tags are unchanged.
+
+    The bidirectional algorithm (Unicode annex 9) would show ``--home`` as ``home--``, and move the
+    ``@`` of an id to its end.
+    """
+    return _PART.sub(_isolate_part, template)
+
+
+def _isolate_part(found: re.Match[str]) -> str:
+    return found[0] if found[1] is None or _PLAIN.fullmatch(found[1]) else isolate(found[1])

@@ -41,7 +41,7 @@ class BlobDownloads(CallPart):
             call = session.open_call(
                 self._state.out, BLOBS_GET, args, CallKind.SOURCE, self._listener
             )
-            self._blobs.begin(peer, Download(blob, peer.connection, call, size, now))
+            self._blobs.begin(peer, Download(blob, peer.connection, call, size, now, heard_at=now))
             self._state.timers.set("blob", now + DOWNLOAD_STALL_S, peer.connection)
 
     def _find(self, session: Session) -> Download:

@@ -294,12 +294,10 @@ class BlobCalls(CallPart):
         if served is None or run is None:
             return
         served.at = event.end
-        if event.end < run.end:
+        is_gone = event.end < run.end
+        if is_gone or served.at >= served.end:
             del peer.served[event.call]
-            session.end_call(self._state.out, event.call, NOT_HERE)
-        elif served.at >= served.end:
-            del peer.served[event.call]
-            session.end_call(self._state.out, event.call)
+            session.end_call(self._state.out, event.call, NOT_HERE if is_gone else None)
 
     def flush(self, session: Session, now: float) -> None:
         """Send pending wants, haves and blob data while the buffer has space."""

@@ -83,9 +83,8 @@ class EbtCalls(CallPart):
 
     def connected(self, session: Session, now: float) -> None:
         """Call a peer that we dialled, or wait for the call of one that dialled us."""
-        if session.peer in self._state.rooms and not self._state.replication.is_wanted(
-            session.peer
-        ):
+        state = self._state
+        if session.peer in state.rooms and not state.replication.is_wanted(session.peer):
             session.refuses_history = True  # a room stores no feeds
         elif session.is_client:
             self._open(session, now)
@@ -142,7 +141,7 @@ class EbtCalls(CallPart):
         if (ebt := session.ebt) is not None:
             if ebt.has_heard:
                 return
-            due_at = min(ebt.arriving_at + EBT_ANSWER_S_MAX, ebt.begun_at + EBT_NOTES_S_MAX)
+            due_at = min(ebt.arriving_at + EBT_ANSWER_S_MAX, ebt.started_at + EBT_NOTES_S_MAX)
             if now < due_at:
                 self._state.timers.set("ebt", due_at, connection)
                 return
@@ -291,8 +290,8 @@ class EbtCalls(CallPart):
         if members is None:
             session.malformed_count += 1
             return
-        if not ebt.has_heard and ebt.arriving_at >= ebt.begun_at:
-            ebt.lag_s = min(now - ebt.begun_at, EBT_NOTES_S_MAX)
+        if not ebt.has_heard and ebt.arriving_at >= ebt.started_at:
+            ebt.lag_s = min(now - ebt.started_at, EBT_NOTES_S_MAX)
         self._watch(ebt, item, members, now)
         state.ebt.receive_notes(ebt, members, now)
         if session.caller is not None:

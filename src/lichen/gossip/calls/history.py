@@ -21,7 +21,7 @@ from lichen.gossip.state import CoreState
 from lichen.wire.events import CallEnded, CallKind, CallReceived, ItemsReceived
 from lichen.wire.packets import missing_method
 
-_HISTORY = ("createHistoryStream",)
+HISTORY = ("createHistoryStream",)
 
 
 class HistoryCalls(CallPart):
@@ -34,7 +34,7 @@ class HistoryCalls(CallPart):
         self._asked = Listener(items=self._receive, end=self._ended)
         self._served = Listener(end=self._served_ended)
         self._asking_back: set[ConnectionId] = set()
-        self.methods = {_HISTORY: Method(CallKind.SOURCE, self._serve)}
+        self.methods = {HISTORY: Method(CallKind.SOURCE, self._serve)}
         self.timers = {
             "history": lambda connection, now: self._pump(state.sessions[connection], now)
         }
@@ -52,11 +52,8 @@ class HistoryCalls(CallPart):
         feed = request.feed
         if feed == state.own and request.is_live and request.with_old:
             session.own_claim = request.first - 1
-        blockers = state.replication.blocked_by.get(session.peer, {})
-        if feed != state.own and (not state.replication.is_wanted(feed) or feed in blockers):
-            session.end_call(state.out, event.call)
-            return
-        if request.is_live and self._leave_to_ebt(session, request, now):
+        is_withheld = feed != state.own and not state.replication.is_shared(feed, session.peer)
+        if is_withheld or (request.is_live and self._leave_to_ebt(session, request, now)):
             session.end_call(state.out, event.call)
             return
         if session.caller is not None and session.caller.hint(feed):
@@ -175,7 +172,7 @@ class HistoryCalls(CallPart):
                 state.log.received(feed) + 1,
                 b"true" if is_live else b"false",
             )
-            call = session.open_call(state.out, _HISTORY, args, CallKind.SOURCE, self._asked)
+            call = session.open_call(state.out, HISTORY, args, CallKind.SOURCE, self._asked)
             caller.opened(feed, call, is_live=is_live)
         at = caller.next_at()
         if at is not None:
@@ -204,7 +201,7 @@ class HistoryCalls(CallPart):
         state, caller = self._state, session.caller
         assert caller is not None, "the call is one of the caller's"
         feed = caller.ended(event.call, now)
-        if event.error == missing_method(_HISTORY):
+        if event.error == missing_method(HISTORY):
             session.refuses_history = True
             self.stop(session)
             return

@@ -13,6 +13,7 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_blob_id
+from lichen.gossip.calls.history import HISTORY
 from lichen.gossip.calls.part import CallPart
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import Notify
@@ -111,7 +112,7 @@ class Introductions(CallPart):
         options = {"id": session.peer, "seq": first, "limit": MESSAGES_MAX, "keys": False}
         args = msgspec.json.encode([options])
         request.call = session.open_call(
-            self._state.out, ("createHistoryStream",), args, CallKind.SOURCE, self._listener
+            self._state.out, HISTORY, args, CallKind.SOURCE, self._listener
         )
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:

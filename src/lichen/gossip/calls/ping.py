@@ -46,7 +46,8 @@ class Pings(CallPart):
                 self._state.out, _GOSSIP_PING, _ARGS, CallKind.DUPLEX, self._listener
             )
             ping = session.pings[call] = PingCall(call, PING_S * 1000)
-            self._send_ping(session, ping, now)
+            ping.serve()
+            self._send(session, ping, now)
 
     def _serve(self, session: Session, event: CallReceived, _now: float) -> None:
         """Accept a ping call; a second one replaces the first."""
@@ -73,18 +74,14 @@ class Pings(CallPart):
         del session.pings[event.call]
 
     def _send_pings(self, connection: ConnectionId, now: float) -> None:
-        """Send the next ping on each call."""
         session = self._state.sessions[connection]
         interval_s = PING_S
         for ping in session.pings.values():
-            self._send_ping(session, ping, now)
+            ping.serve()
+            self._send(session, ping, now)
             interval_s = min(interval_s, ping.interval_s)
         if session.pings:
             self._state.timers.set("ping", now + interval_s, connection)
-
-    def _send_ping(self, session: Session, ping: PingCall, now: float) -> None:
-        ping.serve()
-        self._send(session, ping, now)
 
     def _send(self, session: Session, ping: PingCall, now: float) -> None:
         """Send the time, in milliseconds."""

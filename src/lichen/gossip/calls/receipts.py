@@ -14,6 +14,7 @@ connection by requesting every feed.
 import msgspec
 
 from lichen.feed.message import FeedId, RawMessage, Reason
+from lichen.gossip.calls.history import HISTORY
 from lichen.gossip.calls.part import CallPart
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveReceipt
@@ -34,8 +35,6 @@ ASK_S_MAX = 300.0
 """The longest interval between checks of a peer that lacks the newest message."""
 ANSWER_S_MAX = 15.0
 """An unanswered request is ended after this time and proves nothing about the peer."""
-
-_HISTORY = ("createHistoryStream",)
 
 
 class Exchange(msgspec.Struct, frozen=True):
@@ -156,7 +155,7 @@ class Receipts(CallPart):
             state.own.encode(),
             receipt.asked,
         )
-        receipt.call = session.open_call(state.out, _HISTORY, args, CallKind.SOURCE, self._listener)
+        receipt.call = session.open_call(state.out, HISTORY, args, CallKind.SOURCE, self._listener)
         state.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:

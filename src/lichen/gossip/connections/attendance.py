@@ -39,22 +39,19 @@ class RoomStatus(msgspec.Struct, frozen=True):
     """Strangers who tried to connect through it, the latest last."""
 
 
-class Room:
+class Room(msgspec.Struct, eq=False):
     """A room that the user has joined."""
 
-    __slots__ = ("attendants", "call", "dialled", "has_alias", "metadata", "presence", "refused")
-
-    def __init__(self) -> None:
-        self.presence = Presence.AWAY
-        self.metadata = Metadata()
-        self.has_alias = False
-        """An alias invites everybody, so strangers may connect."""
-        self.attendants: dict[FeedId, None] = {}
-        self.dialled: dict[FeedId, None] = {}
-        """The attendants that the schedule dials."""
-        self.refused: dict[FeedId, None] = {}
-        self.call = 0
-        """Our open call for its metadata or attendants; 0 for none."""
+    presence: Presence = Presence.AWAY
+    metadata: Metadata = Metadata()
+    has_alias: bool = False
+    """An alias invites everybody, so strangers may connect."""
+    attendants: dict[FeedId, None] = {}
+    dialled: dict[FeedId, None] = {}
+    """The attendants that the schedule dials."""
+    refused: dict[FeedId, None] = {}
+    call: int = 0
+    """Our open call for its metadata or attendants; 0 for none."""
 
     def status(self) -> RoomStatus:
         """Return the status of the room."""

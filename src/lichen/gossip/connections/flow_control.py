@@ -9,6 +9,7 @@ Each direction has one rule, implemented only here:
 """
 
 from collections import deque
+from dataclasses import dataclass, field
 
 from lichen.feed.message import FeedId, RawMessage
 from lichen.gossip.effects import (
@@ -32,35 +33,23 @@ from lichen.gossip.limits import (
 from lichen.wire.events import Answer, Command, SendItems
 
 
+@dataclass(slots=True, eq=False, repr=False, kw_only=True)  # assigning to a struct is slower
 class FlowControl:
     """The data in transit on one connection."""
 
-    __slots__ = (
-        "_pending_bytes",
-        "_unreported_bytes",
-        "awaits_drain",
-        "connection",
-        "in_flight",
-        "is_paused",
-        "pending",
-        "received_at",
-        "stuck_since",
-    )
-
-    def __init__(self, connection: ConnectionId, now: float) -> None:
-        self.connection = connection
-        self.pending = 0
-        """Messages of this peer that wait for the store."""
-        self._pending_bytes: deque[int] = deque()
-        """The size of each pending batch, in the order of completion."""
-        self.is_paused = False
-        self.received_at = now
-        self.in_flight: SendMessages | None = None
-        """The one run of messages that is being sent."""
-        self.awaits_drain = False
-        self.stuck_since: float | None = None
-        """Since when we have been waiting for the send buffer to drain."""
-        self._unreported_bytes = 0
+    connection: ConnectionId
+    received_at: float
+    pending: int = 0
+    """Messages of this peer that wait for the store."""
+    _pending_bytes: deque[int] = field(default_factory=deque)
+    """The size of each pending batch, in the order of completion."""
+    is_paused: bool = False
+    in_flight: SendMessages | None = None
+    """The one run of messages that is being sent."""
+    awaits_drain: bool = False
+    stuck_since: float | None = None
+    """Since when we have been waiting for the send buffer to drain."""
+    _unreported_bytes: int = 0
 
     @property
     def pending_bytes(self) -> int:

@@ -22,7 +22,7 @@ from lichen.gossip.limits import (
 from lichen.gossip.state import CoreState
 
 _TAKEN_BACK = "messages that were not what their author had signed are gone from the log"
-_NOT_THE_PEERS_FAULT = frozenset({Reason.SEQUENCE_GAP, Reason.DEPENDS, Reason.FORKED})
+_BLAMELESS = frozenset({Reason.SEQUENCE_GAP, Reason.DEPENDS, Reason.FORKED})
 
 
 class IngestResults:
@@ -93,13 +93,10 @@ class IngestResults:
 
     def _count_pending(self, event: Ingested | IngestFailed) -> Session | None:
         state = self._state
-        if event.connection is None:
-            return None
-        session = state.sessions.get(event.connection)
-        if session is None:
-            return None
-        session.decided(state.out, event.count)
-        self._receipts.ingested(session, event)
+        session = None if event.connection is None else state.sessions.get(event.connection)
+        if session is not None:
+            session.decided(state.out, event.count)
+            self._receipts.ingested(session, event)
         return session
 
     def on_audited(self, event: Audited, now: float) -> None:
@@ -147,7 +144,7 @@ class IngestResults:
         """Ask again after a gap, and refuse a feed after an invalid message."""
         state = self._state
         gaps: dict[FeedId, None] = {}
-        faults: dict[FeedId, bool] = {}
+        invalid: dict[FeedId, bool] = {}
         for each in rejected:
             if each.author is None:
                 session.malformed_count += 1
@@ -155,9 +152,9 @@ class IngestResults:
                 state.ebt.freeze(each.author)
             elif each.reason is Reason.SEQUENCE_GAP:
                 gaps[each.author] = None
-            elif each.reason not in _NOT_THE_PEERS_FAULT:
-                faults[each.author] = each.reason is Reason.PREVIOUS
-        for feed, is_other_branch in faults.items():
+            elif each.reason not in _BLAMELESS:
+                invalid[each.author] = each.reason is Reason.PREVIOUS
+        for feed, is_other_branch in invalid.items():
             if not is_other_branch:  # an honest peer may hold the other branch of a forked feed
                 session.faults += 1
             self._reject(session, feed, now)
@@ -169,7 +166,6 @@ class IngestResults:
             self._lifecycle.close(session, "invalid-messages", now)
 
     def _reject(self, session: Session, feed: FeedId, now: float) -> None:
-        """Stop accepting a feed on this connection."""
         if session.ebt is not None:
             self._state.ebt.reject(session.ebt, feed, now)
         self._history.reject(session, feed)

@@ -7,13 +7,17 @@ silent for too long or stops reading.
 
 A nearby peer is dialled automatically only if we follow it, or replicate it and have met it before.
 A peer that the user dismissed is not dialled until the user asks for it.
+
+After sleep or a network change, TCP reports nothing for many minutes. So every connection is
+probed, those that do not answer are closed, and all unconnected peers are dialled at once. The
+connections that survive a mass failure are probed too.
 """
 
 from lichen.feed.message import FeedId
 from lichen.gossip.calls.table import Calls
 from lichen.gossip.connections.confidants import Confidants
 from lichen.gossip.connections.neighbours import NOT_NEEDED, Neighbours
-from lichen.gossip.connections.schedule import AddressStatus, Entry
+from lichen.gossip.connections.schedule import NO_ANSWER, AddressStatus, Entry
 from lichen.gossip.connections.session import Session
 from lichen.gossip.connections.staging import StagedPeer, Staging, local_address, split_address
 from lichen.gossip.effects import Close, Dial, ForgetAddress, Notify, SaveAddress
@@ -28,15 +32,19 @@ from lichen.gossip.events import (
     ConnectionId,
     DialFailed,
     Disconnected,
+    NetworkChanged,
     PeerDismissed,
     PeerSeen,
+    Resumed,
 )
 from lichen.gossip.limits import (
     CONNECTIONS_MAX,
     DRAIN_S_MAX,
     IDLE_S_MAX,
+    SILENT_S,
     SIMULTANEOUS_S,
     STAGED_S_MAX,
+    TEST_S_MAX,
 )
 from lichen.gossip.state import CoreState
 from lichen.gossip.status import Choices, explain
@@ -110,7 +118,7 @@ class Lifecycle:
         state = self._state
         if event.is_client:
             self._reached(event, now)
-        session = Session(event, now)
+        session = Session.of(event, now)
         session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
         reason = self._find_objection(event, now) or self._find_place(session, now)
         if reason is not None:
@@ -175,7 +183,9 @@ class Lifecycle:
     def _forget(self, session: Session, reason: str, now: float) -> None:
         state = self._state
         del state.sessions[session.connection]
-        self._lost(session, reason, now)  # first: it reads the notes
+        del self._by_peer[session.peer]
+        if reason != "replaced":
+            self._neighbours.lost(session, reason, now)  # first: it reads the notes
         self._calls.disconnected(session, now)
         self.confidants.forget(session.peer)
         if state.own_feed.is_guarded:
@@ -186,11 +196,6 @@ class Lifecycle:
             state.timers.cancel(kind, session.connection)
         state.ebt.dirty.pop(session.connection, None)
         state.out.append(Notify("disconnected", peer=session.peer, detail=reason))
-
-    def _lost(self, session: Session, reason: str, now: float) -> None:
-        del self._by_peer[session.peer]
-        if reason != "replaced":
-            self._neighbours.lost(session, reason, now)
 
     # Dialling
 
@@ -258,38 +263,24 @@ class Lifecycle:
 
     def dial(self, now: float) -> None:
         """Close surplus links, and dial the addresses that are due and needed."""
-        neighbours, timers = self._neighbours, self._state.timers
+        neighbours = self._neighbours
         while (surplus := neighbours.surplus(now)) is not None:
             self.close(surplus, NOT_NEEDED, now)
         for entry in self._schedule.take_due(now, self._may_dial, neighbours.choose):
             self._state.out.append(Dial(entry.address, entry.peer))
             if entry.is_offered and neighbours.offers.unlisted:
                 neighbours.review_soon(now)
-        at = self._schedule.next_at(self._may_dial, now)
-        if at is None:
-            timers.cancel("dial")
-        else:
-            timers.set("dial", at)
+        self._state.timers.set_or_cancel("dial", self._schedule.next_at(self._may_dial, now))
 
     def arm_dial(self, now: float) -> None:
         """Schedule ``dial`` for the end of this event."""
         self._state.timers.set("dial", now)
 
-    def set_online(self, *, is_online: bool) -> None:
-        """Record whether this machine has a network."""
-        self._schedule.is_online = is_online
-
-    def hurry(self, now: float, peer: FeedId | None = None) -> None:
+    def _hurry(self, now: float, peer: FeedId | None = None) -> None:
         """Dial all unconnected peers, or one, right now. Dials in progress are restarted."""
         for entry in self._schedule.hurry(now, peer):
             self._state.out.append(Dial(entry.address, entry.peer))
         self.dial(now)
-
-    def do_without(self, session: Session, now: float) -> None:
-        """Dial as if a connection were gone, except in a one-off sync, which waits for it."""
-        if not self._neighbours.dials_all:
-            session.is_silent = True
-            self.arm_dial(now)
 
     def _may_dial(self, peer: FeedId) -> bool:
         session = self._by_peer.get(peer)
@@ -364,6 +355,46 @@ class Lifecycle:
     def staged(self) -> tuple[StagedPeer, ...]:
         """Return the peers that are nearby and not connected."""
         return tuple(each for each in self._staging.peers() if each.peer not in self._by_peer)
+
+    # Probes
+
+    def on_resumed(self, _event: Resumed, now: float) -> None:
+        """Probe every connection, and dial all other peers."""
+        self.test_all(now)
+        self._hurry(now)
+
+    def on_network_changed(self, event: NetworkChanged, now: float) -> None:
+        """Probe every connection, and dial all other peers if there is a network."""
+        self._schedule.is_online = event.is_online
+        self.test_all(now)
+        if event.is_online:
+            self._hurry(now)
+
+    def test_all(self, now: float) -> None:
+        """Probe every connection."""
+        for session in self._state.sessions.values():
+            self._calls.whoami.test(session, now)
+            self._state.timers.set("silent", now + SILENT_S, session.connection)
+
+    def check_silent(self, connection: ConnectionId, now: float) -> None:
+        """Look for a replacement of a connection whose answer is overdue."""
+        session = self._state.sessions[connection]
+        heard_at = max(session.tested_at, session.heard_at(now))
+        is_overdue = session.test_call and now >= heard_at + SILENT_S
+        if is_overdue and not self._neighbours.dials_all:  # a one-off sync waits for the answer
+            session.is_silent = True
+            self.arm_dial(now)
+
+    def check_probe(self, connection: ConnectionId, now: float) -> None:
+        """Close a connection that did not answer its probe, and redial the peer."""
+        session = self._state.sessions[connection]
+        # The probe or its answer may be queued behind other data.
+        ends_at = max(session.tested_at, session.heard_at(now)) + TEST_S_MAX
+        if now < ends_at:
+            self._state.timers.set("test", ends_at, connection)
+        else:
+            self.close(session, NO_ANSWER, now)
+            self._hurry(now, session.peer)
 
     # Timeouts
 

@@ -53,64 +53,40 @@ class AddressStatus(msgspec.Struct, frozen=True):
     """The reason why the last dial or the last connection failed; None once connected."""
 
 
-class Entry:
+class Entry(msgspec.Struct, eq=False):
     """An address with its dial history and the time of the next attempt."""
 
-    __slots__ = (
-        "address",
-        "autoconnect",
-        "brought",
-        "failures",
-        "has_answered",
-        "is_asked",
-        "is_dialling",
-        "is_nearby",
-        "is_offered",
-        "is_owed",
-        "is_pinned",
-        "last_error",
-        "misses",
-        "next_at",
-        "overdue_at",
-        "peer",
-        "source",
-        "tiebreak",
-        "trial",
-        "unanswered",
-    )
-
-    def __init__(self, address: Address, next_at: float, tiebreak: float = 0.0) -> None:
-        self.address = address.address
-        self.peer = address.peer
-        self.autoconnect = address.autoconnect
-        self.source = address.source
-        self.tiebreak = tiebreak
-        """A random tie-breaker, so that not all peers choose the same neighbours."""
-        self.failures = 0
-        """Failed dials and lost connections since a steady one; saved and shown to the user."""
-        self.misses = 0
-        """Consecutive attempts that brought nothing new; they determine the backoff."""
-        self.unanswered = 0
-        """Consecutive failed dials; they determine the order, even after a backoff reset."""
-        self.has_answered = False
-        self.brought = 0
-        """New messages received on the last connection with the peer."""
-        self.last_error: str | None = None
-        self.next_at = next_at
-        """When to dial; while dialling, when to give up."""
-        self.overdue_at = next_at
-        """While dialling, when to try another address as well."""
-        self.trial: Trial = None
-        self.is_owed = False
-        """It gets the next turn: it has just come nearby, or its link broke after bringing news."""
-        self.is_offered = False
-        self.is_pinned = False
-        """The user asked for it in this run."""
-        self.is_asked = False
-        """The user is waiting for this peer."""
-        self.is_dialling = False
-        self.is_nearby = False
-        """Currently on the local network or in a room, and dialled automatically."""
+    address: str
+    peer: FeedId
+    autoconnect: bool
+    source: str
+    next_at: float
+    """When to dial; while dialling, when to give up."""
+    overdue_at: float
+    """While dialling, when to try another address as well."""
+    tiebreak: float
+    """A random tie-breaker, so that not all peers choose the same neighbours."""
+    failures: int = 0
+    """Failed dials and lost connections since a steady one; saved and shown to the user."""
+    misses: int = 0
+    """Consecutive attempts that brought nothing new; they determine the backoff."""
+    unanswered: int = 0
+    """Consecutive failed dials; they determine the order, even after a backoff reset."""
+    has_answered: bool = False
+    brought: int = 0
+    """New messages received on the last connection with the peer."""
+    last_error: str | None = None
+    trial: Trial = None
+    is_owed: bool = False
+    """It gets the next turn: it has just come nearby, or its link broke after bringing news."""
+    is_offered: bool = False
+    is_pinned: bool = False
+    """The user asked for it in this run."""
+    is_asked: bool = False
+    """The user is waiting for this peer."""
+    is_dialling: bool = False
+    is_nearby: bool = False
+    """Currently on the local network or in a room, and dialled automatically."""
 
     def begin(self, now: float) -> None:
         """Mark the address as being dialled."""
@@ -180,7 +156,10 @@ class Schedule:
 
     def make_entry(self, address: Address, now: float) -> Entry:
         """Return a new entry that is due, without inserting it."""
-        return Entry(address, now, self._rng.random())
+        tiebreak = self._rng.random()
+        return Entry(
+            address.address, address.peer, address.autoconnect, address.source, now, now, tiebreak
+        )
 
     def add(self, address: Address, now: float) -> Entry | None:
         """Add an address to be dialled at once; return None if there are too many."""
@@ -239,8 +218,7 @@ class Schedule:
 
     def forget(self, address: str) -> None:
         """Remove an address if it is known."""
-        entry = self._entries.get(address)
-        if entry is not None:
+        if (entry := self._entries.get(address)) is not None:
             self.remove(entry)
 
     def entries(self) -> Collection[Entry]:

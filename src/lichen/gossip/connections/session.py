@@ -6,7 +6,8 @@ are merged.
 """
 
 from collections.abc import Callable
-from typing import NamedTuple
+from dataclasses import dataclass, field
+from typing import NamedTuple, Self
 
 import msgspec
 
@@ -70,87 +71,69 @@ class Listener(NamedTuple):
     """An error is a normal answer and is not shown to the user."""
 
 
+@dataclass(slots=True, eq=False, repr=False, kw_only=True)
 class Session(FlowControl):
     """The state of one connection."""
 
-    __slots__ = (
-        "_call_last",
-        "_calls_at",
-        "_calls_left",
-        "address",
-        "caller",
-        "calls",
-        "carried",
-        "claim_counts",
-        "duplicate_count",
-        "ebt",
-        "ebt_retries",
-        "ebt_sessions",
-        "faults",
-        "ignored_count",
-        "is_asked_for_receipt",
-        "is_client",
-        "is_pinned",
-        "is_silent",
-        "last_error",
-        "malformed_count",
-        "own_claim",
-        "peer",
-        "pings",
-        "received_count",
-        "refuses_history",
-        "saved_clock",
-        "saved_count",
-        "sent_count",
-        "server",
-        "since",
-        "source",
-        "test_call",
-        "tested_at",
-        "trial",
-        "trial_ends_at",
-    )
+    peer: FeedId
+    is_client: bool
+    address: str
+    saved_clock: dict[FeedId, int]
+    since: float
+    tested_at: float
+    """When the probe was sent, or when the send buffer last drained after that."""
+    trial_ends_at: float
+    """The end of the time it has to show what it carries."""
+    _calls_at: float
+    source: str = CALLED_US
+    last_error: str | None = None
+    calls: dict[int, Listener] = field(default_factory=dict)
+    """The open calls of either side that may still receive data."""
+    _call_last: int = 0
+    _calls_left: float = float(CALLS_BURST_MAX)
+    ebt: EbtSession | None = None
+    ebt_retries: int = 0
+    ebt_sessions: int = 0
+    caller: HistoryCaller | None = None
+    refuses_history: bool = False
+    is_asked_for_receipt: bool = False
+    own_claim: int | None = None
+    """The own sequence after which the peer requested a live history stream."""
+    server: HistoryServer = field(default_factory=HistoryServer)
+    pings: dict[int, PingCall] = field(default_factory=dict)
+    faults: int = 0
+    malformed_count: int = 0
+    received_count: int = 0
+    duplicate_count: int = 0
+    ignored_count: int = 0
+    sent_count: int = 0
+    saved_count: int = 0
+    test_call: int = 0
+    """The outstanding liveness probe; 0 for none."""
+    is_silent: bool = False
+    """The probe's answer is overdue: the connection stays open but is not relied on."""
+    is_pinned: bool = False
+    """The user asked for it, so it is not replaced by a better one."""
+    trial: Trial = None
+    carried: int | None = None
+    claim_counts: tuple[int, int] = (0, 0)
+    """The numbers of noted and declined feeds when ``Coverage`` last computed ``carried``."""
 
-    def __init__(self, event: Connected, now: float) -> None:
-        super().__init__(event.connection, now)
-        self.peer: FeedId = event.peer
-        self.is_client = event.is_client
-        self.address = event.address
-        self.source = CALLED_US
-        self.saved_clock = event.saved_clock
-        self.since = now
-        self.last_error: str | None = None
-        self.calls: dict[int, Listener] = {}
-        """The open calls of either side that may still receive data."""
-        self._call_last = 0
-        self._calls_left = float(CALLS_BURST_MAX)
-        self._calls_at = now
-        self.ebt: EbtSession | None = None
-        self.ebt_retries = self.ebt_sessions = 0
-        self.caller: HistoryCaller | None = None
-        self.refuses_history = False
-        self.is_asked_for_receipt = False
-        self.own_claim: int | None = None
-        """The own sequence after which the peer requested a live history stream."""
-        self.server = HistoryServer()
-        self.pings: dict[int, PingCall] = {}
-        self.faults = self.malformed_count = 0
-        self.received_count = self.duplicate_count = self.ignored_count = self.sent_count = 0
-        self.saved_count = 0
-        self.test_call = 0
-        """The outstanding liveness probe; 0 for none."""
-        self.tested_at = now
-        """When the probe was sent, or when the send buffer last drained after that."""
-        self.is_silent = False
-        """The probe's answer is overdue: the connection stays open but is not relied on."""
-        self.is_pinned = False
-        """The user asked for it, so it is not replaced by a better one."""
-        self.trial: Trial = None
-        self.trial_ends_at = now
-        """The end of the time it has to show what it carries."""
-        self.carried: int | None = None
-        self.claim_counts = (0, 0)
-        """The numbers of noted and declined feeds when ``Coverage`` last computed ``carried``."""
+    @classmethod
+    def of(cls, event: Connected, now: float) -> Self:
+        """Return the session of a new connection."""
+        return cls(
+            connection=event.connection,
+            peer=event.peer,
+            is_client=event.is_client,
+            address=event.address,
+            saved_clock=event.saved_clock,
+            since=now,
+            received_at=now,
+            tested_at=now,
+            trial_ends_at=now,
+            _calls_at=now,
+        )
 
     @property
     def brought(self) -> int:

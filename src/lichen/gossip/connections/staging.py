@@ -22,7 +22,7 @@ from lichen.gossip.limits import STAGED_ADDRESSES_MAX, STAGED_PEERS_MAX, STAGED_
 
 
 class StagedPeer(msgspec.Struct, frozen=True):
-    """A nearby peer at its best address. ``seen_at`` is on the clock of ``Node.handle``."""
+    """A nearby peer at one address. ``seen_at`` is on the clock of ``Node.handle``."""
 
     peer: FeedId
     address: str
@@ -31,24 +31,13 @@ class StagedPeer(msgspec.Struct, frozen=True):
     seen_at: float
 
 
-class Sighting:
-    """One address at which a peer was seen."""
-
-    __slots__ = ("address", "is_verified", "seen_at")
-
-    def __init__(self, address: str) -> None:
-        self.address = address
-        self.is_verified = False
-        self.seen_at = 0.0
-
-
 class Staging:
     """The peers nearby, each with the addresses at which it was seen."""
 
     __slots__ = ("_peers",)
 
     def __init__(self) -> None:
-        self._peers: dict[FeedId, dict[str, Sighting]] = {}
+        self._peers: dict[FeedId, dict[str, StagedPeer]] = {}
 
     def __contains__(self, peer: FeedId) -> bool:
         return peer in self._peers
@@ -64,13 +53,11 @@ class Staging:
     def see(self, peer: FeedId, address: str, *, is_verified: bool, now: float) -> bool:
         """Record an announcement; return whether the address was accepted."""
         sightings = self._peers.setdefault(peer, {})
-        sighting = sightings.get(address)
-        if sighting is None:
-            if len(sightings) >= STAGED_ADDRESSES_MAX and not is_verified:
-                return False
-            sighting = sightings[address] = Sighting(address)
-        sighting.is_verified = sighting.is_verified or is_verified
-        sighting.seen_at = now
+        if address in sightings:
+            is_verified = is_verified or sightings[address].is_verified
+        elif len(sightings) >= STAGED_ADDRESSES_MAX and not is_verified:
+            return False
+        sightings[address] = StagedPeer(peer, address, is_verified, now)
         return True
 
     def drop_worst(self, peer: FeedId) -> list[str]:
@@ -112,14 +99,10 @@ class Staging:
 
     def peers(self) -> list[StagedPeer]:
         """Return everybody nearby, each at the best of its addresses."""
-        found = []
-        for peer, sightings in self._peers.items():
-            best = max(sightings.values(), key=_worth)
-            found.append(StagedPeer(peer, best.address, best.is_verified, best.seen_at))
-        return found
+        return [max(sightings.values(), key=_worth) for sightings in self._peers.values()]
 
 
-def _worth(sighting: Sighting) -> tuple[bool, float]:
+def _worth(sighting: StagedPeer) -> tuple[bool, float]:
     return sighting.is_verified, sighting.seen_at
 
 

@@ -1,108 +1,71 @@
-"""The blob state of one connection: wants, haves and transfers."""
+"""The blob state of each peer: its wants and transfers, and which blobs it may learn of."""
+
+import msgspec
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.effects import ReadBlob
-from lichen.gossip.events import ConnectionId
+from lichen.gossip.events import BlobsNamed, BlobsOffered, ConnectionId
 from lichen.gossip.limits import BLOB_RUN_BYTES
 
 
-class ServedBlob:
+class ServedBlob(msgspec.Struct, eq=False):
     """A blobs.get or blobs.getSlice that we answer."""
 
-    __slots__ = ("at", "blob", "call", "end")
-
-    def __init__(self, call: int, blob: BlobId, start: int, end: int) -> None:
-        self.call = call
-        self.blob = blob
-        self.at = start
-        self.end = end
+    call: int
+    blob: BlobId
+    at: int
+    end: int
 
 
-class Download:
+class Download(msgspec.Struct, eq=False):
     """Our blobs.get call. ``expected`` is the size that the peer announced, if any."""
 
-    __slots__ = (
-        "blob",
-        "call",
-        "connection",
-        "expected",
-        "heard_at",
-        "is_finishing",
-        "received",
-        "since",
-    )
-
-    def __init__(
-        self, blob: BlobId, connection: ConnectionId, call: int, expected: int | None, now: float
-    ) -> None:
-        self.blob = blob
-        self.connection = connection
-        self.call = call
-        self.expected = expected
-        self.since = self.heard_at = now
-        self.received = 0
-        self.is_finishing = False
-        """All bytes have arrived, and the store is checking the hash."""
+    blob: BlobId
+    connection: ConnectionId
+    call: int
+    expected: int | None
+    since: float
+    heard_at: float
+    received: int = 0
+    is_finishing: bool = False
+    """All bytes have arrived, and the store is checking the hash."""
 
 
-class BlobPeer:
+class BlobPeer(msgspec.Struct, eq=False):
     """The blob state of one connection."""
 
-    __slots__ = (
-        "asked",
-        "changes_call",
-        "connection",
-        "download",
-        "failed",
-        "has_calls",
-        "has_heard",
-        "in_flight",
-        "is_confidant",
-        "is_helped",
-        "is_legacy",
-        "lies",
-        "must_send",
-        "news",
-        "peer",
-        "served",
-        "their_call",
-        "want_calls",
-        "wants",
-    )
-
-    def __init__(self, connection: ConnectionId, peer: FeedId) -> None:
-        self.connection = connection
-        self.peer = peer
-        self.is_confidant = False
-        """Whether it was a confidant when its wants were last reviewed."""
-        self.is_helped = False
-        """We fetch blobs on its behalf."""
-        self.has_heard = False
-        """The peer has sent its wants and haves."""
-        self.their_call = 0
-        """The peer's createWants call, on which we send ours; 0 for none yet."""
-        self.want_calls = 0
-        self.news: dict[BlobId, int] = {}
-        """Wants and sizes to send, merged while the buffer is full."""
-        self.must_send = False
-        """The first object goes out even if it is empty."""
-        self.wants: dict[BlobId, int] = {}
-        """The peer's wants that we could not serve, with their hops; answered once we can."""
-        self.asked: dict[BlobId, None] = {}
-        """The blobs that we want on the peer's behalf."""
-        self.is_legacy = False
-        """The peer lacks createWants, so blobs.has and blobs.changes are used."""
-        self.has_calls: dict[int, tuple[BlobId, ...]] = {}
-        self.changes_call = 0
-        """The peer's blobs.changes call."""
-        self.served: dict[int, ServedBlob] = {}
-        """The blobs being served, in order of request."""
-        self.in_flight: ReadBlob | None = None
-        self.download: Download | None = None
-        self.failed: dict[BlobId, None] = {}
-        """Blobs that the peer announced and did not deliver."""
-        self.lies = 0
-        """The number of blobs for which it sent wrong bytes."""
+    connection: ConnectionId
+    peer: FeedId
+    is_confidant: bool = False
+    """Whether it was a confidant when its wants were last reviewed."""
+    is_helped: bool = False
+    """We fetch blobs on its behalf."""
+    has_heard: bool = False
+    """The peer has sent its wants and haves."""
+    their_call: int = 0
+    """The peer's createWants call, on which we send ours; 0 for none yet."""
+    want_calls: int = 0
+    news: dict[BlobId, int] = {}
+    """Wants and sizes to send, merged while the buffer is full."""
+    must_send: bool = False
+    """The first object goes out even if it is empty."""
+    wants: dict[BlobId, int] = {}
+    """The peer's wants that we could not serve, with their hops; answered once we can."""
+    asked: dict[BlobId, None] = {}
+    """The blobs that we want on the peer's behalf."""
+    is_legacy: bool = False
+    """The peer lacks createWants, so blobs.has and blobs.changes are used."""
+    has_calls: dict[int, tuple[BlobId, ...]] = {}
+    changes_call: int = 0
+    """The peer's blobs.changes call."""
+    served: dict[int, ServedBlob] = {}
+    """The blobs being served, in order of request."""
+    in_flight: ReadBlob | None = None
+    download: Download | None = None
+    failed: dict[BlobId, None] = {}
+    """Blobs that the peer announced and did not deliver."""
+    lies: int = 0
+    """The number of blobs for which it sent wrong bytes."""
 
     def take_run(self) -> ReadBlob | None:
         """Return the next range to read and send, or None."""
@@ -113,3 +76,44 @@ class BlobPeer:
             self.in_flight = ReadBlob(self.connection, served.call, served.blob, served.at, end)
             return self.in_flight
         return None
+
+
+class Disclosure:
+    """Which blobs a peer may learn of. Confidants (``connections/confidants.py``) learn of all.
+
+    Other peers learn only of those that own messages link for them, and can fetch those and the
+    offered ones. To them, every other blob appears neither stored nor wanted.
+    """
+
+    __slots__ = ("_offered", "_public", "_readers", "confidants", "offers_all")
+
+    def __init__(self) -> None:
+        self.confidants: set[FeedId] = set()
+        self.offers_all = False
+        """True on a pub, which offers every stored blob."""
+        self._public: set[BlobId] = set()
+        self._readers: dict[BlobId, set[FeedId]] = {}
+        self._offered: dict[str, set[BlobId]] = {}
+
+    def name(self, event: BlobsNamed) -> None:
+        """Record the blobs that new own messages link."""
+        self._public.update(event.public)
+        for blob, readers in event.private.items():
+            self._readers.setdefault(blob, set()).update(readers)
+
+    def offer(self, event: BlobsOffered) -> None:
+        """Change what one holder offers."""
+        offered = self._offered.setdefault(event.holder, set())
+        offered.difference_update(event.withdrawn)
+        offered.update(event.added)
+
+    def may_mention(self, blob: BlobId, peer: FeedId) -> bool:
+        """Return whether a blob may be mentioned to a peer that did not ask for it."""
+        is_named = blob in self._public or peer in self._readers.get(blob, ())
+        return is_named or peer in self.confidants
+
+    def may_give(self, blob: BlobId, peer: FeedId) -> bool:
+        """Return whether a peer that asks for a blob may have it."""
+        if self.offers_all or self.may_mention(blob, peer):
+            return True
+        return any(blob in offered for offered in self._offered.values())

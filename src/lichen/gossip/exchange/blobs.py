@@ -7,16 +7,17 @@ the blob, until enough of them have it.
 
 Unlike in ssb-blobs, wants are forwarded only for confidants that we replicate, a want ends when its
 peer disconnects, echoes of our own wants are ignored, and a peer's claim to have a blob is retained
-only while we want it. A peer that may not know of a blob (``disclosure.py``) is neither notified of
+only while we want it. A peer that may not know of a blob (``Disclosure``) is neither notified of
 it nor asked for it.
 """
 
 from collections.abc import Iterable, Iterator
 
+import msgspec
+
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.events import BlobsSought, ConnectionId
-from lichen.gossip.exchange.blob_peer import BlobPeer, Download
-from lichen.gossip.exchange.disclosure import Disclosure
+from lichen.gossip.exchange.blob_peer import BlobPeer, Disclosure, Download
 from lichen.gossip.exchange.quotas import BlobQuota
 from lichen.gossip.limits import (
     BLOB_BYTES_MAX,
@@ -32,17 +33,14 @@ from lichen.gossip.limits import (
 from lichen.gossip.ports import Blobs
 
 
-class Want:
+class Want(msgspec.Struct, eq=False):
     """A missing blob that we are looking for."""
 
-    __slots__ = ("askers", "claims", "is_own")
-
-    def __init__(self) -> None:
-        self.is_own = False
-        self.askers: dict[ConnectionId, int] = {}
-        """The peers on whose behalf it is wanted, with our hops from the origin of each want."""
-        self.claims: dict[ConnectionId, int | None] = {}
-        """The peers that claim to have it, with the size if they gave one."""
+    is_own: bool = False
+    askers: dict[ConnectionId, int] = {}
+    """The peers on whose behalf it is wanted, with our hops from the origin of each want."""
+    claims: dict[ConnectionId, int | None] = {}
+    """The peers that claim to have it, with the size if they gave one."""
 
     @property
     def hops(self) -> int:
@@ -61,8 +59,8 @@ class BlobExchange:
         "_spent",
         "disclosure",
         "downloads",
-        "fault_count",
         "is_held",
+        "lie_count",
         "limit",
         "must_choose",
         "peers",
@@ -85,7 +83,7 @@ class BlobExchange:
         self.downloads: dict[BlobId, Download] = {}
         self.is_held = False
         """Downloads are suspended after a disk error."""
-        self.fault_count = 0
+        self.lie_count = 0
         """The number of blobs received with wrong bytes in this run."""
         self._own: dict[BlobId, None] = {}
         self._sought: dict[str, BlobQuota] = {}
@@ -341,11 +339,9 @@ class BlobExchange:
     def fail(self, download: Download, *, is_lie: bool) -> None:
         """Abandon a download. Another peer is asked, and this one perhaps again later."""
         blob, connection = download.blob, download.connection
-        del self.downloads[blob]
-        self.fault_count += is_lie
-        peer = self.peers.get(connection)
+        self.lie_count += is_lie
+        peer = self._end(download)
         if peer is not None:
-            peer.download = None
             peer.lies += is_lie
             if not is_lie:
                 peer.failed[blob] = None
@@ -365,11 +361,16 @@ class BlobExchange:
     def hold(self, download: Download) -> None:
         """Abandon a download after a disk error, and suspend downloads until ``retry``."""
         self.is_held = True
+        self._end(download)
+        self._free(download.blob)
+
+    def _end(self, download: Download) -> BlobPeer | None:
+        """Forget a download; return its peer if that is still connected."""
         del self.downloads[download.blob]
         peer = self.peers.get(download.connection)
         if peer is not None:
             peer.download = None
-        self._free(download.blob)
+        return peer
 
     def retry(self) -> None:
         """Resume downloads, and ask the peers again that failed to deliver."""
@@ -411,9 +412,7 @@ class BlobExchange:
             if blob in peer.wants and peer.their_call and self.disclosure.may_give(blob, peer.peer):
                 del peer.wants[blob]
                 self.queue_notice(peer, blob, size)
-        download = self.downloads.pop(blob, None)
+        download = self.downloads.get(blob)
         if download is not None:
-            peer_of = self.peers.get(download.connection)
-            if peer_of is not None:
-                peer_of.download = None
+            self._end(download)
         return download, want is not None and want.is_own

@@ -75,7 +75,7 @@ class Ebt:
     ) -> EbtSession:
         """Start a session. The side that was dialled sends its notes at once."""
         session = EbtSession(connection, peer, call, self.dirty)
-        session.begun_at = now
+        session.started_at = now
         session.claims = {
             feed: sequence
             for feed, sequence in saved_clock.items()

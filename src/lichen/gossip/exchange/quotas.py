@@ -1,4 +1,4 @@
-"""Quotas for the extra feeds and blobs that a holder, such as an app, asks for.
+"""Quotas for the extra feeds and blobs of a holder, such as an app, and the eviction of blobs.
 
 Messages are counted before they reach the store. The message that exhausts a quota is still
 accepted; otherwise the remainder would be granted again and again, and the same message fetched and
@@ -8,14 +8,14 @@ A blob is fetched only if its announced size fits. The download is cut off at th
 gains nothing by understating it.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.gossip.events import BlobsSought, FeedsSought
 from lichen.gossip.exchange.blob_peer import Download
-from lichen.gossip.limits import BLOB_BYTES_MAX
+from lichen.gossip.limits import BLOB_BYTES_MAX, BLOB_FRESH_S
 
 
 class _Grant(msgspec.Struct):
@@ -97,3 +97,33 @@ class BlobQuota:
         if feed := self.blobs.pop(blob, None):
             self._quotas[feed] = self._quotas.get(feed, 0) - size
             self._quota_bytes -= size
+
+
+class HeldBlob(msgspec.Struct, frozen=True):
+    """An evictable blob. ``hops`` is the distance of the nearest feed that links it, or None."""
+
+    blob: BlobId
+    size: int
+    arrived_s: float
+    hops: float | None
+
+
+def choose_evicted(held: Iterable[HeldBlob], excess: int, now_s: float) -> list[BlobId]:
+    """Return the blobs to evict to free ``excess`` bytes, or all if they do not suffice.
+
+    Blobs of the most distant feeds go first, and of those the oldest. Recent blobs go last, because
+    the user is probably looking at them.
+    """
+    chosen: list[BlobId] = []
+    for each in sorted(held, key=lambda each: _rank(each, now_s)):
+        if excess <= 0:
+            break
+        chosen.append(each.blob)
+        excess -= each.size
+    return chosen
+
+
+def _rank(held: HeldBlob, now_s: float) -> tuple[bool, float, float]:
+    is_fresh = now_s - BLOB_FRESH_S < held.arrived_s <= now_s
+    distance = float("inf") if held.hops is None or held.hops < 0 else held.hops
+    return is_fresh, -distance, held.arrived_s

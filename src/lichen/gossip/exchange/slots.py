@@ -5,6 +5,7 @@ sent. The peer's claims are stored separately, because they outlive the session 
 """
 
 from collections.abc import Callable
+from dataclasses import dataclass, field
 from math import inf
 
 import msgspec
@@ -36,101 +37,63 @@ class Slot(msgspec.Struct, gc=False):
     resync_at: float = 0.0
 
 
+@dataclass(slots=True, eq=False, repr=False)  # assigning to a struct is slower
 class EbtSession:
     """One side of an ebt.replicate call."""
 
-    __slots__ = (
-        "_dirty",
-        "_was_fresh",
-        "announces",
-        "arriving_at",
-        "backlog_at",
-        "begun_at",
-        "call",
-        "claims",
-        "connection",
-        "declined",
-        "fresh",
-        "going",
-        "has_heard",
-        "has_spoken",
-        "heard_at",
-        "heard_count",
-        "is_mute",
-        "lag_s",
-        "misses",
-        "must_note",
-        "notes",
-        "on_unasked",
-        "peer",
-        "ready",
-        "recent_count",
-        "slots",
-        "unasked",
-        "unconfirmed",
-        "unsaved",
-    )
+    connection: ConnectionId
+    peer: FeedId
+    call: int
+    _dirty: dict[ConnectionId, None]
+    has_heard: bool = False
+    """The peer's first notes have arrived."""
+    announces: bool = False
+    """The peer has shown that it sends further notes when it gets messages."""
+    is_mute: bool = False
+    """The peer is assumed to send no notes after its first (``selection.mute``)."""
+    unasked: dict[FeedId, None] = field(default_factory=dict)
+    """Feeds that a mute peer is not asked for at present."""
+    on_unasked: Callable[[], None] = lambda: None
+    """Called when a feed is added to ``unasked``."""
+    unconfirmed: dict[FeedId, int] = field(default_factory=dict)
+    """The last message of each feed that a mute peer has sent since our last notes."""
+    started_at: float = 0.0
+    arriving_at: float = -inf
+    """When a part of an item last came."""
+    lag_s: float = 0.0
+    """How long the first notes took, if they came in parts: ours may take as long."""
+    has_spoken: bool = False
+    """Our first notes are written (perhaps not sent yet)."""
+    must_note: bool = False
+    """The next notes go out even when there are none."""
+    heard_at: float = 0.0
+    heard_count: int = 0
+    """Notes and messages received, so that an unchanged clock is not saved again."""
+    backlog_at: float = 0.0
+    """When the peer last sent a message that it had claimed before."""
+    recent_count: int = 0
+    """Such messages since the backlog was last balanced."""
+    misses: int = 0
+    """Times that the peer was asked in vain, for any feed, since it last sent a new message."""
+    claims: dict[FeedId, int] = field(default_factory=dict)
+    slots: dict[FeedId, Slot] = field(default_factory=dict)
+    unsaved: dict[FeedId, None] = field(default_factory=dict)
+    """Feeds omitted from the saved clock.
 
-    def __init__(
-        self,
-        connection: ConnectionId,
-        peer: FeedId,
-        call: int,
-        dirty: dict[ConnectionId, None],
-    ) -> None:
-        self.connection = connection
-        self.peer = peer
-        self.call = call
-        self.has_heard = False
-        """The peer's first notes have arrived."""
-        self.announces = False
-        """The peer has shown that it sends further notes when it gets messages."""
-        self.is_mute = False
-        """The peer is assumed to send no notes after its first (``selection.mute``)."""
-        self.unasked: dict[FeedId, None] = {}
-        """Feeds that a mute peer is not asked for at present."""
-        self.on_unasked: Callable[[], None] = lambda: None
-        """Called when a feed is added to ``unasked``."""
-        self.unconfirmed: dict[FeedId, int] = {}
-        """The last message of each feed that a mute peer has sent since our last notes."""
-        self.begun_at = 0.0
-        self.arriving_at = -inf
-        """When a part of an item last came."""
-        self.lag_s = 0.0
-        """How long the first notes took, if they came in parts: ours may take as long."""
-        self.has_spoken = False
-        """Our first notes are written (perhaps not sent yet)."""
-        self.must_note = False
-        """The next notes go out even when there are none."""
-        self.heard_at = 0.0
-        self.heard_count = 0
-        """Notes and messages received, so that an unchanged clock is not saved again."""
-        self.backlog_at = 0.0
-        """When the peer last sent a message that it had claimed before."""
-        self.recent_count = 0
-        """Such messages since the backlog was last balanced."""
-        self.misses = 0
-        """Times that the peer was asked in vain, for any feed, since it last sent a new message."""
-        self.claims: dict[FeedId, int] = {}
-        self.slots: dict[FeedId, Slot] = {}
-        self.unsaved: dict[FeedId, None] = {}
-        """Feeds omitted from the saved clock.
-
-        Either the peer sent invalid messages of them, or we declined them earlier on this call and
-        it may have missed the retraction.
-        """
-        self.declined: dict[FeedId, int] = {}
-        """Feeds that we answered with -1, with the peer's note."""
-        self.notes: dict[FeedId, int] = {}
-        """Notes to send, merged while the buffer is full."""
-        self.going: FeedId | None = None
-        """The feed being sent. Feeds are sent whole, because users read feed by feed."""
-        self.ready: dict[FeedId, None] = {}
-        """The feeds to send after it, in order of request: a peer notes its nearest feeds first."""
-        self.fresh: dict[FeedId, None] = {}
-        """Feeds with a few new messages. Every other run is taken from these."""
-        self._was_fresh = False
-        self._dirty = dirty
+    Either the peer sent invalid messages of them, or we declined them earlier on this call and
+    it may have missed the retraction.
+    """
+    declined: dict[FeedId, int] = field(default_factory=dict)
+    """Feeds that we answered with -1, with the peer's note."""
+    notes: dict[FeedId, int] = field(default_factory=dict)
+    """Notes to send, merged while the buffer is full."""
+    going: FeedId | None = None
+    """The feed being sent. Feeds are sent whole, because users read feed by feed."""
+    ready: dict[FeedId, None] = field(default_factory=dict)
+    """The feeds to send after it, in order of request: a peer notes its nearest feeds first."""
+    fresh: dict[FeedId, None] = field(default_factory=dict)
+    """Feeds with a few new messages. Every other run is taken from these."""
+    _was_fresh: bool = False
 
     @property
     def is_doubted(self) -> bool:

@@ -14,7 +14,7 @@ import msgspec
 import orjson
 
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.blob_eviction import HeldBlob, choose_evicted
+from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node import limits
 from lichen.node.context import Context

@@ -1,4 +1,4 @@
-"""Reports to the core which blobs strangers may fetch (``gossip/exchange/disclosure.py``).
+"""Reports to the core which blobs strangers may fetch (``gossip/exchange/blob_peer.py``).
 
 These are the blobs that own messages name, that programs added, or that apps hold. The own feed is
 scanned at each start, so imported and restored messages count as well.

@@ -12,7 +12,7 @@ from lichen.gossip.exchange.blob_requests import split_blob
 from lichen.node import limits
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.log import Log, Stored
-from lichen.store.log.values import Revised
+from lichen.store.log.reader import Revised
 from lichen.store.store import Store
 from lichen.wire.events import BodyType, SendItems
 

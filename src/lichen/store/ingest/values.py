@@ -28,19 +28,15 @@ class HeldLog(Protocol):
 
     def state(self, feed: FeedId) -> FeedState | None:
         """Return the state of a feed, None if it is empty."""
-        ...
 
     def is_forked(self, feed: FeedId) -> bool:
         """Return whether a fork of a feed is proved."""
-        ...
 
     def is_audited(self, feed: FeedId, sequence: int) -> bool:
         """Return whether the signature of a message in the log was checked."""
-        ...
 
     def held(self, feed: FeedId, sequence: int) -> tuple[MsgId, bytes] | None:
         """Return key and text of a message, None if it is not here."""
-        ...
 
 
 class Pass(Protocol):
@@ -48,11 +44,9 @@ class Pass(Protocol):
 
     def add(self, number: int, feed_format: FeedFormat, message: ChainedMessage) -> None:
         """Queue a signature for verification."""
-        ...
 
     def finish(self) -> dict[int, Verdict]:
         """Return all verdicts by number."""
-        ...
 
 
 class Signatures(Protocol):
@@ -60,7 +54,6 @@ class Signatures(Protocol):
 
     def begin(self) -> Pass:
         """Begin a transaction."""
-        ...
 
 
 class Claimed(msgspec.Struct, frozen=True):

@@ -6,8 +6,7 @@ ends the feed. ``Log`` reads, from any thread; ``LogWriter`` belongs to the writ
 """
 
 from lichen.store.log.marks import feed_mark, link_mark, message_mark
-from lichen.store.log.reader import Log
-from lichen.store.log.values import Stored, StoredFork
+from lichen.store.log.reader import Log, Stored, StoredFork
 from lichen.store.log.writer import LOG_SCHEMA, LogWriter
 
 __all__ = [

@@ -1,7 +1,6 @@
-"""The read side of the log, and the clock in memory."""
+"""The read side of the log: stored messages, fork proofs, and the clock in memory."""
 
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
-
 import math
 from binascii import Error as Base64Error
 from binascii import a2b_base64
@@ -9,8 +8,10 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from types import MappingProxyType
+from typing import TYPE_CHECKING, Literal
 
 import apsw
+import msgspec
 import orjson
 
 from lichen.feed.message import FeedId, MsgId
@@ -19,7 +20,6 @@ from lichen.store.ingest.values import Unaudited
 from lichen.store.log.marks import feed_mark, message_mark, type_pattern
 from lichen.store.log.stretches import Stretches, count, possible, with_stretches
 from lichen.store.log.times import Ahead, last_no_at, parse_ahead, received_ms
-from lichen.store.log.values import Revised, Stored, StoredFork
 from lichen.store.schema import OnError, Readers
 
 _COLUMNS = "received_no, feed_no, sequence, m.key, received_ms, data"
@@ -30,6 +30,67 @@ In files with an index of whole keys, the same query uses that.
 """
 LogRow = tuple[int, int, int, bytes, float, bytes]
 Texts = list[tuple[bytes, bytes]]
+
+
+class Stored(msgspec.Struct, frozen=True):
+    """A message in the log.
+
+    ``key`` is its id, ``author`` its feed, and ``sequence`` its position there, from 1.
+    ``received_no`` numbers all messages in the order in which this peer received them; use it for
+    paging, but never publish it. ``received_ms`` is the time of receipt in milliseconds since the
+    epoch. ``data`` is the message value as compact JSON, with private content still encrypted.
+    ``feed`` is the same as ``author``.
+    """
+
+    received_no: int
+    key: MsgId
+    feed: FeedId
+    sequence: int
+    received_ms: float
+    data: bytes
+    format: str = "classic"
+
+    if TYPE_CHECKING:
+
+        @property
+        def author(self) -> FeedId:
+            """The feed that published the message."""
+
+    @property
+    def signed(self) -> "Stored":
+        """The message as it was signed, before any edit or deletion."""
+        return self
+
+
+# The field's own slot descriptor: unlike a property, it costs no call.
+Stored.author = Stored.feed  # type: ignore[assignment, method-assign]
+
+
+class Revised(Stored, frozen=True, kw_only=True):
+    """A message as apps see it after its author edited or deleted it ``by`` a later one.
+
+    ``data`` has the current content and no signature.
+    """
+
+    original: Stored
+    by: Stored
+    change: Literal["edited", "deleted"]
+
+    @property
+    def signed(self) -> Stored:
+        """The message as it was signed."""
+        return self.original
+
+
+class StoredFork(msgspec.Struct, frozen=True):
+    """Two conflicting messages of one feed: the one in the log, and the other."""
+
+    feed: FeedId
+    sequence: int
+    first_key: MsgId
+    first: bytes
+    second_key: MsgId
+    second: bytes
 
 
 class Log:
@@ -314,15 +375,13 @@ class Log:
             first = bisect_right(feed_sequences, after, key=number_of) + 1 if after else 1
             if before <= self._last_no:
                 last = bisect_left(feed_sequences, before, key=number_of)
-            return [
-                number
-                for (number,) in db.execute(
-                    "SELECT received_no FROM messages INDEXED BY messages_by_feed"
-                    " WHERE feed_no = ? AND sequence BETWEEN ? AND ?"
-                    f" ORDER BY sequence {direction} LIMIT ?",
-                    (feed_no, first, last, limit),
-                )
-            ]
+            rows = db.execute(
+                "SELECT received_no FROM messages INDEXED BY messages_by_feed"
+                " WHERE feed_no = ? AND sequence BETWEEN ? AND ?"
+                f" ORDER BY sequence {direction} LIMIT ?",
+                (feed_no, first, last, limit),
+            )
+            return [number for (number,) in rows]
 
     def missing(self, keys: Sequence[MsgId], *, after: int | None = None) -> list[MsgId]:
         """Return those ids whose messages are not in the log.

@@ -103,13 +103,6 @@ class LogWriter:
         """Return whether a fork of this feed is proved."""
         return feed in self._log._forked
 
-    def fork_sequence(self, feed: FeedId) -> int | None:
-        """Return at which sequence a feed is proved to be forked, None if it is not."""
-        found: int | None = self._db.execute(
-            "SELECT sequence FROM forks WHERE feed_no = ?", (self._log._feed_nos.get(feed),)
-        ).get
-        return found
-
     def held(self, feed: FeedId, sequence: int) -> tuple[MsgId, bytes] | None:
         """Return key and text of a message in the log."""
         row = self._db.execute(
@@ -203,14 +196,12 @@ class LogWriter:
 
     def numbers_from(self, feed: FeedId, sequence: int) -> list[int]:
         """Return the ``received_no`` of a feed's messages from one on."""
-        return [
-            number
-            for (number,) in self._db.execute(
-                "SELECT received_no FROM messages WHERE feed_no = ? AND sequence >= ?"
-                " ORDER BY sequence",
-                (self._log._feed_nos[feed], sequence),
-            )
-        ]
+        rows = self._db.execute(
+            "SELECT received_no FROM messages WHERE feed_no = ? AND sequence >= ?"
+            " ORDER BY sequence",
+            (self._log._feed_nos[feed], sequence),
+        )
+        return [number for (number,) in rows]
 
     def newest_but(self, feed: FeedId, sequence: int) -> tuple[int, MsgId] | None:
         """Return number and key of the newest message that would survive this truncation."""
@@ -237,7 +228,7 @@ class LogWriter:
             self._db.execute(
                 "DELETE FROM forks WHERE feed_no = ? AND sequence >= ?", (number, sequence)
             )
-            is_forked = self.fork_sequence(feed) is not None
+            is_forked = self._db.execute("SELECT 1 FROM forks WHERE feed_no = ?", (number,)).get
             self._write_stretches(log._feed_nos, {feed: left})
         self._states.pop(feed, None)
         if not is_forked:

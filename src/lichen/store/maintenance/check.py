@@ -14,11 +14,12 @@ import apsw
 
 from lichen.feed.formats import FeedFormat
 from lichen.feed.identity import parse_secret_file
-from lichen.feed.message import ChainedMessage, FeedId, Message, RawMessage, Reason, prove_fork
+from lichen.feed.message import FeedId, Message, Reason, prove_fork
 from lichen.feed.refs import blob_key_bytes, is_feed_id, msg_key_bytes
 from lichen.store.binding import LOG_FILE, is_binding
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import DAMAGED, StoreError, opening, reason_of
+from lichen.store.ingest.decision import verify_text
 from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
 from lichen.store.log.writer import is_possible
 from lichen.store.maintenance.files import (
@@ -45,6 +46,7 @@ _MISSING = N_("this message is missing")
 _UNREADABLE = N_("this message cannot be read from the disk")
 _OTHER_KEY = N_("the log has this message under the id of another one")
 _OTHER_PLACE = N_("the log has this message at the position of another one")
+_NO_FEED_ID = N_("there are messages of a feed that has no id")
 _OTHER_TEXT = N_("the text is not in the format of a message")
 
 
@@ -85,7 +87,7 @@ class Check:
                 except UNREADABLE as error:
                     self._found(Damage("log", phrase_of(reason_of(error))))
         if self._has_blobs:
-            yield from self._blobs()
+            yield from self._hash_blobs()
 
     def _structure(self) -> Iterator[Progress]:
         is_quick = self.report.depth is Depth.QUICK
@@ -108,14 +110,14 @@ class Check:
         if self.report.depth is Depth.QUICK:
             self._gaps(db)
         else:
-            yield from self._messages(db, path)
-            yield from self._forks(db)
+            yield from self._validate_messages(db, path)
+            yield from self._prove_forks(db)
 
     def _facts(self, db: apsw.Connection, path: Path) -> None:
         """Check that the log's metadata is plausible."""
         for feed, name in self._feeds.values():
             if not is_feed_id(feed) or name not in self._formats:
-                self._found(Damage("log", N_("there are messages of a feed that has no id")))
+                self._found(Damage("log", _NO_FEED_ID))
         facts = dict(db.execute("SELECT name, value FROM meta"))
         keys = (facts.get("network_key"), facts.get("hmac_key"))
         if keys != (None, None) and not is_binding(*keys):
@@ -145,13 +147,12 @@ class Check:
         ):
             self.report.messages += count
             if feed_no not in self._feeds:
-                self._found(Damage("log", N_("there are messages of a feed that has no id")))
+                self._found(Damage("log", _NO_FEED_ID))
             elif first != 1 or count != last:
                 missing = _first_missing(db, feed_no)
                 self._feed_damage(self._feeds[feed_no][0], missing, _MISSING)
 
-    def _messages(self, db: apsw.Connection, path: Path) -> Iterator[Progress]:
-        """Read and validate every message."""
+    def _validate_messages(self, db: apsw.Connection, path: Path) -> Iterator[Progress]:
         names = {no: name for no, (_, name) in self._feeds.items()}
         validator = Validator(self._formats, names, self._threads)
         checks_signatures = self.report.depth is Depth.FULL
@@ -181,7 +182,7 @@ class Check:
         feed = self._feeds[feed_no][0] if feed_no in self._feeds else validated.author
         message = validated.message
         if feed is None:
-            self._found(Damage("log", N_("there are messages of a feed that has no id")))
+            self._found(Damage("log", _NO_FEED_ID))
         elif feed_no not in self._feeds:
             self._feed_damage(feed, sequence, _OTHER_PLACE)
         elif message is not None:
@@ -202,8 +203,7 @@ class Check:
         for feed_no, sequence in first_unread.items():
             if feed_no in self._feeds:
                 feed, _ = self._feeds[feed_no]
-                self._named.discard(feed)  # this explains the gap reported after it
-                self._drop(feed)
+                self._drop(feed)  # this explains the gap reported after it
                 self._feed_damage(feed, sequence, _UNREADABLE)
 
     def _note_shorter(self, db: apsw.Connection, validator: Validator, last: int) -> None:
@@ -219,8 +219,7 @@ class Check:
             if isinstance(newest, int) and newest > held and feed not in validator.ended:
                 self._feed_damage(feed, held + 1, _MISSING)
 
-    def _forks(self, db: apsw.Connection) -> Iterator[Progress]:
-        """Prove every fork again."""
+    def _prove_forks(self, db: apsw.Connection) -> Iterator[Progress]:
         total: int = db.execute("SELECT count(*) FROM forks").get
         for feed_no, *halves in db.execute(
             "SELECT feed_no, first_key, first_data, second_key, second_data FROM forks"
@@ -232,8 +231,7 @@ class Check:
             if self.report.forks % SLICE_ROWS == 0:
                 yield Progress("forks", self.report.forks, total)
 
-    def _blobs(self) -> Iterator[Progress]:
-        """Hash every blob."""
+    def _hash_blobs(self) -> Iterator[Progress]:
         folder = self._directory / BLOBS_FOLDER
         found = list(find_blobs(folder))
         for number, (blob, path, _) in enumerate(found):
@@ -259,11 +257,9 @@ class Check:
             self._found(Damage("feed", words, feed, sequence))
 
     def _drop(self, feed: FeedId) -> None:
-        self.report.damages = [
-            damage
-            for damage in self.report.damages
-            if damage.place != "feed" or damage.feed != feed
-        ]
+        self._named.discard(feed)
+        found = self.report.damages
+        self.report.damages = [each for each in found if each.place != "feed" or each.feed != feed]
 
     def _found(self, damage: Damage) -> None:
         if len(self.report.damages) < DAMAGES_MAX:
@@ -280,9 +276,7 @@ def is_fork_proved(
         return False
     messages: list[Message] = []
     for key, data in (halves[:2], halves[2:]):
-        raw = feed_format.parse(data)
-        chained = feed_format.chain_alone(raw) if isinstance(raw, RawMessage) else raw
-        message = feed_format.verify(chained) if isinstance(chained, ChainedMessage) else chained
+        message = verify_text(data, feed_format)
         if not isinstance(message, Message) or msg_key_bytes(message.key) != key:
             return False
         messages.append(message)

@@ -66,8 +66,7 @@ def structure_errors(path: Path, schema: Schema, *, is_quick: bool) -> list[str]
     if not path.exists():
         return []
     try:
-        db = open_for_inspection(path)
-        try:
+        with closing(open_for_inspection(path)) as db:
             found_id, version = db.pragma("application_id"), db.pragma("user_version")
             if found_id != schema.application_id and path.stat().st_size > 0:
                 return [N_("it is not a {name} file of this program", name=schema.name)]
@@ -80,8 +79,6 @@ def structure_errors(path: Path, schema: Schema, *, is_quick: bool) -> list[str]
                 " ".join(str(words).split())
                 for (words,) in db.execute(f"PRAGMA {check}({ERRORS_REPORTED_MAX})")
             ]
-        finally:
-            db.close(True)
     except (apsw.Error, OSError, UnicodeDecodeError) as error:
         return [phrase_of(reason_of(error))]
     return [] if found == ["ok"] else found

@@ -80,9 +80,9 @@ class Repair:
 
     def _repair(self, damages: Sequence[Damage]) -> Iterator[Progress]:
         broken = {damage.place for damage in damages}
-        rescued: Rescued | None = None
-        is_guarded = False
-        if broken & {"log", "feed", "fork"}:
+        is_log_new = not broken.isdisjoint({"log", "feed", "fork"})
+        rescued, is_guarded = Rescued(), False
+        if is_log_new:
             rescue = self._begin_rescue()
             yield from rescue.run()
             rescued = rescue.result
@@ -93,25 +93,25 @@ class Repair:
         if "local" in broken:
             self._repair_local()
             is_guarded = True
-        if rescued is not None:
+        if is_log_new:
             # Before the swap, so that a crash in between costs only a needless request to peers.
             note_changed_log(
                 self._directory / LOCAL_FILE, is_guarded=is_guarded, is_renumbered=True
             )
             self._swap_log()
         views = {"views": VIEWS_FILE, "private": PRIVATE_FILE}
-        dropped = [name for place, name in views.items() if rescued is not None or place in broken]
+        dropped = [name for place, name in views.items() if is_log_new or place in broken]
         for name in dropped:
             delete_database(self._directory / name)
         blobs = self._drop_blobs(damages)
         self.result = RepairResult(
             kept=str(self._kept) if self._kept.exists() else "",
-            messages=rescued.messages if rescued else 0,
-            aside=rescued.aside if rescued else 0,
-            unread=rescued.unread if rescued else 0,
-            cuts=rescued.cuts if rescued else (),
+            messages=rescued.messages,
+            aside=rescued.aside,
+            unread=rescued.unread,
+            cuts=rescued.cuts,
             blobs=blobs,
-            is_log_new=rescued is not None,
+            is_log_new=is_log_new,
             is_local_new="local" in broken,
             are_views_dropped=bool(dropped),
             is_guarded=is_guarded,
@@ -145,7 +145,6 @@ class Repair:
             self._kept.parent.rmdir()
 
     def _swap_log(self) -> None:
-        """Replace the old log with the new one."""
         delete_database(self._new_log.with_suffix(".read"))
         self._replace(self._directory / LOG_FILE, self._new_log)
 
@@ -209,11 +208,10 @@ def settle_audit(directory: Path, report: Report) -> None:
 
     The caller holds the directory's lock. A log of a format without audits is left alone.
     """
-    if report.depth is not Depth.FULL or any(each.place == "log" for each in report.damages):
+    has_lost_log = any(each.place == "log" for each in report.damages)
+    if report.depth is not Depth.FULL or has_lost_log or report.omitted:
         return
     damaged = [each.feed for each in report.damages if each.feed is not None]
-    if report.omitted:
-        return
     with (
         writing(),
         closing(apsw.Connection(str(directory / LOG_FILE), flags=apsw.SQLITE_OPEN_READWRITE)) as db,

@@ -249,16 +249,16 @@ def _open_damaged(path: Path, scratch: Path) -> apsw.Connection:
             empty.execute("VACUUM")
     page_bytes = LOG_SCHEMA.page_bytes
     first = bytearray(scratch.read_bytes()[:page_bytes])
-    with path.open("rb") as damaged, scratch.open("wb") as mended:
+    with path.open("rb") as damaged, scratch.open("wb") as repaired:
         damaged.seek(page_bytes)
-        mended.seek(page_bytes)
+        repaired.seek(page_bytes)
         while data := damaged.read(1 << 20):
-            mended.write(data)
-        pages = -(-max(mended.tell(), page_bytes) // page_bytes)
-        mended.truncate(pages * page_bytes)
+            repaired.write(data)
+        pages = -(-max(repaired.tell(), page_bytes) // page_bytes)
+        repaired.truncate(pages * page_bytes)
         first[PAGE_COUNT_AT : PAGE_COUNT_AT + 4] = pages.to_bytes(4, "big")
-        mended.seek(0)
-        mended.write(first)
+        repaired.seek(0)
+        repaired.write(first)
     return open_for_inspection(scratch)
 
 

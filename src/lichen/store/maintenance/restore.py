@@ -137,9 +137,8 @@ class Restore:
 
     def _copy(self) -> Iterator[Progress]:
         yield from self._copy_blobs()
-        names = [
-            name for name in (SECRET_FILE, LOG_FILE, LOCAL_FILE) if name in self.manifest.files
-        ]
+        files = self.manifest.files
+        names = [name for name in (SECRET_FILE, LOG_FILE, LOCAL_FILE) if name in files]
         for number, name in enumerate(names):
             yield Progress("restore", number, len(names))
             self._copy_file(name, 0o400 if name == SECRET_FILE else 0o600)

@@ -30,15 +30,7 @@ class ValidatedRow(msgspec.Struct, frozen=True):
 class Validator:
     """Validates rows in order of receipt, tracking the state of each feed."""
 
-    __slots__ = (
-        "_format_names",
-        "_formats",
-        "_heads",
-        "_states",
-        "_threads",
-        "ended",
-        "signatures",
-    )
+    __slots__ = ("_formats", "_heads", "_names", "_states", "_threads", "ended", "signatures")
 
     def __init__(
         self,
@@ -47,7 +39,7 @@ class Validator:
         threads: SignatureThreads,
     ) -> None:
         self._formats = formats
-        self._format_names = format_names
+        self._names = format_names
         self._threads = threads
         self._states: dict[FeedId, FeedState] = {}
         self._heads: dict[FeedId, ChainedMessage] = {}
@@ -81,24 +73,21 @@ class Validator:
         return self._states.get(feed)
 
     def _chain(self, row: LogRow) -> ValidatedRow:
-        name = self._format_names.get(row[1], "")
+        name = self._names.get(row[1], "")
         feed_format = self._formats.get(name) or next(iter(self._formats.values()))
         raw = feed_format.parse(row[5])
         if isinstance(raw, Rejected):
             return ValidatedRow(row, None, row[2], reason=raw.reason)
         if raw.author in self.ended:
             return ValidatedRow(row, raw.author, raw.sequence, reason=Reason.DEPENDS)
-        found = feed_format.chain(raw, self._states.get(raw.author))
+        state = self._states.get(raw.author)
+        found = feed_format.chain(raw, state)
         if isinstance(found, Rejected):
-            self.ended[raw.author] = self._next(raw.author)
+            self.ended[raw.author] = 1 if state is None else state.sequence + 1
             return ValidatedRow(row, raw.author, raw.sequence, reason=found.reason)
         self._states[raw.author] = FeedState(found.sequence, found.key)
         self._heads[raw.author] = found
         return ValidatedRow(row, raw.author, raw.sequence, message=found)
-
-    def _next(self, feed: FeedId) -> int:
-        state = self._states.get(feed)
-        return 1 if state is None else state.sequence + 1
 
     def _verify(self, messages: Sequence[ChainedMessage]) -> dict[FeedId, int]:
         """Return the first sequence with an invalid signature in each feed."""
@@ -110,11 +99,9 @@ class Validator:
             verdicts = signatures.finish()
         self.signatures += len(messages)
         bad: dict[FeedId, int] = {}
-        for number, message in enumerate(messages):
+        for number, message in enumerate(messages):  # each feed's are in order
             if isinstance(verdicts[number], Rejected):
-                bad[message.author] = min(
-                    message.sequence, bad.get(message.author, message.sequence)
-                )
+                bad.setdefault(message.author, message.sequence)
         return bad
 
     def _settle(self, found: ValidatedRow, bad: Mapping[FeedId, int]) -> ValidatedRow:

@@ -207,8 +207,8 @@ class Chainer:
         except OSError as error:
             self._lose(str(error))
             return
-        assert process.stdin is not None, "it was asked for"
-        assert process.stdout is not None, "it was asked for"
+        assert process.stdin is not None, "a pipe was requested"
+        assert process.stdout is not None, "a pipe was requested"
         for pipe in (process.stdin, process.stdout):
             _widen(pipe.fileno())
         self._process = process
@@ -261,9 +261,9 @@ class Chainer:
 
     def _receive(self, process: "subprocess.Popen[bytes]", pipe: BinaryIO) -> None:
         with pipe:
-            has_begun = _read_answer(pipe) is not None
+            has_started = _read_answer(pipe) is not None
             with self._changed:
-                self.is_ready = has_begun
+                self.is_ready = has_started
                 self._changed.notify_all()
             while (body := _read_answer(pipe)) is not None:
                 request = self._owed[0]
@@ -279,7 +279,7 @@ class Chainer:
         process.wait()
         with self._changed:
             self._process = None
-            if self.is_ready or self._owed or self._waiting or not has_begun:
+            if self.is_ready or self._owed or self._waiting or not has_started:
                 self._lose(f"exit {process.returncode}")
             self._changed.notify_all()
         self._do_what_is_owed()
@@ -329,7 +329,7 @@ def _read_answer(pipe: BinaryIO) -> bytes | None:
 def _widen(descriptor: int) -> None:
     """Enlarge a pipe if possible; this only saves context switches."""
     if sys.platform == "linux":
-        import fcntl  # noqa: PLC0415 (there is none everywhere)
+        import fcntl  # noqa: PLC0415 (not on every system)
 
         with suppress(OSError):
             fcntl.fcntl(descriptor, fcntl.F_SETPIPE_SZ, PIPE_BYTES)

@@ -73,7 +73,7 @@ class SignaturePass:
             job = self._jobs.get_nowait()
         except Empty:
             return False
-        assert job is not None, "workers are told to stop only after the last pass"
+        assert job is not None, "workers are stopped only after the last pass"
         _perform(job)
         return True
 

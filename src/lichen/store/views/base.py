@@ -1,15 +1,15 @@
-"""The views of every peer: messages by type, links, and contacts."""
+"""The views of every peer: messages by type, links, contacts, edits and deletions."""
 
 from collections.abc import Iterator, Sequence
 
 import apsw
-import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
 from lichen.feed.refs import is_link
+from lichen.feed.revisions import DELETION, EDIT
 from lichen.store.log import feed_mark, link_mark
-from lichen.store.views.rows import FoldRow, View
+from lichen.store.views.rows import FoldRow, View, delete_rows
 from lichen.words import N_
 
 PRIVATE = ""
@@ -59,10 +59,7 @@ class IndexView:
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove messages and their links, by a full scan."""
-        marks = (orjson.dumps(list(numbers)).decode(),)
-        gone = "WHERE received_no IN (SELECT value FROM json_each(?))"
-        db.execute(f"DELETE FROM messages {gone}", marks)  # noqa: S608 (fixed text)
-        db.execute(f"DELETE FROM links {gone}", marks)  # noqa: S608 (fixed text)
+        delete_rows(db, numbers, "messages", "links")
 
 
 class ContactsView:
@@ -89,27 +86,49 @@ class ContactsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Store the contacts that are newer than the stored ones."""
         contacts = [
-            (contact_of(row.feed, row.sequence, row.content), row.received_no)
+            (feed_mark(each.source), each.target, each.value, each.sequence, row.received_no)
             for row in rows
             if not isinstance(row.content, str)
+            and (each := contact_of(row.feed, row.sequence, row.content)) is not None
         ]
         db.executemany(
             "INSERT INTO contacts VALUES(?,?,?,?,?) ON CONFLICT DO UPDATE SET"
             " value = excluded.value, sequence = excluded.sequence,"
             " received_no = excluded.received_no"
             " WHERE excluded.sequence > contacts.sequence",
+            contacts,
+        )
+
+
+class RevisionsView:
+    """Each valid revision with its original. ``received_no`` follows the order of a feed."""
+
+    name = "revisions"
+    title = N_("Edits and deletions")
+    version = 1
+    types = frozenset({EDIT, DELETION})
+    is_early = True
+    schema = """
+    CREATE TABLE revisions(
+        received_no INTEGER PRIMARY KEY, original INTEGER NOT NULL,
+        is_deletion INTEGER NOT NULL) STRICT;
+    CREATE INDEX revisions_by_original ON revisions(original, is_deletion, received_no);
+    """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add revisions."""
+        db.executemany(
+            "INSERT OR IGNORE INTO revisions VALUES (?, ?, ?)",
             [
-                (
-                    feed_mark(contact.source),
-                    contact.target,
-                    contact.value,
-                    contact.sequence,
-                    number,
-                )
-                for contact, number in contacts
-                if contact is not None
+                (row.received_no, row.original.received_no, row.type == DELETION)
+                for row in rows
+                if row.original is not None
             ],
         )
+
+    def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
+        """Forget revisions. An original never leaves the log without them."""
+        delete_rows(db, numbers, "revisions")
 
 
 def base_views() -> list[View]:

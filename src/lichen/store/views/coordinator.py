@@ -14,6 +14,7 @@ from lichen.store.views.engine import FoldEngine, Note
 from lichen.store.views.intervals import Interval
 from lichen.store.views.order import Wanted, stretches_of
 from lichen.store.views.rows import LATE, View, ViewsFile
+from lichen.store.writer import resolve
 
 
 class FoldCoordinator:
@@ -76,7 +77,7 @@ class FoldCoordinator:
         assert all(name.startswith(LATE) for name in others), "no view has such a name"
         wanted = Wanted(frozenset(names) or self._names[0], interval, Future())
         if self._is_shown(wanted):
-            wanted.answer()
+            resolve(wanted.future)
         else:
             self._submit(lambda: self._wait(wanted))
         return wanted.future
@@ -131,7 +132,7 @@ class FoldCoordinator:
     def close(self) -> None:
         """Fail all remaining waiters with ``StoreClosed``."""
         for wanted in self._waiting:
-            wanted.answer(StoreClosed())
+            resolve(wanted.future, StoreClosed())
 
     def _near_feeds(self) -> list[list[FeedId]]:
         """Return the nearby feeds for extra files. Damage in views.db is left to its engine."""
@@ -151,7 +152,7 @@ class FoldCoordinator:
     def _answer(self) -> None:
         for wanted in self._waiting:
             if self._is_shown(wanted):
-                wanted.answer()
+                resolve(wanted.future)
 
     def _is_shown(self, wanted: Wanted) -> bool:
         return all(engine.shows(wanted) for engine in self._engines())

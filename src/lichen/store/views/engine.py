@@ -36,6 +36,7 @@ from lichen.store.views.tables import (
     make_view,
     savepoint,
 )
+from lichen.store.writer import resolve
 
 COMMIT_ROWS = 20_000
 """Messages folded in one transaction at most: some 0.5 s of work that a crash would cost."""
@@ -113,7 +114,7 @@ class FoldEngine:
         self._reported_places: set[tuple[str, ...]] = set()
         self._is_careful = False
         self._unwritten = 0
-        self._begun_at = 0.0
+        self._started_at = 0.0
         self._is_cache_full = False
         self.rests_until = 0.0
         self.damage = ""
@@ -141,12 +142,10 @@ class FoldEngine:
     def progress(self) -> list[ViewProgress]:
         """Return the progress of each view."""
         total = self._log.last_no
+        cursors = self._cursors.values()
         if self.damage:
-            return [
-                ViewProgress(name, 0, total, title=cursor.title)
-                for name, cursor in self._cursors.items()
-            ]
-        return [cursor.progress(total) for cursor in self._cursors.values()]
+            return [ViewProgress(each.view.name, 0, total, title=each.title) for each in cursors]
+        return [cursor.progress(total) for cursor in cursors]
 
     def set_aside(self) -> list[SetAside]:
         """Return the views whose fold failed on some messages. From any thread."""
@@ -200,7 +199,7 @@ class FoldEngine:
                 self._on_error(error)
             for wanted in waiting:
                 if not self.shows(wanted):
-                    wanted.answer(error)
+                    resolve(wanted.future, error)
             return self._rest(str(error))
         return 0.0
 
@@ -274,7 +273,6 @@ class FoldEngine:
 
     @contextmanager
     def _recreating_if_damaged(self) -> Iterator[None]:
-        """Recreate the file if it turns out to be damaged."""
         try:
             yield
         except (apsw.CorruptError, apsw.NotADBError) as error:
@@ -298,7 +296,6 @@ class FoldEngine:
         return RETRY_S
 
     def _ask(self, chosen: Slice | None) -> None:
-        """Ask for the rows of a slice."""
         if chosen is None:
             return
         types: set[str] | None = set()
@@ -324,7 +321,7 @@ class FoldEngine:
         keys = self._keys_at(chosen.interval)
         if not self._db.in_transaction:
             self._db.execute("BEGIN IMMEDIATE")
-            self._begun_at = time.monotonic()
+            self._started_at = time.monotonic()
         wanted = {
             cursor: rows if of is None else [row for row in rows if row.type in of]
             for cursor, of in ((cursor, cursor.types) for cursor in chosen.cursors)
@@ -345,7 +342,7 @@ class FoldEngine:
         )
 
     def _is_writing_due(self, waiting: Sequence[Wanted]) -> bool:
-        if self._unwritten >= COMMIT_ROWS or time.monotonic() - self._begun_at >= COMMIT_S:
+        if self._unwritten >= COMMIT_ROWS or time.monotonic() - self._started_at >= COMMIT_S:
             return True
         return any(
             self._has(wanted, lambda cursor: cursor.reached) and not self.shows(wanted)
@@ -367,7 +364,6 @@ class FoldEngine:
             self._on_written()
 
     def _roll_back(self) -> None:
-        """Roll back the uncommitted rows."""
         # A full disk may have ended the transaction already; a damaged file is deleted anyway.
         if not self.damage and self._db.in_transaction:
             self._db.execute("ROLLBACK")

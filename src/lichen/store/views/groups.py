@@ -4,7 +4,7 @@ No secret is copied. Group keys stay in messages that the owner can decrypt at a
 ``group_notes`` lists those. Only messages that a group's own key opened count for that group.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Literal
 
 import apsw
@@ -17,7 +17,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.store.log import feed_mark, link_mark
 from lichen.store.views.queries import SqlValue, Views
-from lichen.store.views.rows import FoldRow
+from lichen.store.views.rows import FoldRow, delete_rows
 from lichen.words import N_
 
 TANGLE_ROWS = 500
@@ -67,10 +67,7 @@ class GroupsView:
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove messages, by a full scan."""
-        marks = (orjson.dumps(list(numbers)).decode(),)
-        for table in ("group_notes", "group_members", "group_tangles"):
-            gone = "WHERE received_no IN (SELECT value FROM json_each(?))"
-            db.execute(f"DELETE FROM {table} {gone}", marks)  # noqa: S608 (fixed texts)
+        delete_rows(db, numbers, "group_notes", "group_members", "group_tangles")
 
     def _note(self, db: apsw.Connection, row: FoldRow) -> None:
         assert isinstance(row.content, dict), "it was opened"
@@ -119,7 +116,7 @@ def answers_of(views: Views, feed: FeedId) -> list[int]:
         "SELECT received_no FROM group_notes WHERE feed = ? AND is_answer = 1 ORDER BY received_no",
         (feed_mark(feed),),
     )
-    return list(_numbers(rows))
+    return _numbers(rows)
 
 
 def offers(views: Views, limit: int) -> list[int]:
@@ -129,7 +126,7 @@ def offers(views: Views, limit: int) -> list[int]:
         " ORDER BY received_no DESC LIMIT ?",
         (limit,),
     )
-    return list(_numbers(rows))
+    return _numbers(rows)
 
 
 def members_of(views: Views, group: str, limit: int) -> list[FeedId]:
@@ -144,13 +141,8 @@ def members_of(views: Views, group: str, limit: int) -> list[FeedId]:
 
 def is_excluded(views: Views, group: str, feed: FeedId) -> bool:
     """Return whether somebody has left a group, or was taken out of it."""
-    return bool(
-        views.read(
-            "SELECT 1 FROM group_members WHERE group_id = ? AND feed = ? AND is_excluded = 1"
-            " LIMIT 1",
-            (group, feed),
-        )
-    )
+    ask = "SELECT 1 FROM group_members WHERE group_id = ? AND feed = ? AND is_excluded = 1 LIMIT 1"
+    return bool(views.read(ask, (group, feed)))
 
 
 def tips_of(views: Views, root: MsgId, name: TangleName) -> tuple[MsgId, ...]:
@@ -166,13 +158,10 @@ def tips_of(views: Views, root: MsgId, name: TangleName) -> tuple[MsgId, ...]:
     previous_of = {_key(key): _keys(previous) for key, previous in rows}
     older = {each for keys in previous_of.values() for each in keys} - {*previous_of, root}
     known = _known(views, root, name, older) if older else set()
-    return find_tips(
-        root,
-        {
-            key: [root if each in known else each for each in keys]
-            for key, keys in previous_of.items()
-        },
-    )
+    rooted = {
+        key: [root if each in known else each for each in keys] for key, keys in previous_of.items()
+    }
+    return find_tips(root, rooted)
 
 
 def groups_read(views: Views) -> set[str]:
@@ -196,8 +185,8 @@ def _known(views: Views, root: MsgId, name: TangleName, keys: Iterable[MsgId]) -
     return {_key(key) for (key,) in rows}
 
 
-def _numbers(rows: Iterable[Sequence[SqlValue]]) -> Iterator[int]:
-    return (number for (number,) in rows if isinstance(number, int))
+def _numbers(rows: Iterable[Sequence[SqlValue]]) -> list[int]:
+    return [number for (number,) in rows if isinstance(number, int)]
 
 
 def _key(key: SqlValue) -> MsgId:

@@ -48,15 +48,6 @@ class Wanted(msgspec.Struct, frozen=True, eq=False):
     interval: Interval
     future: Future[None]
 
-    def answer(self, error: Exception | None = None) -> None:
-        """Resolve the future, unless it is done or cancelled."""
-        if self.future.done() or not self.future.set_running_or_notify_cancel():
-            return
-        if error is None:
-            self.future.set_result(None)
-        else:
-            self.future.set_exception(error)
-
 
 class Slice(msgspec.Struct, frozen=True):
     """What to fold next: an interval of the log, into some views that all lack it."""
@@ -133,12 +124,12 @@ class Order:
     def _stretches(self) -> list[int]:
         """Return the numbers of the stretches to fold first, the last one first."""
         distance: dict[int, int] = {}
+        end = self._log.last_no + 1
         for steps, feeds in enumerate(self._near_feeds()):
             for feed in feeds:
                 for number in self._log.numbers_of(
-                    feed, after=0, before=self._log.last_no + 1, limit=NEAR_MESSAGES,
-                    newest_first=True,
-                ):  # fmt: skip
+                    feed, after=0, before=end, limit=NEAR_MESSAGES, newest_first=True
+                ):
                     distance.setdefault((number - 1) // STRETCH_ROWS, steps)
         return sorted(distance, key=lambda stretch: (-distance[stretch], stretch))
 

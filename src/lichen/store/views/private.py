@@ -23,7 +23,7 @@ from lichen.store.log import Log, Stored, feed_mark, link_mark
 from lichen.store.views.groups import GroupsView
 from lichen.store.views.intervals import Interval
 from lichen.store.views.queries import Views
-from lichen.store.views.rows import FoldRow, View, decode_row, decode_value
+from lichen.store.views.rows import FoldRow, View, decode_row, decode_value, delete_rows
 from lichen.words import N_
 
 PRIVATE_FILE: Final = "private.db"
@@ -74,9 +74,7 @@ class PrivateView:
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Forget messages."""
-        gone = [(number,) for number in numbers]
-        db.executemany("DELETE FROM private_messages WHERE received_no = ?", gone)
-        db.executemany("DELETE FROM private_contacts WHERE received_no = ?", gone)
+        delete_rows(db, numbers, "private_messages", "private_contacts")
 
 
 class PrivateRows:
@@ -179,9 +177,7 @@ class PrivateFilesView:
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove the rows of these messages; the table is small."""
-        db.executemany(
-            "DELETE FROM private_files WHERE received_no = ?", [(number,) for number in numbers]
-        )
+        delete_rows(db, numbers, "private_files")
 
 
 def is_private_file(views: Views, blob: BlobId) -> bool:

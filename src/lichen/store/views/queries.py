@@ -5,7 +5,7 @@ Results are paged in order of receipt. A page continues after (or, newest first,
 """
 
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TypeVar
 
 import apsw
@@ -162,12 +162,9 @@ class Views:
     def by_type(self, kind: str, page: LogPage) -> list[Stored]:
         """Return a page of the public messages with the content type ``kind``."""
         return self._stored(
-            self.read(
-                "SELECT received_no FROM messages WHERE type = ?"
-                " AND received_no > ? AND received_no < ? ORDER BY received_no"
-                f" {_direction(page)} LIMIT ?",
-                (kind, page.after, page.before, page.limit),
-            )
+            "SELECT received_no FROM messages WHERE type = ? AND received_no > ?"
+            f" AND received_no < ? ORDER BY received_no {_direction(page)} LIMIT ?",
+            (kind, page.after, page.before, page.limit),
         )
 
     def by_author(self, feed: FeedId, page: LogPage, *, kind: str | None = None) -> list[Stored]:
@@ -197,12 +194,10 @@ class Views:
         """
         kept = None if rel is None else kept_path(rel)
         found = self._stored(
-            self.read(
-                "SELECT DISTINCT received_no FROM links WHERE target = ?1"
-                " AND (?2 IS NULL OR rel = ?2) AND received_no > ?3 AND received_no < ?4"
-                f" ORDER BY received_no {_direction(page)} LIMIT ?5",
-                (link_mark(target), kept, page.after, page.before, page.limit),
-            )
+            "SELECT DISTINCT received_no FROM links WHERE target = ?1"
+            " AND (?2 IS NULL OR rel = ?2) AND received_no > ?3 AND received_no < ?4"
+            f" ORDER BY received_no {_direction(page)} LIMIT ?5",
+            (link_mark(target), kept, page.after, page.before, page.limit),
         )
         return [each for each in found if _names(each, target)]
 
@@ -240,11 +235,7 @@ class Views:
 
     def _numbers_of(self, feed: FeedId, page: LogPage, limit: int) -> list[int]:
         return self._log.numbers_of(
-            feed,
-            after=page.after,
-            before=page.before,
-            limit=limit,
-            newest_first=page.newest_first,
+            feed, after=page.after, before=page.before, limit=limit, newest_first=page.newest_first
         )
 
     def _of_type(self, numbers: list[int], kind: str) -> set[int]:
@@ -257,8 +248,8 @@ class Views:
             )
         }
 
-    def _stored(self, rows: Iterable[Sequence[SqlValue]]) -> list[Stored]:
-        return self._log.at_numbers([_int(row[0]) for row in rows])
+    def _stored(self, sql: str, bindings: Sequence[SqlValue]) -> list[Stored]:
+        return self._log.at_numbers([_int(row[0]) for row in self.read(sql, bindings)])
 
 
 def _direction(page: LogPage) -> str:

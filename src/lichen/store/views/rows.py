@@ -83,17 +83,14 @@ class View(Protocol):
     @property
     def name(self) -> str:
         """The view's name, unique among all views of a peer."""
-        ...
 
     @property
     def version(self) -> int:
         """Increase this when the schema or the fold changes; the view is then rebuilt."""
-        ...
 
     @property
     def schema(self) -> str:
         """The SQL that creates the view's tables and indexes, under names that are unique."""
-        ...
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Write messages into the tables, inside a transaction that the engine manages.
@@ -101,7 +98,6 @@ class View(Protocol):
         Messages arrive in any order and may be repeated; the resulting rows must be the same. If
         this raises, the offending message is set aside and folding continues.
         """
-        ...
 
 
 @runtime_checkable
@@ -110,7 +106,14 @@ class UnfoldingView(View, Protocol):
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove everything that the messages with these ``received_no`` contributed."""
-        ...
+
+
+def delete_rows(db: apsw.Connection, numbers: Sequence[int], *tables: str) -> None:
+    """Delete the rows with these ``received_no``; a table without such an index is scanned."""
+    listed = orjson.dumps(list(numbers)).decode()
+    for table in tables:
+        gone = "WHERE received_no IN (SELECT value FROM json_each(?))"
+        db.execute(f"DELETE FROM {table} {gone}", (listed,))  # noqa: S608 (fixed names)
 
 
 def decode_row(stored: Stored) -> FoldRow:
@@ -170,7 +173,6 @@ class Source(Protocol):
         self, log: Log, interval: Interval, types: Sequence[str] | None
     ) -> Future[list[FoldRow]]:
         """Return the rows, oldest first; with ``types``, rows of others may be left out."""
-        ...
 
 
 class ViewsFile(msgspec.Struct, frozen=True):

@@ -75,10 +75,8 @@ def savepoint(db: apsw.Connection) -> Iterator[None]:
 
 
 def _tables(db: apsw.Connection) -> set[str]:
-    return {
-        name
-        for (name,) in db.execute("SELECT name FROM sqlite_schema WHERE type IN ('table', 'view')")
-    }
+    rows = db.execute("SELECT name FROM sqlite_schema WHERE type IN ('table', 'view')")
+    return {name for (name,) in rows}
 
 
 class Opener:

@@ -21,7 +21,7 @@ from lichen.people.network import network_of
 from lichen.sdk.entries import Entry, read_entry, title_of
 from lichen.sdk.forms import feed_at, message_at
 from lichen.store.log import Stored
-from lichen.store.log.values import Revised
+from lichen.store.log.reader import Revised
 from lichen.text.lines import clean_line
 from lichen.text.references import channel_meant
 from lichen.web.rendering import short_id

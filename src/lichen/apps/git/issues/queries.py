@@ -17,7 +17,7 @@ from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref
 from lichen.feed.uris import from_uri
 from lichen.sdk import EVERYTHING, ApiError, LogPage, Peer, network_of
-from lichen.store.views.revisions import RevisionsView
+from lichen.store.views.base import RevisionsView
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

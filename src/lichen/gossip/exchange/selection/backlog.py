@@ -7,6 +7,8 @@ faster peer.
 
 from collections.abc import Mapping
 
+import msgspec
+
 from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.slots import EbtSession
@@ -31,15 +33,13 @@ PACE_S = 10.0
 """The approximate window over which a peer's rate is measured."""
 
 
-class _Pace:
+class _Pace(msgspec.Struct, eq=False):
     """The rate at which a peer sent while it had a backlog."""
 
-    __slots__ = ("count", "seconds", "since")
-
-    def __init__(self) -> None:
-        self.count = self.seconds = 0.0
-        self.since: float | None = None
-        """When it was last seen with a backlog; None if it had none."""
+    count: float = 0.0
+    seconds: float = 0.0
+    since: float | None = None
+    """When it was last seen with a backlog; None if it had none."""
 
     @property
     def per_s(self) -> float:

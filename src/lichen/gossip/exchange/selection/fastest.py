@@ -82,13 +82,8 @@ class FastestSource:
 
     def arm(self, timers: Timers) -> None:
         """Set the node's timer to the next deadline."""
-        if not self._deadlines.is_changed:
-            return
-        at = self._deadlines.next_at()
-        if at is None:
-            timers.cancel("first-word")
-        else:
-            timers.set("first-word", at)
+        if self._deadlines.is_changed:
+            timers.set_or_cancel("first-word", self._deadlines.next_at())
 
     def check(self, now: float, busy: Container[ConnectionId]) -> None:
         """Request overdue messages. ``busy`` are connections whose messages await our store."""

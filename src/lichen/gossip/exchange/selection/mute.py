@@ -1,7 +1,7 @@
 """Mute peers: those that send notes only at the start of a session, as go-ssb does.
 
 Such a peer announces nothing. It also remembers "do not send", and leaves those feeds out of the
-first notes of later sessions. So it is asked for every feed beside the source, at the price of a
+first notes of later sessions. So it is asked for every feed, as the source is, at the price of a
 second copy of each new message. A backlog is still left to the source alone.
 
 go-ssb asks for every feed but its own. A peer whose first notes do that is mute if it does not

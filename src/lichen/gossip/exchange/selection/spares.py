@@ -28,14 +28,14 @@ GATHER_S = 0.02
 """The delay after a loss, so that links that break together cause one request."""
 
 SPARES_MAX = 2
-"""Peers asked beside the source of a feed: each costs two notes and a copy of one message."""
+"""Peers asked besides the source of a feed: each costs two notes and a copy of one message."""
 
 SPARE_FEEDS_MAX = 200
 """Feeds that get spares at one failure, those with the latest news: about 300 kB in all."""
 
 
 class Spares:
-    """The peers that are asked for the next message of a feed beside its source."""
+    """The peers that are asked for the next message of a feed besides its source."""
 
     __slots__ = ("_asked", "_grown_at", "_log", "_lost_at", "_sessions", "_sources")
 
