@@ -141,7 +141,7 @@ def test_an_app_adds_its_texts_also_to_words_that_are_there(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(words, "_app_locales", list(words._app_locales))
-    monkeypatch.setattr(words, "_languages", {})
+    monkeypatch.setattr(words, "_spoken", {})
     german = words_for("de")
     (tmp_path / "de.po").write_text(
         'msgid "yesterday"\nmsgstr "neulich"\n\nmsgid "a text of an app"\nmsgstr "ein Text"\n'
@@ -149,7 +149,7 @@ def test_an_app_adds_its_texts_also_to_words_that_are_there(
     add_locale(tmp_path)
     assert german.gettext("a text of an app") == "ein Text"
     assert german.gettext("yesterday") == "gestern"
-    monkeypatch.setattr(words, "_languages", {})
+    monkeypatch.setattr(words, "_spoken", {})
     assert words_for("de").gettext("a text of an app") == "ein Text"
     broken = tmp_path / "broken"
     broken.mkdir()

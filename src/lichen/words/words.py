@@ -183,12 +183,12 @@ class Words:
         return self.ngettext("{n} day", "{n} days", days).format(n=self.number(days))
 
 
-_languages: dict[str, Words] = {}
+_spoken: dict[str, Words] = {}
 
 
 def words_for(language: str) -> Words:
     """Return the ``Words`` for a language code; an unknown code raises ``ValueError``."""
-    return _languages.get(language) or _languages.setdefault(language, Words(language))
+    return _spoken.get(language) or _spoken.setdefault(language, Words(language))
 
 
 def add_locale(directory: Path) -> None:
@@ -198,7 +198,7 @@ def add_locale(directory: Path) -> None:
     for path in directory.glob("*.po"):
         read_catalogue(path)
     _app_locales.append(directory)
-    for words in tuple(_languages.values()):
+    for words in tuple(_spoken.values()):
         words.add(directory)
 
 
