@@ -24,10 +24,9 @@ from lichen.store.errors import (
     StoreWriteFailed,
     WrongIdentity,
 )
-from lichen.store.publish import next_timestamp
+from lichen.store.publish import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack, next_timestamp
 from lichen.store.store import Store
 from lichen.store.verification.chainer import Chainer
-from lichen.store.verification.readback import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack
 from lichen.store.verification.signatures import SignatureThreads
 
 MakeAuthor = Callable[[int], Any]
@@ -235,7 +234,7 @@ def test_what_follows_a_damaged_message_is_not_published(
     with pytest.raises(StoreReadFailed) as caught:
         publish(store, ada, "three")
     assert "lichen fsck --heal" in caught.value.hint
-    assert store.faults.damage == "the database is damaged"
+    assert store.health.damage == "the database is damaged"
     assert store.trouble is None, "the disk takes what is written"
 
 

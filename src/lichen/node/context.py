@@ -24,7 +24,7 @@ from lichen.node.tasks import wait_at_most
 from lichen.store.ingest import IngestResult
 from lichen.store.log import Stored
 from lichen.store.store import Store
-from lichen.store.views.revisions import RevisionsView
+from lichen.store.views.base import RevisionsView
 
 
 class Publisher(Protocol):

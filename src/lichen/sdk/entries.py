@@ -23,8 +23,8 @@ from lichen.node.peer import Peer
 from lichen.people.rules import believable_ms
 from lichen.sdk.checks import check_message_id
 from lichen.store.log import Stored
-from lichen.store.log.values import Revised
-from lichen.store.views.revisions import RevisionsView
+from lichen.store.log.reader import Revised
+from lichen.store.views.base import RevisionsView
 from lichen.store.views.rows import decode_value
 from lichen.text.excerpts import first_line
 from lichen.words import N_

@@ -8,9 +8,9 @@ migrated or repaired.
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 import apsw
 
@@ -69,9 +69,9 @@ class ReadOnlyStore(Store):
         Unless ``is_writable``, ``trouble`` reports that the directory is read-only.
         """
         store = cls(directory, formats)
-        store.faults = TroubleWatch(store._clock_ms, None)
+        store.health = TroubleWatch(store._clock_ms, None)
         if not is_writable:
-            store.faults.now = Trouble(READ_ONLY, store._clock_ms())
+            store.health.now = Trouble(READ_ONLY, store._clock_ms())
         with ExitStack() as opened:
             with opening(Path(tempfile.gettempdir())):
                 scratch = opened.enter_context(tempfile.TemporaryDirectory(prefix="lichen-"))
@@ -89,17 +89,13 @@ class ReadOnlyStore(Store):
         verifies_all: bool = True,
     ) -> Future[IngestResult]:
         """Refuse messages."""
-        refused: Future[IngestResult] = Future()
-        refused.set_exception(StoreWriteFailed(READ_ONLY))
-        return refused
+        return _refused()
 
     def publish(
         self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
     ) -> Future[list[Message]]:
         """Refuse to publish: only the directory's holder knows the end of the own feed."""
-        refused: Future[list[Message]] = Future()
-        refused.set_exception(StoreWriteFailed(READ_ONLY))
-        return refused
+        return _refused()
 
     def follow_clock(self) -> None:
         """Do nothing: receive times were corrected when the log was opened."""
@@ -108,7 +104,7 @@ class ReadOnlyStore(Store):
         directory = self.directory
         with opening(directory / LOG_FILE):
             self._own = self._read_own()
-            readers = PassiveReaders(directory / LOG_FILE, self.faults.note_error)
+            readers = PassiveReaders(directory / LOG_FILE, self.health.note_error)
             opened.callback(readers.close)
             self.log = _LogSnapshot(directory / LOG_FILE, readers=readers)
         with opening(directory / LOCAL_FILE):
@@ -131,7 +127,7 @@ class ReadOnlyStore(Store):
                 views,
                 lambda _notice: None,  # it concerns only the temporary copy
                 self.own,
-                self.faults.note_error,
+                self.health.note_error,
             )
             opened.callback(self._engine.close)
             found = correct_receive_times(self.log, self._own, self._clock_ms())
@@ -146,17 +142,20 @@ class ReadOnlyStore(Store):
         Raises ``NewerFormat`` or ``NotWritable``.
         """
         path = self.directory / LOG_FILE
-        db = open_to_read(path)
-        try:
+        with closing(open_to_read(path)) as db:
             found = db.pragma("user_version")
             if LOG_SCHEMA.is_newer(found):
                 raise NewerFormat(path, found, LOG_SCHEMA.version)
             if found != LOG_SCHEMA.version:
                 raise NotWritable(path, N_("it has an older format and must be upgraded first"))
             own: bytes | None = db.execute("SELECT value FROM meta WHERE name = 'own'").get
-        finally:
-            db.close(True)
         return None if own is None else FeedId(own.decode())
+
+
+def _refused() -> Future[Any]:
+    refused: Future[Any] = Future()
+    refused.set_exception(StoreWriteFailed(READ_ONLY))
+    return refused
 
 
 class _LogSnapshot(Log):

@@ -22,7 +22,7 @@ from lichen.gossip.limits import (
 from lichen.gossip.state import CoreState
 
 _TAKEN_BACK = "messages that were not what their author had signed are gone from the log"
-_NOT_THE_PEERS_FAULT = frozenset({Reason.SEQUENCE_GAP, Reason.DEPENDS, Reason.FORKED})
+_BLAMELESS = frozenset({Reason.SEQUENCE_GAP, Reason.DEPENDS, Reason.FORKED})
 
 
 class IngestResults:
@@ -76,16 +76,27 @@ class IngestResults:
             is_changed = state.replication.add(contact) or is_changed
         if is_changed:
             state.timers.set_if_unset("graph", now + GRAPH_DEBOUNCE_S)
+            self._close_blocked(event)
+
+    def _close_blocked(self, event: Ingested) -> None:
+        """Disconnect those whom the owner has just blocked, before anything more is sent.
+
+        New connections are refused without the debounced update. The sender of an own block is
+        left to that update: it is restoring the own feed, and may be about to send the unblock.
+        """
+        state = self._state
+        for contact in event.contacts:
+            if contact.source == state.own and state.replication.is_blocked(contact.target):
+                session = self._lifecycle.session_with(contact.target)
+                if session is not None and session.connection != event.connection:
+                    state.close(session, "blocked")
 
     def _count_pending(self, event: Ingested | IngestFailed) -> Session | None:
         state = self._state
-        if event.connection is None:
-            return None
-        session = state.sessions.get(event.connection)
-        if session is None:
-            return None
-        session.decided(state.out, event.count)
-        self._receipts.ingested(session, event)
+        session = None if event.connection is None else state.sessions.get(event.connection)
+        if session is not None:
+            session.decided(state.out, event.count)
+            self._receipts.ingested(session, event)
         return session
 
     def on_audited(self, event: Audited, now: float) -> None:
@@ -133,7 +144,7 @@ class IngestResults:
         """Ask again after a gap, and refuse a feed after an invalid message."""
         state = self._state
         gaps: dict[FeedId, None] = {}
-        faults: dict[FeedId, bool] = {}
+        invalid: dict[FeedId, bool] = {}
         for each in rejected:
             if each.author is None:
                 session.malformed_count += 1
@@ -141,9 +152,9 @@ class IngestResults:
                 state.ebt.freeze(each.author)
             elif each.reason is Reason.SEQUENCE_GAP:
                 gaps[each.author] = None
-            elif each.reason not in _NOT_THE_PEERS_FAULT:
-                faults[each.author] = each.reason is Reason.PREVIOUS
-        for feed, is_other_branch in faults.items():
+            elif each.reason not in _BLAMELESS:
+                invalid[each.author] = each.reason is Reason.PREVIOUS
+        for feed, is_other_branch in invalid.items():
             if not is_other_branch:  # an honest peer may hold the other branch of a forked feed
                 session.faults += 1
             self._reject(session, feed, now)
@@ -155,7 +166,6 @@ class IngestResults:
             self._lifecycle.close(session, "invalid-messages", now)
 
     def _reject(self, session: Session, feed: FeedId, now: float) -> None:
-        """Stop accepting a feed on this connection."""
         if session.ebt is not None:
             self._state.ebt.reject(session.ebt, feed, now)
         self._history.reject(session, feed)

@@ -230,7 +230,7 @@ def _feeds(context: Context, numbers: Sequence[int]) -> Iterator[tuple[int, Feed
 
 def _private(context: Context) -> dict[int, list[int]]:
     """Return the numbers of the private messages that link each blob, by its mark."""
-    tables = context.store.further.get(PRIVATE_FILE)
+    tables = context.store.extra_views.get(PRIVATE_FILE)
     rows = [] if tables is None else tables.read("SELECT target, received_no FROM private_files")
     return _by_mark(rows)
 

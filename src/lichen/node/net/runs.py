@@ -12,7 +12,7 @@ from lichen.gossip.exchange.blob_requests import split_blob
 from lichen.node import limits
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.log import Log, Stored
-from lichen.store.log.values import Revised
+from lichen.store.log.reader import Revised
 from lichen.store.store import Store
 from lichen.wire.events import BodyType, SendItems
 
@@ -72,7 +72,7 @@ def _count_intact(store: Store, feed: FeedId, texts: Sequence[tuple[bytes, bytes
     feed_format = store.formats.get(store.log.format_of(feed))
     for number, (key, data) in enumerate(texts):
         if feed_format is None or not feed_format.has_key(data, key):
-            store.faults.note_error(StoreReadFailed(DAMAGED))
+            store.health.note_error(StoreReadFailed(DAMAGED))
             return number
     return len(texts)
 
