@@ -175,6 +175,8 @@ def test_exchange_over_ebt_with_blobs_and_a_block(
             await bert.publish([POST])
             own = bert.keyring.id
             await until(lambda: anna.store.log.received(own) == 302)
+            await anna.publish([POST])
+            await until(lambda: bert.store.log.received(anna.keyring.id) == 302)
             await anna.publish([{"type": "contact", "contact": own, "blocking": True}])
             await until(lambda: not anna.shell.core.snapshot().peers)
             await until(lambda: not bert.shell.core.snapshot().peers)

@@ -216,7 +216,7 @@ async def test_a_newcomer_reads_what_was_written_before(
         published = [await peer_of(ada).groups.publish(post(f"{n}"), group.id) for n in range(5)]
         await link_up(ada, bob)
         await until(lambda: bob.store.log.received(ADA.id) == ada.store.log.received(ADA.id))
-        await until(lambda: not bob.store.further["private.db"].behind("private"))
+        await until(lambda: not bob.store.extra_views["private.db"].behind("private"))
         assert texts(bob, *published) == [None] * 5
         await peer_of(ada).groups.invite(group.id, [BOB.id])
         await until(peer_of(bob).groups.invitations)

@@ -14,7 +14,7 @@ import msgspec
 import orjson
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.exchange.blob_eviction import HeldBlob, choose_evicted
+from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node import limits
 from lichen.node.context import Context
@@ -61,7 +61,7 @@ def quota_of(context: Context) -> int:
 
 async def _is_folded(context: Context) -> bool:
     """Wait briefly for the views to cover the whole log; return whether they do."""
-    for name in ["index", *([PrivateFilesView.name] if context.store.further else [])]:
+    for name in ["index", *([PrivateFilesView.name] if context.store.extra_views else [])]:
         folded = asyncio.wrap_future(context.store.wait_folded(name))
         if not await wait_at_most(limits.FOLD_S_MAX, folded):
             return False
