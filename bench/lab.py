@@ -26,17 +26,21 @@ import numpy as np
 
 from lichen.gossip.events import Address
 from lichen.lab.baselines.broadcast import EagerCore
-from lichen.lab.world.latency import Uniform
+from lichen.lab.world.links import Uniform
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.tuning import rare_collections
 from lichen.lab.world.world import World
 from lichen.research.arrays.flood import flood
-from lichen.research.arrays.rounds import Way, rounds_to_all
-from lichen.research.experiments.measures import delivery_rounds
+from lichen.research.arrays.rumours import Way, rounds_to_all
 from lichen.research.extras import Engine, best_engine
+from lichen.research.graphs.generators import random_regular, small_world
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import largest_component, mean_distance, random_peers
-from lichen.research.graphs.random import random_regular, small_world
+from lichen.research.graphs.measures import (
+    delivery_rounds,
+    largest_component,
+    mean_distance,
+    random_peers,
+)
 from lichen.research.rng import ArrayRng, Floats
 
 MILLION = 1_000_000

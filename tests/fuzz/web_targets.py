@@ -4,8 +4,7 @@ import runpy
 from pathlib import Path
 
 from lichen.text.references import find_references, parse_target
-from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import plain, render
+from lichen.web.text.markdown import PATHS, plain, render
 
 WEB = Path(__file__).parent.parent / "web"
 inspect = runpy.run_path(str(WEB / "inert.py"))["inspect"]

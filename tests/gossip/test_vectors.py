@@ -14,8 +14,7 @@ from lichen.gossip import events
 from lichen.gossip.exchange.notes import decode_note, encode_note
 from lichen.gossip.exchange.replication import FollowGraph
 from lichen.lab.world.formats import StandInFormat, encode_message, parse_message
-from lichen.lab.world.latency import Steady
-from lichen.lab.world.links import End
+from lichen.lab.world.links import End, Steady
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import Command, SendItems

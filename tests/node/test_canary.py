@@ -40,7 +40,7 @@ from lichen.node.service import Service
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.web import server as web
-from lichen.web.data.tokens import feed_url
+from lichen.web.access import feed_url
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived, OpenCall
 

@@ -13,16 +13,28 @@ from lichen.research.arrays.forks import choice, crowd, equal_branches
 from lichen.research.arrays.quorum import SCOUTS, Swarm, committed_at
 from lichen.research.arrays.reconcile import Control, fairness, reconcile
 from lichen.research.arrays.repair import repair
-from lichen.research.arrays.rounds import Way, rounds_to_all
 from lichen.research.arrays.routing import greedy_steps
-from lichen.research.arrays.rumours import pull_feedback, push_blind, push_feedback
-from lichen.research.arrays.shortest import maze, solve
-from lichen.research.arrays.slime import Mesh, grow, one_in_each_cell, strewn
+from lichen.research.arrays.rumours import (
+    Way,
+    pull_feedback,
+    push_blind,
+    push_feedback,
+    rounds_to_all,
+)
+from lichen.research.arrays.slime import Mesh, grow, maze, one_in_each_cell, solve, strewn
 from lichen.research.extras import Engine
-from lichen.research.graphs.deterministic import clique, grid, ring, star, tree
+from lichen.research.graphs.generators import (
+    clique,
+    grid,
+    random_graph,
+    random_regular,
+    ring,
+    scale_free,
+    star,
+    tree,
+)
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import random_peers
-from lichen.research.graphs.random import random_graph, random_regular, scale_free
 from lichen.research.rng import ArrayRng
 
 NETS = {

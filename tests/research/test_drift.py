@@ -7,10 +7,9 @@ from scipy import special
 
 from lichen.research.arrays.beeps import conflicts, uncovered
 from lichen.research.arrays.drift import elect_adrift
-from lichen.research.graphs.deterministic import clique, grid, star
+from lichen.research.graphs.generators import clique, grid, random_graph, star
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import part_by_law
-from lichen.research.graphs.random import random_graph
 from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
 from lichen.research.rng import ArrayRng

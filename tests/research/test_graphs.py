@@ -4,7 +4,20 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from lichen.research.graphs.deterministic import clique, grid, ring, star, tree
+from lichen.research.graphs.generators import (
+    Plane,
+    clique,
+    grid,
+    likely_links,
+    links_made,
+    random_graph,
+    random_regular,
+    ring,
+    scale_free,
+    small_world,
+    star,
+    tree,
+)
 from lichen.research.graphs.graph import Graph, GraphError
 from lichen.research.graphs.measures import (
     best_connected,
@@ -14,15 +27,6 @@ from lichen.research.graphs.measures import (
     largest_component,
     mean_distance,
     random_peers,
-)
-from lichen.research.graphs.plane import Plane
-from lichen.research.graphs.random import (
-    likely_links,
-    links_made,
-    random_graph,
-    random_regular,
-    scale_free,
-    small_world,
 )
 from lichen.research.rng import ArrayRng
 

@@ -17,8 +17,7 @@ from sizes import sized
 
 from lichen.research import parallel
 from lichen.research.experiments.catalogue import FLOOD
-from lichen.research.experiments.experiment import ParameterError, Run
-from lichen.research.seeds import parse_seeds
+from lichen.research.experiments.experiment import ParameterError, Run, parse_seeds
 from lichen.research.sweeps import RESULTS, Failed, Results, perform_task, plan, sweep
 
 Lichen = Callable[..., Any]

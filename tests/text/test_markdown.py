@@ -11,8 +11,7 @@ from hypothesis import strategies as st
 from lichen.apps.social.content import mentions_in
 from lichen.text.markdown import blocks_of, links_in, parsed_blocks
 from lichen.text.references import TEXT_CHARACTERS_MAX, channels_meant
-from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import render
+from lichen.web.text.markdown import PATHS, render
 
 VECTORS: dict[str, Any] = json.loads(Path(__file__).with_name("mentions.json").read_text("utf-8"))
 KEY = "A" * 42 + "E="

@@ -12,10 +12,10 @@ from starlette.routing import Route
 
 from lichen.apps import all_apps
 from lichen.store.errors import StoreReadFailed
+from lichen.web.app import PAGES
 from lichen.web.forms import FormDeduplicator
 from lichen.web.guard import HEADERS, find_objection, hosts_of
 from lichen.web.live import Live
-from lichen.web.pages import PAGES
 
 Visit = Callable[[Any], None]
 OPEN = {"/enter/{token}", "/static/{digest}/{file:path}"}

@@ -6,8 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import PICTURES_MAX, TEXT_CHARACTERS_MAX, plain, render
+from lichen.web.text.markdown import PATHS, PICTURES_MAX, TEXT_CHARACTERS_MAX, plain, render
 
 inspect = runpy.run_path(str(Path(__file__).with_name("inert.py")))["inspect"]
 

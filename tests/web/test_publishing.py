@@ -11,7 +11,7 @@ from lichen.feed.message import FeedState
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.paths import segment_of
 from lichen.web.frame import PEERS_ASKED_MIN
-from lichen.web.pages.publishing import OVERRIDE_WORDS
+from lichen.web.pages.status import OVERRIDE_WORDS
 
 Visit = Callable[[Any], None]
 

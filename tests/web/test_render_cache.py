@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from lichen.web.text.cache import RenderCache
+from lichen.web.text.markdown import RenderCache
 
 
 class Renderer:

@@ -8,8 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import plain, render
+from lichen.web.text.markdown import PATHS, plain, render
 
 HERE = Path(__file__).parent
 inspect = runpy.run_path(str(HERE / "inert.py"))["inspect"]

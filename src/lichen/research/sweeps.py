@@ -14,6 +14,7 @@ import msgspec
 
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import (
+    RUNS_MAX,
     Experiment,
     ParameterError,
     Run,
@@ -23,7 +24,6 @@ from lichen.research.experiments.experiment import (
     run_key,
 )
 from lichen.research.parallel import perform_here, perform_on_cluster
-from lichen.research.seeds import RUNS_MAX
 
 RESULTS = "results.jsonl"
 

@@ -54,3 +54,27 @@ PAGES_PER_S = 2.0  # pages and new invites for one IP address: a QR code takes 2
 PAGES_BURST = 200.0  # a whole class behind one router opens its invites
 CLIENTS_MAX = 4096  # IP addresses whose request rate is tracked
 ROWS_PER_PAGE = 50  # of a list on the admin page
+
+
+class TokenBucket:
+    """Refills at ``per_s`` tokens a second, up to ``burst``. The caller supplies the time."""
+
+    __slots__ = ("_at", "_burst", "_left", "per_s")
+
+    def __init__(self, per_s: float, burst: float, now: float) -> None:
+        self.per_s = per_s
+        self._burst = self._left = burst
+        self._at = now
+
+    def spend(self, amount: float, now: float) -> float:
+        """Spend tokens, going into debt if needed, and return the seconds until it is repaid."""
+        self._left = min(self._burst, self._left + (now - self._at) * self.per_s) - amount
+        self._at = now
+        return max(0.0, -self._left / self.per_s)
+
+    def take(self, now: float, amount: float = 1) -> bool:
+        """Spend tokens if there are enough, and return whether there were."""
+        if self.spend(amount, now):
+            self._left += amount
+            return False
+        return True

@@ -1,19 +1,25 @@
-"""One-time login links, and the session cookies that they are exchanged for.
+"""One-time login links, the session cookies that they are exchanged for, and tokens of feeds.
 
 A program of the same user (``lichen open``) requests a link, which works once, for a minute. The
 link is written to a file that only this user can read and that redirects the browser, so the
 process list shows a file name and no secret. The file is placed where a browser installed as a snap
 can read it. The cookie's name contains the peer's short id, since cookies ignore ports and several
 peers may run on one machine. Only a digest of the cookie is stored.
+
+The token in the URL of an Atom feed is derived from its path and one secret, so a leaked URL
+exposes only that feed. Replacing the secret revokes all URLs.
 """
 
+import asyncio
 import hashlib
+import hmac
 import html
 import os
 import secrets
 import time
 from collections.abc import Callable
 from pathlib import Path
+from urllib.parse import unquote
 
 import msgspec
 
@@ -176,3 +182,34 @@ def _redirect_page(url: str) -> str:
         '<!doctype html><meta charset="utf-8"><title>Lichen</title>'
         f'<meta http-equiv="refresh" content="0;url={quoted}"><a href="{quoted}">Lichen</a>\n'
     )
+
+
+FEEDS_SETTING = "web_feed_secret"
+
+
+def feed_url(local: Local, origin: str, path: str) -> str:
+    """Return the absolute address of a feed with its token. ``path`` is written as in a link."""
+    secret = local.setting(FEEDS_SETTING)
+    if not isinstance(secret, str):
+        secret = secrets.token_urlsafe(32)
+        local.set_setting(FEEDS_SETTING, secret, is_durable=True)
+    bare, has_query, _ = path.partition("?")
+    return f"{origin}{path}{'&' if has_query else '?'}token={_feed_token(secret, unquote(bare))}"
+
+
+def opens_feed(local: Local, path: str, token: str) -> bool:
+    """Return whether a token is valid for the feed at a decoded path."""
+    secret = local.setting(FEEDS_SETTING)
+    if not isinstance(secret, str) or not token.isascii():
+        return False
+    return hmac.compare_digest(token, _feed_token(secret, path))
+
+
+async def revoke_feeds(local: Local) -> None:
+    """Revoke all feed URLs, durably."""
+    secret = secrets.token_urlsafe(32)
+    await asyncio.wrap_future(local.set_setting(FEEDS_SETTING, secret, is_durable=True))
+
+
+def _feed_token(secret: str, path: str) -> str:
+    return hmac.digest(secret.encode(), path.encode("utf-8", "replace"), "sha256")[:16].hex()

@@ -2,10 +2,77 @@
 
 from lichen.node.app import App, NavItem
 from lichen.node.apps import METHOD, PAGE
-from lichen.node.page import OWN_PAGES
-from lichen.web.frame import FRAME_WATCHES
-from lichen.web.pages import PAGES, WATCHES
+from lichen.node.page import OWN_PAGES, Page, Watch
+from lichen.web.data.atom import send_atom, show_subscription
+from lichen.web.files import watch_files
+from lichen.web.frame import FRAME_WATCHES, watch_copies
+from lichen.web.pages import data, invites
+from lichen.web.pages.files import add_files, show_blob, show_face
+from lichen.web.pages.network import (
+    allow_lan,
+    disconnect_peer,
+    forget_address,
+    set_neighbours,
+    show_network,
+    watch_network,
+    watch_sync,
+)
+from lichen.web.pages.settings import save_settings, show_settings
+from lichen.web.pages.status import (
+    allow_publishing,
+    show_guide,
+    show_publishing,
+    show_status,
+    trust_peer,
+    watch_views,
+)
 from lichen.words import N_
+
+_WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
+
+PAGES = (
+    Page("/network", show_network),
+    Page("/network/connect", invites.show_join),
+    Page("/network/connect", invites.add_peer, "POST"),
+    Page("/network/invite", invites.show_inviting),
+    Page("/network/invite", invites.invite_friend, "POST"),
+    Page("/network/invite/{link}", invites.show_link),
+    Page("/network/invite/{link}/code.svg", invites.send_code),
+    Page("/network/invite/{link}/invite.txt", invites.send_file),
+    Page("/network/invite/{link}/revoke", invites.revoke_link, "POST"),
+    Page("/network/room/{room}", invites.show_room),
+    Page("/network/room/{room}", invites.act_in_room, "POST"),
+    Page("/network/disconnect", disconnect_peer, "POST"),
+    Page("/network/forget", forget_address, "POST"),
+    Page("/network/lan", allow_lan, "POST"),
+    Page("/network/neighbours", set_neighbours, "POST"),
+    Page("/guide", show_guide),
+    Page("/publishing", show_publishing),
+    Page("/publishing", allow_publishing, "POST"),
+    Page("/settings", show_settings),
+    Page("/settings", save_settings, "POST"),
+    Page("/settings/data", data.show_data),
+    Page("/settings/data", data.act_on_data, "POST"),
+    Page("/settings/data/feed.zip", data.send_own_feed),
+    Page("/settings/data/messages.jsonl.gz", data.send_log),
+    *(Page(f"/subscribe{path}", show_subscription) for path in _WITH_ATOM),
+    *(Page(f"/atom{path}", send_atom, is_feed=True) for path in _WITH_ATOM),
+    Page("/atom/blob/{blob}", data.send_feed_blob, is_feed=True),
+    Page("/status", show_status),
+    Page("/status/trust", trust_peer, "POST"),
+    Page("/face/{feed}.svg", show_face),
+    Page("/blob/{blob}", show_blob),
+    Page("/files", add_files, "POST"),
+)
+WATCHES = (
+    Watch("web.network", watch_network, is_polled=True),
+    Watch("web.invite", invites.watch_link),
+    Watch("web.room", invites.watch_room),
+    Watch("web.sync", watch_sync),
+    Watch("web.views", watch_views),
+    Watch("web.files", watch_files),
+    Watch("web.copies", watch_copies),
+)
 
 WEB_APP = App(
     name=OWN_PAGES,

@@ -25,10 +25,9 @@ from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Show
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.web import limits
-from lichen.web.access import Access
+from lichen.web.access import Access, opens_feed
 from lichen.web.data.api import api_routes
 from lichen.web.data.git import answer_fetch
-from lichen.web.data.tokens import opens_feed
 from lichen.web.data.twins import (
     NOWHERE,
     STATUSES,

@@ -1,20 +1,30 @@
-"""The files that pages show: their types, and which missing ones are requested from peers.
+"""Files in a rendered text: a picture, a player, a download or a placeholder.
 
-Only messages of replicated feeds cause requests, and each for at most a few files, however many it
-links.
+A text is rendered once and cached, but its files may arrive later. So they are looked up each time
+it is shown, and ``static/live.js`` replaces a placeholder when its file arrives. Only messages of
+replicated feeds cause requests to peers, and each for at most a few files, however many it links.
 """
 
 import asyncio
+import html
+import re
 from collections import OrderedDict
 from collections.abc import Collection
+from typing import Protocol
+from urllib.parse import parse_qs
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.files import FileInfo, file_info
+from lichen.node.attachments.files import FileInfo, file_info, file_links
+from lichen.node.attachments.kinds import RARELY_PLAYED, is_shown
 from lichen.node.page import OwnVisit
+from lichen.node.paths import blob_of, segment_of
 from lichen.node.service import Service
+from lichen.text.pieces import readable_pieces
+from lichen.text.references import parse_target
 from lichen.web import limits
-from lichen.web.text.files import read_mark
+from lichen.web.text.markdown import PATHS
+from lichen.words import Words
 
 
 class PageFiles:
@@ -68,3 +78,136 @@ async def watch_files(visit: OwnVisit) -> JsonValue:
         if facts is not None:
             arrived[mark] = {"type": facts.type} | ({"isTall": True} if facts.is_tall else {})
     return arrived
+
+
+_FILE = re.compile(
+    r'<img src="(?P<picture>/blob/[^"]+)" alt="(?P<alt>[^"]*)" loading="lazy">'
+    r'|<a href="(?P<link>/blob/[^"]+)"[^>]*>(?P<label>[^<]*)</a>'
+)
+"""Matches the sanitiser's output. A link around anything but plain text is left unchanged."""
+_KINDS = ("audio", "video")
+
+
+class Files(Protocol):
+    """Access to files while a page is rendered. Thread-safe."""
+
+    def find(self, blob: BlobId, unbox: str) -> FileInfo | None:
+        """Return a file's type and size, or None if it is not stored."""
+        ...
+
+    def ask(self, key: MsgId | None, blobs: Collection[BlobId]) -> Collection[BlobId]:
+        """Request a message's files from peers, and return which. A draft has no key."""
+        ...
+
+
+def show_files(markup: str, key: MsgId | None, files: Files, words: Words) -> str:
+    """Replace the file links in a message's HTML according to their current state."""
+    if '"/blob/' not in markup:
+        return markup
+    paths = [found["picture"] or found["link"] for found in _FILE.finditer(markup)]
+    lacking = [blob for blob, unbox in map(opened_path, paths) if files.find(blob, unbox) is None]
+    asked = files.ask(key, lacking) if lacking else ()
+
+    def show(found: re.Match[str]) -> str:
+        path, is_picture = found["picture"] or found["link"], found["picture"] is not None
+        label = html.unescape(found["alt"] if is_picture else found["label"])
+        blob, unbox = opened_path(path)
+        facts = files.find(blob, unbox)
+        if facts is None:
+            return _placeholder(path, label, words, is_embedded=is_picture, is_asked=blob in asked)
+        return (_shown if is_picture else _saved)(path, label, facts, words)
+
+    return _FILE.sub(show, markup)
+
+
+def located_in(text: str, files: Files) -> list[str]:
+    """Return a text's links to recordings that contain a location."""
+    return [
+        link.href
+        for piece in readable_pieces(text)
+        for link in file_links(piece)
+        if (facts := files.find(BlobId(link.target.to), link.target.unbox)) and facts.has_location
+    ]
+
+
+def file_path(link: str) -> str:
+    """Return the path of a file that a text links."""
+    target = parse_target(link)
+    return "" if target is None else target.path(PATHS)
+
+
+def opened_path(path: str) -> tuple[BlobId, str]:
+    """Parse a blob path into the blob id and its decryption key."""
+    way, _, query = html.unescape(path).partition("?")
+    unbox = parse_qs(query).get("unbox", [""])[0]
+    return blob_of(way.rpartition("/")[2]), unbox.replace(" ", "+").removesuffix(".boxs")
+
+
+def mark_of(blob: BlobId, unbox: str) -> str:
+    """Return the identifier of a file in a watch's query."""
+    return segment_of(blob) + (f".{unbox.translate(_URL_SAFE)}" if unbox else "")
+
+
+def read_mark(mark: str) -> tuple[BlobId, str]:
+    """Parse the result of ``mark_of`` into the blob id and its key. Raises ValueError."""
+    segment, _, unbox = mark.partition(".")
+    return blob_of(segment), unbox.translate(_PLAIN)
+
+
+_URL_SAFE = str.maketrans("+/=", "-_~")
+_PLAIN = str.maketrans("-_~", "+/=")
+
+
+def _shown(path: str, label: str, facts: FileInfo, words: Words) -> str:
+    kind = facts.type.partition("/")[0]
+    label = _without_kind(label)
+    if kind == "image":
+        picture = f'<img src="{path}" alt="{html.escape(label)}" loading="lazy">'
+        return f'<span class="tall" tabindex="0">{picture}</span>' if facts.is_tall else picture
+    if kind in _KINDS:
+        player = (
+            f'<{kind} src="{path}" controls preload="metadata" aria-label="{html.escape(label)}">'
+            f"</{kind}>"
+        )
+        return player + (_saved(path, label, facts, words) if facts.type in RARELY_PLAYED else "")
+    return _saved(path, label, facts, words)
+
+
+def _saved(path: str, label: str, facts: FileInfo, words: Words) -> str:
+    """Return a link to a file that is not shown inline, with its download name."""
+    escaped = html.escape(label, quote=False)
+    if is_shown(facts.type) and facts.type not in RARELY_PLAYED:
+        return f'<a href="{path}">{escaped}</a>'
+    size = html.escape(words.size(facts.size))
+    return (
+        f'<a class="file" href="{path}" download="{html.escape(label)}">{escaped}</a>'
+        f' <span class="hint">{size}</span>'
+    )
+
+
+def _placeholder(path: str, label: str, words: Words, *, is_embedded: bool, is_asked: bool) -> str:
+    """Return the placeholder for a missing file, with its description and state."""
+    label = _without_kind(label)
+    escaped = html.escape(label, quote=False)
+    if is_embedded:
+        asked = words.gettext("Not here yet. Connected peers are being asked for it.")
+        state = asked if is_asked else words.gettext("This file is not here.")
+        shown = f"<b>{escaped}</b> <span>{html.escape(state)}</span>"
+    else:
+        state = words.gettext("not here yet")
+        shown = f'{escaped} <span class="hint">({html.escape(state)})</span>'
+    if not is_asked:
+        shown += f' <a href="{path}">{html.escape(words.gettext("Get it"))}</a>'
+    kind, embedded = ("pic", " data-embedded") if is_embedded else ("file", "")
+    return (
+        f'<span class="{kind} waiting" data-each="web.files"'
+        f' data-id="{mark_of(*opened_path(path))}" data-src="{path}"'
+        f' data-label="{html.escape(label)}"{embedded}>{shown}</span>'
+    )
+
+
+def _without_kind(label: str) -> str:
+    """Strip the prefix with which other clients mark audio and video."""
+    for kind in _KINDS:
+        label = label.removeprefix(f"{kind}:")
+    return label

@@ -17,7 +17,7 @@ from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.web import limits
-from lichen.web.data.tokens import feed_url
+from lichen.web.access import feed_url
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
 from lichen.web.rendering import Frame

@@ -29,14 +29,12 @@ from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
+from lichen.web.files import Files, file_path, located_in, show_files
 from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
-from lichen.web.text.cache import RenderCache
-from lichen.web.text.files import Files, file_path, located_in, show_files
-from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import folded_at, render, render_long
+from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
 from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
 from lichen.words import LANGUAGES, Words

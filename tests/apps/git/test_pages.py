@@ -16,7 +16,7 @@ from lichen.apps.git.viewer import diffs, markup, readme
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
-from lichen.web.data.tokens import feed_url, revoke_feeds
+from lichen.web.access import feed_url, revoke_feeds
 from lichen.web.data.twins import has_twin
 
 MAIN = "refs/heads/main"

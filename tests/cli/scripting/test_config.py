@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from lichen.cli import settings
-from lichen.cli.commands.peer.redaction import redact
+from lichen.cli.commands.peer.status import redact
 from lichen.cli.commands.scripting.config import DEFAULTS
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output

@@ -23,7 +23,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.canonical import JsonValue
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.latency import Steady
+from lichen.lab.world.links import Steady
 from lichen.lab.world.world import World
 from lichen.node.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.service import Service

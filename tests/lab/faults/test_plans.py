@@ -9,7 +9,7 @@ import msgspec
 import pytest
 from sizes import sized
 
-from lichen.lab.checkers.tally import InvariantError, Tally
+from lichen.lab.checkers.ledger import InvariantError, Tally
 from lichen.lab.faults.fuzz import fuzz
 from lichen.lab.faults.injector import Injector
 from lichen.lab.faults.plan import ROLES, draw_plan

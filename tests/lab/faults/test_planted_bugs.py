@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from sizes import sliced
 
-from lichen.lab.checkers.tally import Tally
+from lichen.lab.checkers.ledger import Tally
 from lichen.lab.faults.fuzz import shrink
 from lichen.lab.faults.plan import Fault, Plan, draw_plan
 from lichen.lab.faults.run import run_plan

@@ -5,8 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from lichen.feed.identity import generate_identity
-from lichen.lab.world.latency import Lognormal, Square, Steady
-from lichen.lab.world.links import DRAINED_BYTES, End, frame_bytes
+from lichen.lab.world.links import DRAINED_BYTES, End, Lognormal, Square, Steady, frame_bytes
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import World

@@ -3,7 +3,7 @@
 import pytest
 
 from lichen.lab.acceptance.harness import time_until
-from lichen.lab.world.latency import Steady
+from lichen.lab.world.links import Steady
 from lichen.lab.world.peers import NOTICE_S, LabPeer
 from lichen.lab.world.world import SILENCE_S, World
 

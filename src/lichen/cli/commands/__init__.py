@@ -68,7 +68,7 @@ COMMANDS = Commands(
             ),
             "man": ("scripting.manual", _("Print or install manual pages.")),
             "demo": ("peer.demo", _("Try Lichen among simulated neighbours.")),
-            "lab": ("laboratory", _("Experiments, published tables, test data.")),
+            "lab": ("lab", _("Experiments, published tables, test data.")),
         },
     }
 )

@@ -17,8 +17,7 @@ from lichen.gossip.effects import Dial, Effect
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.lab.baselines.neighbours import DIALLERS
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.latency import Lognormal
-from lichen.lab.world.links import End, frame_bytes
+from lichen.lab.world.links import End, Lognormal, frame_bytes
 from lichen.lab.world.peers import Core, LabPeer
 from lichen.lab.world.world import Watcher, World
 from lichen.wire.events import Command

@@ -1,5 +1,7 @@
-"""The ground truth: every message of every author, in each branch of a feed."""
+"""What the checkers record: every message of every author, and how often each check has run."""
 
+from collections import Counter
+from collections.abc import Iterable
 from typing import Final
 
 from lichen.feed.message import ChainedMessage, FeedId, RawMessage
@@ -10,7 +12,7 @@ ONE_VERSION: Final = 1
 
 
 class Ledger:
-    """Records messages as they are published."""
+    """The ground truth: messages as they are published, in each branch of a feed."""
 
     __slots__ = ("_format", "_known", "versions")
 
@@ -72,3 +74,41 @@ class Ledger:
                 return False
             previous = chained.key
         return True
+
+
+class InvariantError(Exception):
+    """An invariant was violated. ``check`` names the checker that found it."""
+
+    def __init__(self, check: str, message: str) -> None:
+        super().__init__(f"{check}: {message}")
+        self.check = check
+
+
+class Tally:
+    """How often each check has run. One that never had anything to check proves nothing."""
+
+    __slots__ = ("counts",)
+
+    def __init__(self) -> None:
+        self.counts: Counter[str] = Counter()
+
+    def hold(self, check: str, claim: bool, message: str) -> None:
+        """Count a check, and raise ``InvariantError`` unless the claim holds."""
+        self.counts[check] += 1
+        if not claim:
+            raise InvariantError(check, message)
+
+    def add(self, other: "Tally") -> None:
+        """Add the counts of another run."""
+        self.counts.update(other.counts)
+
+    def idle(self, checks: Iterable[str]) -> list[str]:
+        """Return the checks that have never run."""
+        return [check for check in checks if not self.counts[check]]
+
+    def fault(self, checks: Iterable[str]) -> str | None:
+        """Return a sentence that lists the checks that never ran, or None."""
+        idle = self.idle(checks)
+        if not idle:
+            return None
+        return f"These checkers never had anything to check, so the run proves nothing: {idle}."

@@ -9,8 +9,7 @@ from typing import Final
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.exchange.replication import BLOCK
-from lichen.lab.checkers.ledger import Ledger
-from lichen.lab.checkers.tally import Tally
+from lichen.lab.checkers.ledger import Ledger, Tally
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 

@@ -26,8 +26,7 @@ from lichen.gossip.limits import (
     UNKNOWN_FEEDS_MAX,
 )
 from lichen.gossip.node import Node
-from lichen.lab.checkers.ledger import Ledger
-from lichen.lab.checkers.tally import Tally
+from lichen.lab.checkers.ledger import Ledger, Tally
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import Watcher

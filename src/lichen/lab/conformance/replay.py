@@ -20,8 +20,7 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
 from lichen.lab.conformance.recording import Lookup, Plain, Recording, Step, event_of, plain
-from lichen.lab.world.latency import Steady
-from lichen.lab.world.links import End, Pipe
+from lichen.lab.world.links import End, Pipe, Steady
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import (

@@ -20,9 +20,8 @@ from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file
 from lichen.feed.message import FeedState, Message, Reason
-from lichen.lab.corpus.contents import Content, Contents, name_people
+from lichen.lab.corpus.contents import Author, Content, Contents, People, name_people
 from lichen.lab.corpus.edge_cases import write_odd_content
-from lichen.lab.corpus.people import Author, People
 from lichen.lab.corpus.rng import CorpusRng
 
 CORPUS_FILE: Final = "corpus.jsonl.gz"

@@ -8,7 +8,7 @@ from typing import Final, TypeVar
 
 import msgspec
 
-from lichen.lab.checkers.tally import Tally
+from lichen.lab.checkers.ledger import Tally
 from lichen.lab.faults.plan import Fault, Plan, draw_plan
 from lichen.lab.faults.run import CHECKS, Outcome, run_plan
 

@@ -6,12 +6,11 @@ outcome.
 
 import msgspec
 
-from lichen.lab.checkers.ledger import Ledger
+from lichen.lab.checkers.ledger import InvariantError, Ledger, Tally
 from lichen.lab.checkers.liveness import CHECKS as LIVENESS
 from lichen.lab.checkers.liveness import SETTLE_S, Liveness
 from lichen.lab.checkers.safety import CHECKS as SAFETY
 from lichen.lab.checkers.safety import Safety
-from lichen.lab.checkers.tally import InvariantError, Tally
 from lichen.lab.faults.byzantine import TwoFaced, make_behaviour
 from lichen.lab.faults.injector import Injector, next_post
 from lichen.lab.faults.plan import Plan

@@ -12,10 +12,11 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
+from lichen.lab.world.rng import Rng
 from lichen.wire.boxstream import BODY_BYTES_MAX
 from lichen.wire.boxstream import HEADER_BYTES as BOX_BYTES
 from lichen.wire.events import (
@@ -36,6 +37,7 @@ from lichen.wire.packets import HEADER_BYTES, encode_error, encode_request
 if TYPE_CHECKING:
     from lichen.lab.world.peers import LabPeer
     from lichen.lab.world.world import World
+
 
 DRAINED_BYTES = 128 * 1024
 """A pipe counts as drained below this, as in the shell of a real peer."""
@@ -286,3 +288,86 @@ class End:
     def is_stuck(self) -> bool:
         """Whether either direction drops all data."""
         return self.pipe.is_stuck or self.other.pipe.is_stuck
+
+
+class Latency(Protocol):
+    """A model of delay. It is drawn once for each direction of each connection."""
+
+    def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
+        """Return the delay from one peer to another, by their numbers."""
+        ...
+
+
+class Steady:
+    """A constant delay."""
+
+    __slots__ = ("_delay_s",)
+
+    def __init__(self, delay_s: float) -> None:
+        self._delay_s = delay_s
+
+    def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
+        """Return the delay."""
+        return self._delay_s
+
+
+class Uniform:
+    """A uniformly distributed delay."""
+
+    __slots__ = ("_high_s", "_low_s")
+
+    def __init__(self, low_s: float, high_s: float) -> None:
+        self._low_s = low_s
+        self._high_s = high_s
+
+    def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
+        """Return a delay."""
+        return rng.within(self._low_s, self._high_s)
+
+
+class Lognormal:
+    """A lognormal delay, which has the long tail measured on the internet."""
+
+    __slots__ = ("_median_s",)
+
+    def __init__(self, median_s: float = 0.08) -> None:
+        self._median_s = median_s
+
+    def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
+        """Return a delay."""
+        return rng.lognormal(self._median_s)
+
+
+class Square:
+    """A delay that grows with the distance between random points on a square."""
+
+    __slots__ = ("_near_s", "_places", "_seed", "_side_s")
+
+    def __init__(self, seed: int, near_s: float = 0.005, side_s: float = 0.1) -> None:
+        self._seed = seed
+        self._near_s = near_s
+        self._side_s = side_s
+        self._places: dict[int, tuple[float, float]] = {}
+
+    def place(self, peer: int) -> tuple[float, float]:
+        """Return a peer's position, as fractions of the side."""
+        found = self._places.get(peer)
+        if found is None:
+            rng = Rng(self._seed, "place", peer)
+            found = self._places[peer] = (rng.random(), rng.random())
+        return found
+
+    def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
+        """Return the delay over the distance between them."""
+        (x, y), (u, v) = self.place(sender), self.place(receiver)
+        return self._near_s + self._side_s * _root((x - u) * (x - u) + (y - v) * (y - v))
+
+
+def _root(square: float) -> float:
+    """Return a square root from basic arithmetic, so that it is the same on every machine."""
+    if square <= 0.0:
+        return 0.0
+    root = 1.0
+    for _ in range(40):
+        root = (root + square / root) / 2
+    return root

@@ -22,8 +22,7 @@ from lichen.gossip import events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, ConnectionId, Event
 from lichen.lab.world.formats import LabFormat, SealedFormat
-from lichen.lab.world.latency import Latency, Uniform
-from lichen.lab.world.links import End, Pipe
+from lichen.lab.world.links import End, Latency, Pipe, Uniform
 from lichen.lab.world.peers import LabPeer, alias
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.shell import SimulatedShell

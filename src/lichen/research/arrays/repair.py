@@ -8,9 +8,9 @@ refuses, unless the asker has no link at all; then it drops a random link.
 import numpy as np
 
 from lichen.research.arrays.flood import flood
+from lichen.research.graphs.generators import random_regular
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import random_peers
-from lichen.research.graphs.random import random_regular
 from lichen.research.rng import ArrayRng, Flags, Ints
 
 SWEEPS = 3

@@ -1,16 +1,17 @@
-"""Rumour mongering: a peer spreads a rumour until it seems to be known everywhere.
+"""Rumour mongering and plain rounds of gossip, where everybody can contact everybody.
 
-A. Demers and others, "Epidemic algorithms for replicated database maintenance", PODC 1987. The
-paper leaves details open; these choices reproduce its figures. A push is useful if its target did
-not know *when the cycle began*, so two pushes to one target are both useful. A useful push resets
-the counter, and after ``counter`` useless ones in a row a peer loses interest. With pull, every
-peer asks another in each cycle. The asked peer's counter is reset if any asker needed the answer,
-and incremented otherwise.
+A peer spreads a rumour until it seems to be known everywhere: A. Demers and others, "Epidemic
+algorithms for replicated database maintenance", PODC 1987. The paper leaves details open; these
+choices reproduce its figures. A push is useful if its target did not know *when the cycle began*,
+so two pushes to one target are both useful. A useful push resets the counter, and after ``counter``
+useless ones in a row a peer loses interest. With pull, every peer asks another in each cycle. The
+asked peer's counter is reset if any asker needed the answer, and incremented otherwise.
 
 Many runs are computed at once, as ``runs`` rows of ``peers``.
 """
 
 from collections.abc import Callable
+from enum import StrEnum
 
 import msgspec
 import numpy as np
@@ -128,3 +129,33 @@ def _mean(cycle: Callable[[_Crowd], None], peers: int, runs: int, rng: ArrayRng)
         sends += crowd.sends
         last += int(crowd.heard_last.sum())
     return Rumour(missed / (runs * peers), sends / (runs * peers), last / runs)
+
+
+class Way(StrEnum):
+    """The direction of an exchange."""
+
+    PUSH = "push"
+    PULL = "pull"
+    BOTH = "push-pull"
+
+
+def rounds_to_all(way: Way, peers: int, rng: ArrayRng) -> int:
+    """Return the rounds until everybody knows, with one random contact per peer and round.
+
+    Push: A. Frieze and G. Grimmett (1985), B. Pittel (1987): log2 n + ln n + O(1). Both: R. Karp
+    and others, FOCS 2000: log3 n + O(log log n). Peers decide on what they knew as the round began.
+    """
+    knows = np.zeros(peers, dtype=bool)
+    knows[0] = True
+    rounds = 0
+    while not knows.all():
+        rounds += 1
+        informed = []
+        if way is not Way.PULL:
+            informed.append(rng.others(peers, np.flatnonzero(knows)))
+        if way is not Way.PUSH:
+            asking = np.flatnonzero(~knows)
+            informed.append(asking[knows[rng.others(peers, asking)]])
+        for places in informed:
+            knows[places] = True
+    return rounds

@@ -15,9 +15,9 @@ import numpy as np
 from scipy.sparse import csgraph
 
 from lichen.research.experiments.experiment import ResultRow, Values
+from lichen.research.graphs.generators import random_regular
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import random_peers
-from lichen.research.graphs.random import random_regular
 from lichen.research.rng import ArrayRng, Flags, Ints
 
 MESSAGE_BITS = 660 * 8

@@ -7,15 +7,15 @@ contamination rises.
 """
 
 from lichen.research.experiments.experiment import ResultRow, Values
-from lichen.research.experiments.measures import (
+from lichen.research.graphs.generators import random_regular
+from lichen.research.graphs.measures import (
     delivery_rounds,
     infected,
     percentile,
+    random_peers,
     reach_without,
     sends_each,
 )
-from lichen.research.graphs.measures import random_peers
-from lichen.research.graphs.random import random_regular
 from lichen.research.rng import ArrayRng
 
 DEGREES = (3, 4, 5, 6, 8, 10, 14, 20, 30, 50)

@@ -18,9 +18,8 @@ import numpy as np
 
 from lichen.research.arrays.beeps import Schedule, conflicts, elect, uncovered
 from lichen.research.experiments.experiment import ResultRow, Values
-from lichen.research.graphs.deterministic import ring
+from lichen.research.graphs.generators import random_graph, ring
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.random import random_graph
 from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 NAME_BITS = 256

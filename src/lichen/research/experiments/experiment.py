@@ -111,3 +111,21 @@ def perform(experiment: Experiment, seed: int, parameters: Values) -> Run:
     plain = msgspec.to_builtins([experiment.name, __version__, seed, values, list(rows)])
     digest = hashlib.blake2b(encode_compact(plain).encode(), digest_size=16).hexdigest()
     return Run(experiment.name, __version__, seed, values, list(rows), digest)
+
+
+RUNS_MAX = 100_000
+"""More runs would take days, and are probably a typing error."""
+
+
+def parse_seeds(text: str) -> list[int]:
+    """Read seeds such as ``7``, ``1-20`` or ``1,2,5-9``. Raises ``ParameterError``."""
+    seeds: list[int] = []
+    for part in text.split(","):
+        first, _dash, last = part.partition("-")
+        if not first.isdecimal() or (_dash and not last.isdecimal()):
+            raise ParameterError(f"seeds are whole numbers such as 7, 1-20 or 1,2,5-9, not {text}")
+        end = int(last) if _dash else int(first)
+        if not 0 <= end - int(first) < RUNS_MAX:
+            raise ParameterError(f"{part} is not a range of at most {RUNS_MAX} seeds")
+        seeds += range(int(first), end + 1)
+    return list(dict.fromkeys(seeds))

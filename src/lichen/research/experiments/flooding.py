@@ -4,10 +4,16 @@ from collections.abc import Callable
 
 from lichen.research.arrays.flood import flood
 from lichen.research.experiments.experiment import ResultRow, Values
-from lichen.research.graphs.deterministic import ring, tree
+from lichen.research.graphs.generators import (
+    random_graph,
+    random_regular,
+    ring,
+    scale_free,
+    small_world,
+    tree,
+)
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import random_peers
-from lichen.research.graphs.random import random_graph, random_regular, scale_free, small_world
 from lichen.research.rng import ArrayRng
 
 MAKERS: dict[str, Callable[[int, int, ArrayRng], Graph]] = {

@@ -16,7 +16,7 @@ from lichen.gossip.events import Address, Event, Ingested
 from lichen.lab.faults.byzantine import TwoFaced, make_behaviour
 from lichen.lab.faults.plan import ROLES
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.latency import Latency, Lognormal, Square, Steady, Uniform
+from lichen.lab.world.links import Latency, Lognormal, Square, Steady, Uniform
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.tuning import no_collections, rare_collections

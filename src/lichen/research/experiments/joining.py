@@ -16,7 +16,7 @@ from lichen.feed.message import FeedId, FeedState, RawMessage
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, Event, Ingested
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.latency import Steady
+from lichen.lab.world.links import Steady
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.tuning import rare_collections

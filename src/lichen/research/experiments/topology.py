@@ -19,18 +19,25 @@ import numpy as np
 from scipy.sparse import csgraph
 
 from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
-from lichen.research.experiments.measures import (
+from lichen.research.graphs.generators import (
+    Plane,
+    clique,
+    random_regular,
+    ring,
+    scale_free,
+    star,
+    tree,
+)
+from lichen.research.graphs.graph import Graph
+from lichen.research.graphs.measures import (
+    best_connected,
     delivery_rounds,
     infected,
     percentile,
+    random_peers,
     reach_without,
     sends_each,
 )
-from lichen.research.graphs.deterministic import clique, ring, star, tree
-from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import best_connected, random_peers
-from lichen.research.graphs.plane import Plane
-from lichen.research.graphs.random import random_regular, scale_free
 from lichen.research.rng import ArrayRng
 
 SOURCES = 20

@@ -8,9 +8,8 @@ import numpy as np
 from lichen.research.arrays.beeps import Schedule, conflicts, elect, heal, uncovered
 from lichen.research.arrays.drift import elect_adrift
 from lichen.research.arrays.quorum import SCOUTS, Swarm, committed_at, first_quorums
-from lichen.research.graphs.deterministic import grid
+from lichen.research.graphs.generators import grid, likely_links, random_graph
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.random import likely_links, random_graph
 from lichen.research.reproduce.table import (
     EXACT,
     Effort,

@@ -19,8 +19,8 @@ from lichen.lab.world.tuning import rare_collections
 from lichen.lab.world.world import World
 from lichen.research.arrays.flood import flood, settled
 from lichen.research.experiments.gossip import Watch, quantile
+from lichen.research.graphs.generators import random_regular, scale_free
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.random import random_regular, scale_free
 from lichen.research.reproduce.table import Effort, Figure, Table, within
 from lichen.research.rng import ArrayRng, Floats
 from lichen.wire.events import BodyType, SendItems

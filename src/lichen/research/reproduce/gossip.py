@@ -9,11 +9,17 @@ import numpy as np
 from scipy.sparse import csgraph
 
 from lichen.research.arrays.flood import flood
-from lichen.research.arrays.rounds import Way, rounds_to_all
-from lichen.research.arrays.rumours import Rumour, pull_feedback, push_blind, push_feedback
+from lichen.research.arrays.rumours import (
+    Rumour,
+    Way,
+    pull_feedback,
+    push_blind,
+    push_feedback,
+    rounds_to_all,
+)
+from lichen.research.graphs.generators import links_made, random_regular
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import hops_from, largest_component
-from lichen.research.graphs.random import links_made, random_regular
 from lichen.research.reproduce.table import (
     EXACT,
     Effort,

@@ -4,8 +4,7 @@ from collections.abc import Callable
 
 import numpy as np
 
-from lichen.research.arrays.shortest import maze, solve
-from lichen.research.arrays.slime import Mesh, Mould, grow, one_in_each_cell, strewn
+from lichen.research.arrays.slime import Mesh, Mould, grow, maze, one_in_each_cell, solve, strewn
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, within
 from lichen.research.rng import ArrayRng, Floats
 from lichen.words import N_

@@ -8,7 +8,13 @@ from scipy.sparse import csgraph
 
 from lichen.research.arrays.repair import reach_after_crash
 from lichen.research.arrays.routing import greedy_steps
-from lichen.research.graphs.deterministic import ring
+from lichen.research.graphs.generators import (
+    random_graph,
+    random_regular,
+    ring,
+    scale_free,
+    small_world,
+)
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import (
     best_connected,
@@ -19,7 +25,6 @@ from lichen.research.graphs.measures import (
     part_by_law,
     random_peers,
 )
-from lichen.research.graphs.random import random_graph, random_regular, scale_free, small_world
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, within, within_share
 from lichen.research.rng import ArrayRng
 from lichen.words import N_

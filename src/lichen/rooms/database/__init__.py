@@ -14,12 +14,10 @@ import platformdirs
 
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, make_private_directory
-from lichen.rooms.database.aliases import Aliases
 from lichen.rooms.database.invites import Invites
-from lichen.rooms.database.members import Members
-from lichen.rooms.database.notices import Notices
+from lichen.rooms.database.members import Aliases, Members
 from lichen.rooms.database.sessions import Sessions
-from lichen.rooms.database.settings import Settings, never_started
+from lichen.rooms.database.settings import Notices, Settings, never_started
 from lichen.rooms.database.sqlite import Database
 from lichen.words import N_
 

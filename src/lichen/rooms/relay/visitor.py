@@ -10,7 +10,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.exchange.ping import PingCall
 from lichen.node.net.links import Link, LinkOwner
 from lichen.rooms import limits
-from lichen.rooms.token_bucket import TokenBucket
+from lichen.rooms.limits import TokenBucket
 from lichen.wire.connection import Connection
 from lichen.wire.errors import LocalProtocolError
 from lichen.wire.events import BodyType, CallKind, Command, EndCall, OpenCall, SendItems

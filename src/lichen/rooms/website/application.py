@@ -11,9 +11,9 @@ from starlette.routing import Route
 
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
+from lichen.rooms.limits import TokenBucket
 from lichen.rooms.server import Server
-from lichen.rooms.token_bucket import TokenBucket
-from lichen.rooms.website import admin, login, monitoring, public
+from lichen.rooms.website import admin, login, public
 from lichen.rooms.website.visit import ASSETS, STATUS, Visit, no_page
 from lichen.words import N_
 
@@ -35,8 +35,8 @@ class Website:
     def __init__(self, server: Server, metrics_token: str | None) -> None:
         self._server = server
         self._clients: dict[str, TokenBucket] = {}
-        metrics = partial(monitoring.metrics, metrics_token)
-        self._cheap = (public.claim, monitoring.health, metrics, _static)
+        metrics = partial(public.metrics, metrics_token)
+        self._cheap = (public.claim, public.health, metrics, _static)
         pages: list[tuple[str, str, Page]] = [
             ("GET", "/", public.home),
             ("GET", "/join", public.join),
@@ -50,8 +50,8 @@ class Website:
             ("GET", "/admin", admin.show),
             ("GET", "/admin/{part}", admin.show),
             ("POST", "/admin/{part}", admin.change),
-            ("GET", "/health", monitoring.health),
-            ("GET", "/-/health", monitoring.health),
+            ("GET", "/health", public.health),
+            ("GET", "/-/health", public.health),
             ("GET", "/metrics", metrics),
             ("GET", "/static/{digest}/{file:path}", _static),
             ("GET", "/alias/{name}", public.alias),

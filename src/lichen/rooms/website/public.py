@@ -1,12 +1,16 @@
-"""The public pages. Specs: SSB HTTP Invites; Rooms 2, "alias web endpoint"."""
+"""The public pages, health and metrics. Specs: SSB HTTP Invites; Rooms 2, "alias web endpoint"."""
+
+import secrets
+import time
 
 import msgspec
-from starlette.responses import RedirectResponse, Response
+import psutil
+from starlette.responses import JSONResponse, PlainTextResponse, RedirectResponse, Response
 
 from lichen.feed.uris import ActionUri, encode_uri
 from lichen.node.errors import ApiError
 from lichen.rooms.database.invites import key_of
-from lichen.rooms.database.notices import choose_notice
+from lichen.rooms.database.settings import choose_notice
 from lichen.rooms.policy import parse_feed
 from lichen.rooms.website.visit import Visit, no_page, successful
 from lichen.words import N_
@@ -80,3 +84,34 @@ async def notice(visit: Visit) -> Response:
         raise no_page()
     wanted = visit.query.get("language") or visit.request.headers.get("accept-language", "")
     return await visit.show("notice.html", notice=choose_notice(versions, wanted), others=versions)
+
+
+async def health(visit: Visit) -> Response:
+    """Return 200 while the server is healthy, otherwise 503."""
+    if visit.server.is_healthy:
+        return JSONResponse({"status": "ok"})
+    return JSONResponse({"status": "failing"}, 503)
+
+
+async def metrics(token: str | None, visit: Visit) -> Response:
+    """Return the metrics in the text format of Prometheus. They identify no peer."""
+    if not token:
+        raise no_page()
+    sent = visit.request.headers.get("authorization", "")
+    if not secrets.compare_digest(sent.encode("latin-1"), f"Bearer {token}".encode()):
+        return Response(status_code=401, headers={"www-authenticate": "Bearer"})
+    prefix = f"lichen_{visit.site.kind}"
+    figures = {"members": visit.db.members.count(), **visit.server.figures()}
+    values: dict[str, float] = {f"{prefix}_{name}": value for name, value in figures.items()}
+    values["process_resident_memory_bytes"] = psutil.Process().memory_info().rss
+    values["process_cpu_seconds_total"] = time.process_time()
+    lines = []
+    for name, value in values.items():
+        kind = "counter" if name.endswith("_total") else "gauge"
+        lines += [f"# TYPE {name} {kind}", f"{name} {value}"]
+    lines.append(f"# TYPE {prefix}_disconnections_total counter")
+    lines += [
+        f'{prefix}_disconnections_total{{reason="{reason}"}} {count}'
+        for reason, count in visit.server.close_reasons().items()
+    ]
+    return PlainTextResponse("\n".join(lines) + "\n", media_type="text/plain; version=0.0.4")

@@ -25,8 +25,7 @@ from lichen.store.log.values import Revised
 from lichen.text.lines import clean_line
 from lichen.text.references import channel_meant
 from lichen.web.rendering import short_id
-from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import plain, render
+from lichen.web.text.markdown import PATHS, plain, render
 from lichen.words import N_
 
 ENTRIES_MAX = 50

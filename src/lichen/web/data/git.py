@@ -18,8 +18,8 @@ from lichen.node.app import App
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Page, Upload
 from lichen.node.peer import Peer
+from lichen.web.access import opens_feed
 from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer
-from lichen.web.data.tokens import opens_feed
 from lichen.web.data.twins import STATUSES
 from lichen.words import N_
 

@@ -14,8 +14,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.store.pending_writes import track_writes
+from lichen.web.access import revoke_feeds
 from lichen.web.data.readonly import ScriptPeer
-from lichen.web.data.tokens import revoke_feeds
 from lichen.web.pages.files import show_blob
 from lichen.words import N_
 

@@ -1,23 +1,24 @@
-"""Pages for using an invite and inviting a friend. Publishing or signing needs confirmation."""
+"""Pages for invites, friend links and joined rooms. Publishing or signing needs confirmation."""
 
 import asyncio
 from contextlib import suppress
 from urllib.parse import urlencode
 
 from lichen.api.client import OfflineClient
+from lichen.api.invites import REASONS, attendants_of, room_state
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.invites import join, rendezvous
-from lichen.node.invites import join as joining
 from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.invites.qr import qr_svg
+from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
 from lichen.node.paths import segment_of
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
-from lichen.web.pages.network import back_of, feed_named
+from lichen.web.pages.network import back_of, feed_named, rows_of
 from lichen.words import N_
 
 _SECRET = {"cache-control": "no-store"}
@@ -44,7 +45,7 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         question = await _question(visit, invite)
         if not may_act or (question and not visit.form.get("confirmed")):
             return Shown("web/join.html", data | question)
-        joined = await finish(joining.join(visit.service, invite))
+        joined = await finish(join.join(visit.service, invite))
     except ApiError as error:
         for app in visit.service.apps:
             for page in app.pages:
@@ -166,3 +167,67 @@ def _open_link(visit: OwnVisit) -> str:
     if not link:
         raise ApiError("not-found", N_("This link does not work any more."))
     return link
+
+
+ATTENDANTS_PER_PAGE = 50
+_ROOM_ACTS = {
+    "alias": "rooms.registerAlias",
+    "revoke": "rooms.revokeAlias",
+    "sign-in": "rooms.signIn",
+    "sign-out": "rooms.signOut",
+    "leave": "rooms.leave",
+}
+
+
+async def show_room(
+    visit: OwnVisit, error: ApiError | None = None, done: JsonValue = None
+) -> Answer:
+    """Show a room; ``done`` is the answer to a sign-in or sign-out."""
+    room, asked = _room(visit), visit.query.get("from", "")
+    first = int(asked[:9]) if asked.isdecimal() else 0
+    everybody, end = attendants_of(visit.service, room.id), first + ATTENDANTS_PER_PAGE
+    data = {
+        "room": room_state(visit.service, room),
+        "attempts": [row for row in rows_of(visit)[1] if row.peer == room.id],
+        "attendants": everybody[first:end],
+        "more_from": end if end < len(everybody) else None,
+        "reasons": REASONS,
+        "version": _room_version(visit),
+        "faces": await visit.peer.faces(each.peer for each in everybody[first:end]),
+        "typed": dict(visit.form),
+        "fault": error,
+        "done": done,
+    }
+    return Shown("web/room.html", data, 400 if error else 200)
+
+
+async def watch_room(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes when somebody arrives, leaves or connects."""
+    with suppress(ApiError):  # the room has been left
+        return {"version": _room_version(visit)}
+    return {"version": ""}
+
+
+async def act_in_room(visit: OwnVisit) -> Answer:
+    """Handle the page's buttons."""
+    room, act = _room(visit), visit.form.get("act", "")
+    args = room.id, visit.form.get("alias", ""), bool(visit.form.get("publish"))
+    try:
+        done = (
+            await OfflineClient(visit.service).call(_ROOM_ACTS[act], *args)
+            if act in _ROOM_ACTS
+            else None
+        )
+    except ApiError as error:
+        return await show_room(visit, error)
+    if act.startswith("sign-"):
+        return await show_room(visit, done=done)  # a form may not redirect to another site
+    return Moved("/network" if act == "leave" else f"/network/room/{segment_of(room.id)}")
+
+
+def _room_version(visit: OwnVisit) -> str:
+    return digest_of((visit.service.shell.core.room(_room(visit).id), visit.peer.neighbours()))
+
+
+def _room(visit: OwnVisit) -> JoinedRoom:
+    return visit.service.rooms.find(feed_named(visit, "room"))

@@ -7,14 +7,19 @@ become links. Finally, an allowlist of tags and attributes filters the result, w
 
 import html
 import re
+import threading
 import time
+from collections import OrderedDict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import cast
+from urllib.parse import quote
 
 import nh3
 from markdown_it.rules_core import StateCore
 from markdown_it.token import Token
 
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.node.paths import segment_of
 from lichen.text.parser import Parser, make_text, tables_fit
 from lichen.text.pieces import readable_pieces
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
@@ -204,3 +209,75 @@ class _PageParser(Parser):
 
 _PARSER = _PageParser(has_tables=True)
 _PARSER_WITHOUT_TABLES = _PageParser(has_tables=False)
+
+
+class PathLinks:
+    """Maps references to the paths of this peer's pages."""
+
+    __slots__ = ()
+
+    def feed(self, feed: FeedId, /) -> str:
+        """Return the path of a person's page."""
+        return f"/people/{segment_of(feed)}"
+
+    def message(self, key: MsgId, /) -> str:
+        """Return the path of the thread around a message."""
+        return f"/thread/{segment_of(key)}"
+
+    def blob(self, blob: BlobId, unbox: str = "", /) -> str:
+        """Return the path of a blob, with its decryption key if it is boxed."""
+        query = f"?unbox={quote(unbox, safe='')}.boxs" if unbox else ""
+        return f"/blob/{segment_of(blob)}{query}"
+
+    def channel(self, name: str, /) -> str:
+        """Return the path of a channel's page."""
+        return f"/channel/{quote(name.encode('utf-8', 'replace'), safe='')}"
+
+
+PATHS: Links = PathLinks()
+
+
+CACHED_TEXTS_MAX = 4000
+"""A few hundred pages."""
+CACHED_CHARACTERS_MAX = 8_000_000
+"""Some 16 MB at most; a typical page of 30 messages needs 40,000."""
+
+
+class RenderCache:
+    """An LRU cache of messages' HTML, by key and text."""
+
+    __slots__ = ("_cached", "_characters", "_characters_max", "_entries_max", "_lock", "_render")
+
+    def __init__(
+        self,
+        render: Callable[[str], str],
+        entries_max: int = CACHED_TEXTS_MAX,
+        characters_max: int = CACHED_CHARACTERS_MAX,
+    ) -> None:
+        self._render = render
+        self._entries_max = entries_max
+        self._characters_max = characters_max
+        self._characters = 0
+        self._cached: OrderedDict[tuple[str, int], str] = OrderedDict()
+        self._lock = threading.Lock()
+
+    def html(self, key: str, text: str) -> str:
+        """Return the HTML of a message's text, rendering it if it is not cached."""
+        version = (key, hash(text))  # an edit changes the text and keeps the key
+        with self._lock:
+            known = self._cached.get(version)
+            if known is not None:
+                self._cached.move_to_end(version)
+                return known
+        # Render outside the lock: two threads may repeat the work, but neither waits.
+        made = self._render(text)
+        with self._lock:
+            self._store(version, made)
+        return made
+
+    def _store(self, key: tuple[str, int], made: str) -> None:
+        self._characters += len(made) - len(self._cached.pop(key, ""))
+        self._cached[key] = made
+        while len(self._cached) > self._entries_max or self._characters > self._characters_max:
+            _key, dropped = self._cached.popitem(last=False)
+            self._characters -= len(dropped)

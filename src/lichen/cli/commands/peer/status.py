@@ -1,10 +1,14 @@
 """``whoami``, ``status`` and ``doctor``: the identity and state of the peer."""
 
+import re
+import shlex
+from pathlib import Path
+
 import click
 
 from lichen.cli.command import command
-from lichen.cli.commands.peer.redaction import redact
 from lichen.cli.commands.storage import limited_words
+from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
 from lichen.cli.notices import format_indexing, pause_words
 from lichen.cli.output import Output
@@ -191,3 +195,31 @@ def _show_finding(out: Output, finding: JsonValue) -> None:
         out.text(f"      {remedy}")
     for feed in list_member(finding, "feeds"):
         out.text(f"      {feed}")
+
+
+_IDENTIFYING = {
+    "<address>": r"\b(?:net|onion|tunnel|wss?|https?|socks5?h?):[^\s,]+",
+    "<id>": r"[@%&]?[A-Za-z0-9+/]{43}=(?:\.\w+)?|\bssb:[^\s,]+",
+    "<ip>": r"\b\d{1,3}(?:\.\d{1,3}){3}\b|[\da-f:]*::[\w:%]+|(?:[\da-f]{1,4}:){7}[\da-f]{1,4}",
+    "<path>": r"(?<=['(])/[^')]+|(?<![\w>])/[^\s,:;]*[^\s,:;.]",
+}
+
+
+def redact(value: JsonValue, directory: Path) -> JsonValue:
+    """Return a value with ids, addresses and paths replaced in all its texts."""
+    if isinstance(value, dict):
+        return {name: redact(each, directory) for name, each in value.items()}
+    if isinstance(value, list):
+        return [redact(each, directory) for each in value]
+    if not isinstance(value, str):
+        return value
+    # Replace known paths first: they may contain spaces, so no pattern can find their ends.
+    known = {directory: "<data>", directory.resolve(): "<data>", config_path(directory): "<config>"}
+    for path, label in (*known.items(), *((above, "<path>") for above in directory.parents)):
+        spellings = "|".join(map(re.escape, (str(path), shlex.quote(str(path)).strip("'"))))
+        below = "" if path in known else r"(?:/[^\s,:;]*)?"
+        if path.name:
+            value = re.sub(rf"(?<![\w>+/])(?:{spellings})(?![\w+]){below}", label, value)
+    for label, pattern in _IDENTIFYING.items():
+        value = re.sub(pattern, label, value)
+    return value

@@ -4,16 +4,29 @@ A script passes the line up to the cursor, and gets one candidate per line, foll
 description. Names are untrusted, so every script inserts them quoted.
 """
 
+import asyncio
+import os
 import re
 import shlex
+from collections.abc import Sequence
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import command
-from lichen.cli.commands.scripting.candidates import find_candidates
-from lichen.cli.session import Session
+from lichen.cli.command import PAGE_MAX, command
+from lichen.cli.commands.topics import TOPICS
+from lichen.cli.config import BY_NAME, name_of
+from lichen.cli.session import Session, connect, list_member, member, text_member
+from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
+from lichen.cli.tree import whole_tree
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
+
 
 SCRIPTS = {
     "bash": r"""_lichen() {
@@ -110,3 +123,144 @@ def _for_bash(value: str, typed: str, word: str | None, quote: str) -> str:
     if quote:
         return "" if re.search("'" if quote == "'" else r'["$`\\!]', value) else value
     return re.sub(r"([^\w@%+=:,./\x80-\U0010ffff-])", r"\\\1", value)
+
+
+WAIT_S_MAX = 3.0
+"""The timeout for looking up names. The shell ignores keys meanwhile."""
+CHANNEL_PAGES_MAX = 20
+"""The most pages of channels that are read, most recently active first."""
+KINDS = {
+    "person": {"WHO", "PERSON", "who", "people", "peer", "what"}
+    | {"--author", "--of", "--to", "--for", "--invite", "--peer"},
+    "channel": {"--channel", "--subscribe", "--unsubscribe"},
+    "group": {"GROUP"},
+    "repo": {"REPO", "repo"},
+}
+"""The kind of name that a parameter takes, by its metavar, flag or argument name."""
+
+
+class Position:
+    """The parser state after some words. No value is converted, so no file is opened."""
+
+    def __init__(self, words: Sequence[str]) -> None:
+        self.context = click.get_current_context().find_root()
+        self.arguments: list[str] = []
+        self.home: str | None = None
+        self.option: click.Option | None = None
+        """The option whose value comes next."""
+        for word in words:
+            self.take(word)
+
+    @property
+    def options(self) -> dict[str, click.Option]:
+        """Return the options of the command by flag."""
+        params = self.context.command.get_params(self.context)
+        shown = (each for each in params if isinstance(each, click.Option) and not each.hidden)
+        return {flag: each for each in shown for flag in (*each.opts, *each.secondary_opts)}
+
+    @property
+    def parameter(self) -> click.Parameter | None:
+        """Return the parameter that the next word belongs to."""
+        params = (each for each in self.context.command.params if isinstance(each, click.Argument))
+        due = (p for no, p in enumerate(params) if no == len(self.arguments) or p.nargs < 0)
+        return self.option or next(due, None)
+
+    def take(self, word: str) -> None:
+        """Consume one word."""
+        here = self.context.command
+        flag, sign, value = word.partition("=")
+        if self.option is not None:
+            if self.option.name == "home":
+                self.home = os.path.expandvars(word)
+            self.option = None
+        elif option := self.options.get(flag):
+            self.option = None if option.is_flag else option
+            if sign and self.option:
+                self.take(value)
+        elif isinstance(here, click.Group) and (inner := here.get_command(self.context, word)):
+            self.context = click.Context(inner, self.context, word)
+        elif word != "--":
+            self.arguments.append(word)
+
+
+async def find_candidates(before: Sequence[str], typed: str) -> dict[str, str]:
+    """Return the candidates that start with ``typed``, each with a description."""
+    position = Position(before)
+    flag, sign, value = typed.partition("=")
+    if position.option is None and typed.startswith("-"):
+        if sign:
+            values = await find_candidates([*before, flag], value)
+            return {f"{flag}={word}": words for word, words in values.items()}
+        found = {flag: option.help or "" for flag, option in position.options.items()}
+    elif (param := position.parameter) is None:
+        found = _commands(position)
+    elif param.name == "topic":
+        is_first = position.context.info_name == "help" and not position.arguments
+        found = _commands(Position(position.arguments)) | dict.fromkeys([*TOPICS] * is_first, "")
+    elif param.name == "setting":
+        found = {name: setting.help for name, setting in BY_NAME.items()}
+    else:
+        words = _choices(param, position) or await _names(param, position.home, typed)
+        found = dict.fromkeys(words, "")
+    return {word: found[word] for word in found if word.casefold().startswith(typed.casefold())}
+
+
+def summaries(context: click.Context) -> dict[str, str]:
+    """Return the subcommands of a command, each with its line of help."""
+    if context.parent is None:
+        return {name: part[name] for part in whole_tree().sections.values() for name in part}
+    group = context.command
+    if not isinstance(group, click.Group):
+        return {}
+    inner = {name: group.get_command(context, name) for name in group.list_commands(context)}
+    return {name: each.get_short_help_str(200) for name, each in inner.items() if each}
+
+
+def _commands(position: Position) -> dict[str, str]:
+    return {} if position.arguments else summaries(position.context)
+
+
+def _choices(param: click.Parameter, position: Position) -> list[str]:
+    kind = param.type
+    if param.name == "value" and (setting := BY_NAME.get(name_of("".join(position.arguments)))):
+        if not setting.metavar:
+            return list(LAN_MODES) if setting.name == "lan" else ["true", "false"]
+        kind = setting.type
+    return list(map(str, kind.choices)) if isinstance(kind, click.Choice) else []
+
+
+async def _names(param: click.Parameter, directory: str | None, typed: str) -> list[str]:
+    from lichen.node.home import Settings, find_home  # noqa: PLC0415 (slow, and only for names)
+    from lichen.store.binding import LOG_FILE  # noqa: PLC0415
+
+    kind = next((kind for kind in KINDS if KINDS[kind] & {param.metavar, *param.opts}), None)
+    sigil = typed[:1] if typed.startswith(("@", "#")) else ""
+    with suppress(ApiError, OSError):
+        home = find_home(directory)
+        if kind is not None and (home.directory / LOG_FILE).exists():  # create no identity
+            async with connect(home, Settings()) as client, asyncio.timeout(WAIT_S_MAX):
+                found = await _ask(client, "channel" if sigil == "#" else kind, typed[len(sigil) :])
+            names = {safe_line(text_member(each, "name")) for each in found}
+            # A name that begins with a hyphen would be read as an option.
+            return sorted(sigil + name for name in names if name and (sigil + name)[0] != "-")
+    return []
+
+
+async def _ask(client: "Client", kind: str, typed: str) -> list[JsonValue]:
+    if kind == "group":
+        return list_member(await client.call("groups.list"))
+    if kind == "repo":
+        return [each async for each in client.source("git.list", {"limit": PAGE_MAX})]
+    found: list[JsonValue] = []
+    if kind == "person":
+        for which in ("follows", "followers", "nearby", "blocked"):
+            asked: JsonValue = {"kind": which, "name": typed, "limit": PAGE_MAX}
+            found += list_member(await client.call("social.people", asked), "people")
+        return found
+    before = None
+    for _page in range(CHANNEL_PAGES_MAX):
+        answer = await client.call("social.channels", {"before": before})
+        found += [*list_member(answer, "subscribed"), *list_member(answer, "others")]
+        if not (before := member(answer, "olderBefore")):
+            break
+    return found

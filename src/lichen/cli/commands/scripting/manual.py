@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from lichen.cli.command import command, usage_error
-from lichen.cli.commands.scripting.candidates import Position, summaries
+from lichen.cli.commands.scripting.completion import Position, summaries
 from lichen.cli.exits import Exit
 from lichen.cli.group import EXAMPLES
 from lichen.cli.session import Session

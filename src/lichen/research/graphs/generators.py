@@ -1,14 +1,65 @@
-"""Random graphs: regular, small-world, scale-free, uniform, and with links chosen by each peer.
+"""Generators of graphs: ring, star, clique, tree and grid; random graphs; graphs on a plane.
 
 Small world: D. Watts and S. Strogatz, Nature 393:440 (1998). Scale-free: A.-L. Barabási and
 R. Albert, Science 286:509 (1999). Long links by distance: J. Kleinberg, Nature 406:845 (2000).
 """
 
+import math
+
 import numpy as np
 
-from lichen.research.graphs.deterministic import ring
 from lichen.research.graphs.graph import Graph, GraphError
-from lichen.research.rng import ArrayRng, Flags, Ints
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
+
+CLIQUE_PEERS_MAX = 10_000
+"""Fifty million links fill a gigabyte."""
+
+
+def ring(peers: int, degree: int = 2) -> Graph:
+    """Return a ring in which each peer is linked with the nearest ``degree`` others."""
+    if degree < 0 or degree % 2 or degree >= peers:
+        raise GraphError(
+            f"a ring of {peers} peers needs an even degree below {peers}, not {degree}"
+        )
+    places = np.arange(peers)
+    steps = range(1, degree // 2 + 1)
+    return Graph(
+        peers,
+        np.tile(places, degree // 2),
+        np.concatenate([np.empty(0, np.int64), *((places + step) % peers for step in steps)]),
+    )
+
+
+def star(peers: int) -> Graph:
+    """Return everybody linked with peer 0 alone."""
+    return Graph(peers, np.zeros(peers - 1, np.int64), np.arange(1, peers))
+
+
+def clique(peers: int) -> Graph:
+    """Return everybody linked with everybody."""
+    if peers > CLIQUE_PEERS_MAX:
+        raise GraphError(f"a clique may have {CLIQUE_PEERS_MAX} peers, not {peers}")
+    first, second = np.triu_indices(peers, 1)
+    return Graph(peers, first, second)
+
+
+def tree(peers: int, branches: int = 2) -> Graph:
+    """Return a complete tree with ``branches`` children per peer."""
+    if branches < 1:
+        raise GraphError(f"a tree needs at least one branch at each peer, not {branches}")
+    below = np.arange(1, peers)
+    return Graph(peers, (below - 1) // branches, below)
+
+
+def grid(side: int) -> Graph:
+    """Return a square grid with open borders."""
+    places = np.arange(side * side).reshape(side, side)
+    return Graph(
+        side * side,
+        np.concatenate([places[:, :-1].ravel(), places[:-1].ravel()]),
+        np.concatenate([places[:, 1:].ravel(), places[1:].ravel()]),
+    )
+
 
 _ROUNDS_AT_ONCE = 30
 """Bulk rounds of redrawing repeated links; the remaining ones are fixed one by one."""
@@ -166,3 +217,46 @@ def _repeats(peers: int, first: Ints, second: Ints) -> Flags:
 def _check_share(share: float) -> None:
     if not 0 <= share <= 1:
         raise GraphError(f"a share lies between 0 and 1, not at {share}")
+
+
+class Plane:
+    """Peers on a square lattice that wraps around, one step apart.
+
+    Peer ``i + 1`` is next to peer ``i`` and peer ``i + columns`` above it, modulo the number of
+    peers, so any number fills the plane. Stored is the distance from peer ``i`` to peer ``i + n``.
+    """
+
+    __slots__ = ("_lengths", "peers")
+
+    def __init__(self, peers: int) -> None:
+        self.peers = peers
+        columns = max(1, math.isqrt(peers))
+        rows = -(-peers // columns)
+        across, up = np.meshgrid(np.arange(-columns, columns + 1), np.arange(-rows, rows + 1))
+        self._lengths = np.full(peers, np.inf)
+        places = (across + up * columns) % peers
+        np.minimum.at(self._lengths, places.ravel(), np.hypot(across, up).ravel())
+
+    def distance(self, first: Ints, second: Ints) -> Floats:
+        """Return how far apart peers are, in steps."""
+        return np.asarray(self._lengths[(second - first) % self.peers])
+
+    def length_each(self, graph: Graph) -> float:
+        """Return the total length of the links, per peer."""
+        return float(self.distance(graph.first, graph.second).sum()) / self.peers
+
+    def near(self, degree: int) -> Graph:
+        """Return everybody linked with the ``degree`` nearest."""
+        if degree < 0 or degree % 2 or degree >= self.peers:
+            raise GraphError(
+                f"{self.peers} peers on a plane need an even degree below {self.peers}, "
+                f"not {degree}"
+            )
+        ahead = np.arange(1, (self.peers + 1) // 2)
+        steps = ahead[np.argsort(self._lengths[ahead], kind="stable")][: degree // 2]
+        places = np.tile(np.arange(self.peers), len(steps))
+        return Graph(self.peers, places, (places + np.repeat(steps, self.peers)) % self.peers)
+
+    def near_and_far(self, degree: int, rewired: float, rng: ArrayRng) -> Graph:
+        """Return a small world: the nearest, with a share of the links leading anywhere."""
+        return rewire(self.near(degree), rewired, rng)

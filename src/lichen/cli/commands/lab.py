@@ -1,0 +1,674 @@
+"""``lab``: experiments, published tables, simulations with faults, and generated messages.
+
+The commands below ``run`` and ``sweep`` are generated from the catalogue of experiments.
+"""
+
+import math
+import os
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from lichen.cli import settings
+from lichen.cli.command import LichenCommand, command, command_group, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _, ngettext
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError, cannot_write, no_file
+from lichen.research.experiments.catalogue import EXPERIMENTS
+from lichen.research.experiments.experiment import Experiment, Parameter, ParameterError, Value
+from lichen.research.extras import missing, one_thread_each
+from lichen.research.reproduce.catalogue import NAMES, PAGES, named
+
+if TYPE_CHECKING:
+    from lichen.feed.canonical import JsonValue
+    from lichen.lab.checkers.ledger import Tally
+    from lichen.lab.faults.plan import Plan
+    from lichen.lab.faults.run import Outcome
+    from lichen.research.experiments.experiment import ResultRow, Run
+    from lichen.research.reproduce.table import Row, Table
+    from lichen.research.sweeps import Results, Task
+
+
+jobs_option = click.option(
+    "--jobs",
+    type=click.IntRange(1, 1024),
+    default=os.cpu_count() or 1,
+    show_default=_("all cores"),
+    help=_("Number of processes to use."),
+)
+
+
+def require_libraries() -> None:
+    """Raise ApiError if the lab's optional libraries are not installed."""
+    gone = missing()
+    if gone:
+        raise ApiError(
+            Exit.NOT_INSTALLED.slug,
+            _("The lab needs {names}, which this installation does not have.").format(
+                names=", ".join(gone)
+            ),
+            _('Install them with: pip install "lichen[lab]"'),
+        )
+    one_thread_each()
+
+
+@command("list", examples=("lichen lab list", "lichen lab list --json"), exits=(), sets=())
+def list_command(session: Session) -> None:
+    """List the experiments with their parameters, and the published tables."""
+    out = session.out
+    if out.is_json:
+        for experiment in EXPERIMENTS.values():
+            out.line_of_json({"kind": "experiment", **_described(experiment)})
+        for name in NAMES:
+            out.line_of_json({"kind": "table", "name": name})
+        return
+    out.text(out.style(_("Experiments"), "bold") + _(" (lichen lab run NAME --help)"))
+    for experiment in EXPERIMENTS.values():
+        out.text(f"  {experiment.name:<12} {_(experiment.title)}")
+    out.text("\n" + out.style(_("Tables"), "bold") + _(" (lichen lab reproduce NAME)"))
+    for page, tables in PAGES.items():
+        out.text(f"  {page:<12} {', '.join(f'{page}/{table}' for table in tables)}")
+
+
+def _described(experiment: Experiment) -> dict[str, JsonValue]:
+    """Return an experiment as JSON. Infinite bounds are omitted, since JSON has no infinity."""
+    parameters: list[JsonValue] = []
+    for one in experiment.parameters:
+        value = msgspec.to_builtins(one)
+        bounds = {name: value[name] for name in ("low", "high") if math.isfinite(value[name])}
+        plain = {name: value[name] for name in ("name", "default", "words")}
+        parameters.append({**plain, **({"choices": list(one.choices)} if one.choices else bounds)})
+    return {"name": experiment.name, "title": experiment.title, "parameters": parameters}
+
+
+def _run_command(experiment: Experiment) -> LichenCommand:
+    """Return ``lab run NAME`` with an option for each parameter."""
+
+    @click.option(
+        "--seed",
+        type=click.IntRange(min=0),
+        default=1,
+        show_default=True,
+        help=_("The same seed gives the same bytes."),
+    )
+    @click.option(
+        "--report",
+        type=click.Path(path_type=Path, dir_okay=False),
+        metavar="FILE",
+        help=_("Also write a page with pictures."),
+    )
+    def run(session: Session, seed: int, report: Path | None, **given: str) -> None:
+        require_libraries()
+        from lichen.research.experiments.experiment import perform  # noqa: PLC0415 (see above)
+
+        values = {}
+        with impossible_as_usage_error():
+            for one in experiment.parameters:
+                if given[one.name] is not None:
+                    values[one.name] = one.parse(given[one.name])
+            began = time.process_time()
+            made = perform(experiment, seed, values)
+            lasted_s = time.process_time() - began
+        _show_run(session.out, made)
+        _show_pace(session.out, made, lasted_s)
+        if report is not None:
+            write_report_of(session.out, report, [made])
+
+    run.__doc__ = _(experiment.title) + "."
+    flags = [parameter_option(one, "") for one in experiment.parameters]
+    made = command(
+        experiment.name,
+        examples=(
+            f"lichen lab run {experiment.name} --seed 7",
+            f"lichen lab run {experiment.name} {experiment.size.flag} 500 --report report.html",
+        ),
+        exits=(Exit.NOT_INSTALLED,),
+        sets=(),
+    )(run)
+    made.params = [*flags, *made.params]
+    return made
+
+
+def parameter_option(one: Parameter, more: str) -> click.Option:
+    """Return the option for a parameter. ``more`` is appended to its help."""
+    words = _(one.words)
+    value = f"[{'|'.join(one.choices)}]" if one.choices else "VALUE"
+    return click.Option(
+        [one.flag],
+        metavar=f"{value}[,...]" if more else value,
+        help=f"{words[:1].upper()}{words[1:]}. [{_('default')}: {one.default}]{more}",
+    )
+
+
+def _show_run(out: Output, run: "Run") -> None:
+    if out.is_json:
+        out.line_of_json(msgspec.to_builtins(run))
+        return
+    from lichen.research.report.page import figure  # noqa: PLC0415 (slow, and not for --help)
+
+    columns = [name for name, value in run.results[0].items() if not isinstance(value, list)]
+    rows: Sequence[ResultRow] = run.results
+    out.table(columns, [[figure(row[name], WORDS) for name in columns] for row in rows])
+    for row in rows:
+        if isinstance(counts := row.get("reached_at"), list):
+            hops = "  ".join(f"{hop}: {count}" for hop, count in enumerate(counts))
+            out.text(_("Reached at hop  {hops}").format(hops=hops))
+    out.text(_("hash {hash}").format(hash=run.hash))
+
+
+def _show_pace(out: Output, run: "Run", lasted_s: float) -> None:
+    """Report the event rate, if the run has events. It varies, so it is not in the result."""
+    counts = [row.get("events") for row in run.results]
+    count = sum(events for events in counts if isinstance(events, int))
+    if count:
+        out.info(
+            _(
+                "{count} gossip events processed in {seconds} s on one core: {pace} per second"
+            ).format(
+                count=WORDS.number(count),
+                seconds=WORDS.number(round(lasted_s, 1)),
+                pace=WORDS.number(round(count / lasted_s)),
+            )
+        )
+
+
+def write_report_of(out: Output, path: Path, runs: "Sequence[Run]") -> None:
+    """Write the HTML report and print its path. Raises ApiError."""
+    from lichen.research.report.page import write_report  # noqa: PLC0415 (slow, and not for --help)
+
+    try:
+        write_report(path, runs, WORDS)
+    except OSError as error:
+        raise cannot_write(path, error) from error
+    out.info(_("Pictures: {path}").format(path=path))
+
+
+@contextmanager
+def impossible_as_usage_error() -> Iterator[None]:
+    """Turn impossible parameters into a usage error."""
+    try:
+        yield
+    except ParameterError as error:
+        raise usage_error(
+            _("This is not possible: {words}.").format(words=error),
+            _("lichen lab run NAME --help names the parameters and their defaults."),
+        ) from error
+
+
+run_section = command_group(
+    "run", _("Run an experiment once."), *(_run_command(one) for one in EXPERIMENTS.values())
+)
+
+
+BAR_CELLS = 24
+QUIET_S = 5.0
+"""The interval between progress lines when standard error is not a terminal."""
+
+
+def _sweep_command(experiment: Experiment) -> LichenCommand:
+    """Return ``lab sweep NAME``: every parameter takes a list."""
+
+    @click.option(
+        "--seeds", default="1-10", show_default=True, help=_("Seeds, such as 7, 1-20 or 1,2,5-9.")
+    )
+    @click.option(
+        "--out",
+        type=click.Path(path_type=Path, file_okay=False),
+        default="lab-results",
+        show_default=True,
+        metavar="FOLDER",
+        help=_("Store the results and the page with pictures here."),
+    )
+    @jobs_option
+    @click.option(
+        "--scheduler", metavar="ADDRESS", help=_("Compute on the workers of this Dask scheduler.")
+    )
+    def run(
+        session: Session,
+        seeds: str,
+        out: Path,
+        jobs: int,
+        scheduler: str | None,
+        **given: str | None,
+    ) -> int:
+        require_libraries()
+        from lichen.research.experiments.experiment import parse_seeds  # noqa: PLC0415 (see above)
+        from lichen.research.sweeps import Results, plan  # noqa: PLC0415 (see above)
+
+        with impossible_as_usage_error():
+            grid: dict[str, list[Value]] = {
+                one.name: [one.parse(text) for text in str(given[one.name]).split(",")]
+                for one in experiment.parameters
+                if given[one.name] is not None
+            }
+            tasks = plan(experiment, parse_seeds(seeds), grid)
+            try:
+                results = Results(out)
+            except OSError as error:
+                raise cannot_write(out, error) from error
+        return _sweep(session.out, tasks, results, out, jobs, scheduler=scheduler)
+
+    run.__doc__ = (
+        _(experiment.title)
+        + ", "
+        + _("over seeds and parameters. Finished runs are kept; an interrupted sweep goes on.")
+    )
+    size = experiment.size.flag
+    made = command(
+        experiment.name,
+        examples=(
+            f"lichen lab sweep {experiment.name} --seeds 1-20 {size} 200,500 --out results",
+            f"lichen lab sweep {experiment.name} --scheduler tcp://127.0.0.1:8786",
+        ),
+        exits=(Exit.NOT_INSTALLED, Exit.PARTLY_DONE, Exit.UNREACHABLE),
+        sets=(),
+    )(run)
+    more = " " + _("Separate several values with commas.")
+    made.params[:0] = [parameter_option(one, more) for one in experiment.parameters]
+    return made
+
+
+def _sweep(
+    out: Output,
+    tasks: "Sequence[Task]",
+    results: "Results",
+    folder: Path,
+    jobs: int,
+    *,
+    scheduler: str | None,
+) -> int:
+    from lichen.research.parallel import ClusterError, WorkerError  # noqa: PLC0415 (see above)
+    from lichen.research.sweeps import Failed, sweep  # noqa: PLC0415
+
+    bar = _Bar(out, len(tasks), len(tasks) - len(results.missing(tasks)))
+    refused: list[Failed] = []
+    try:
+        for outcome in sweep(tasks, results, jobs, scheduler):
+            if isinstance(outcome, Failed):
+                refused.append(outcome)
+            bar.step()
+    except (ClusterError, WorkerError) as error:
+        words = _("{words}; {count} runs are kept.").format(
+            words=WORDS.translate(error.args[0]), count=WORDS.number(len(results.runs))
+        )
+        if isinstance(error, ClusterError):
+            hint = _("Start it, check the address, or omit --scheduler.")
+            raise ApiError(Exit.UNREACHABLE.slug, words, hint) from error
+        hint = _("Memory may have run out: try fewer --jobs, then run the same command again.")
+        raise ApiError(Exit.FAILED.slug, words, hint) from error
+    except OSError as error:
+        raise cannot_write(folder, error) from error
+    except KeyboardInterrupt:
+        out.info(_("Interrupted. Finished runs are kept; run the same command again to continue."))
+        raise
+    results.put_in_order()
+    made = results.of(tasks)
+    if out.is_json:
+        for run in made:
+            out.line_of_json(msgspec.to_builtins(run))
+    else:
+        words = ngettext("{count} run in {path}", "{count} runs in {path}", len(made))
+        out.text(words.format(count=WORDS.number(len(made)), path=folder / "results.jsonl"))
+    if made:
+        write_report_of(out, folder / "report.html", made)
+    if refused:
+        out.info(
+            _("{count} runs are not possible: {words}.").format(
+                count=WORDS.number(len(refused)), words=refused[0].reason
+            )
+        )
+    return Exit.PARTLY_DONE if refused else Exit.DONE
+
+
+class _Bar:
+    """A progress bar on a terminal, and an occasional line elsewhere."""
+
+    __slots__ = ("_all", "_done", "_first", "_out", "_shown_at", "_started_at")
+
+    def __init__(self, out: Output, count: int, done: int) -> None:
+        self._out = out
+        self._all = count
+        self._done = self._first = done
+        self._started_at = self._shown_at = time.monotonic()
+        if done:
+            out.info(
+                _("{done} of {count} runs are already done.").format(
+                    done=WORDS.number(done), count=WORDS.number(count)
+                )
+            )
+
+    def step(self) -> None:
+        """Count a finished run and show the progress."""
+        self._done += 1
+        now = time.monotonic()
+        if not self._out.is_error_tty and now - self._shown_at < QUIET_S and self._done < self._all:
+            return
+        self._shown_at = now
+        filled = BAR_CELLS * self._done // self._all
+        left_s = (now - self._started_at) / (self._done - self._first) * (self._all - self._done)
+        bar = "#" * filled + "." * (BAR_CELLS - filled)
+        self._out.progress(
+            _("[{bar}] {done}/{count}, {left} left").format(
+                bar=bar,
+                done=WORDS.number(self._done),
+                count=WORDS.number(self._all),
+                left=WORDS.duration(left_s),
+            )
+        )
+
+
+sweep_section = command_group(
+    "sweep",
+    _("Run an experiment over seeds and parameters."),
+    *(_sweep_command(one) for one in EXPERIMENTS.values()),
+)
+
+
+MARKS = _(
+    "Marks: S read in the source; M remembered only, not checked; R computed before by another "
+    "program of ours."
+)
+
+
+@command(
+    "reproduce",
+    examples=(
+        "lichen lab reproduce --all",
+        "lichen lab reproduce gossip small_world/kleinberg",
+        "lichen lab reproduce beeps --seed 7 --json",
+    ),
+    exits=(Exit.NOT_INSTALLED, Exit.NOT_FOUND),
+    sets=(),
+)
+@click.option("--all", "is_all", is_flag=True, help=_("Every table."))
+@click.option("--seed", type=click.IntRange(min=0), default=1, show_default=True)
+@jobs_option
+@click.argument("tables", nargs=-1, metavar="[TABLE]...")
+def reproduce_command(
+    session: Session, is_all: bool, seed: int, jobs: int, tables: tuple[str, ...]
+) -> int:
+    """Recompute published tables: paper, ours, tolerance, pass.
+
+    Tables are named as in lichen lab list; the part before the slash stands for all of its tables.
+    The exit code is 1 if any figure misses its gate.
+    """
+    names = list(NAMES) if is_all else _named_tables(tables)
+    require_libraries()
+    from lichen.research.parallel import WorkerError  # noqa: PLC0415 (see above)
+    from lichen.research.reproduce.catalogue import load  # noqa: PLC0415 (see above)
+    from lichen.research.reproduce.jobs import reproduce  # noqa: PLC0415
+    from lichen.research.reproduce.table import Effort  # noqa: PLC0415
+
+    found: dict[str, list[Row]] = {}
+    shown = 0
+    try:
+        for name, rows in reproduce(names, Effort(seed), jobs):
+            found[name] = rows
+            # Tables finish in any order, and are printed in the order requested.
+            while shown < len(names) and names[shown] in found:
+                _show_table(session.out, load(names[shown]), found[names[shown]])
+                session.out.flush()
+                shown += 1
+    except WorkerError as error:
+        raise ApiError(
+            Exit.FAILED.slug,
+            WORDS.translate(error.args[0]) + ".",
+            _("Memory may have run out: try fewer --jobs."),
+        ) from error
+    return _judge_tables(session.out, [row for name in names for row in found[name]])
+
+
+def _named_tables(tables: Sequence[str]) -> list[str]:
+    if not tables:
+        raise usage_error(
+            _("Name the tables, or say --all."),
+            _("Available: {names}").format(names=", ".join(PAGES)),
+        )
+    names: list[str] = []
+    for text in tables:
+        meant = named(text)
+        if not meant:
+            raise ApiError(
+                Exit.NOT_FOUND.slug,
+                _("There is no table {name}.").format(name=text),
+                _("Available: {names}").format(names=", ".join((*PAGES, *NAMES))),
+            )
+        names += [name for name in meant if name not in names]
+    return names
+
+
+def _show_table(out: Output, table: "Table", rows: "Sequence[Row]") -> None:
+    if out.is_json:
+        for row in rows:
+            out.line_of_json(msgspec.to_builtins(row))
+        return
+    out.text(out.style(f"{table.name}: {_(table.title)}", "bold"))
+    out.text(_("source: {words}").format(words=_(table.source)))
+    out.text(_("how: {words}").format(words=_(table.parameters)))
+    out.text(_("gate: {words}").format(words=_(table.gate)))
+    if table.note:
+        out.text(_("note: {words}").format(words=_(table.note)))
+    header = [_("figure"), _("paper"), _("before"), _("ours"), _("tolerance"), _("pass")]
+    out.table(header, [_cells(row) for row in rows])
+    out.text("")
+
+
+def _cells(row: "Row") -> list[str]:
+    paper = "" if row.published is None else f"{row.published:g} [{row.mark}]"
+    before = "" if row.before is None else f"{row.before:g} [R]"
+    verdict = {True: _("pass"), False: _("FAIL"), None: "-"}[row.passes]
+    return [row.label, paper, before, f"{row.ours:.4g}", row.tolerance or "-", verdict]
+
+
+def _judge_tables(out: Output, rows: "Sequence[Row]") -> int:
+    gated = [row for row in rows if row.passes is not None]
+    failed = [row for row in gated if not row.passes]
+    out.info(MARKS)
+    out.info(
+        _("{passed} of {count} gates are met; {shown} figures have no gate.").format(
+            passed=len(gated) - len(failed), count=len(gated), shown=len(rows) - len(gated)
+        )
+    )
+    for row in failed:
+        out.info(_("FAIL  {table}: {label}").format(table=row.table, label=row.label))
+        if row.why:
+            out.info(f"      {_(row.why)}")
+    return Exit.FAILED if failed else Exit.DONE
+
+
+@command(
+    "replay",
+    examples=(
+        "lichen lab replay 7",
+        "lichen lab replay 1-200 --json",
+        "lichen lab replay 7 --shrink",
+        "lichen lab replay --plan life.json",
+    ),
+    exits=(Exit.PARTLY_DONE, Exit.NOT_FOUND),
+    sets=(),
+)
+@click.option(
+    "--plan",
+    "path",
+    type=click.Path(path_type=Path, dir_okay=False),
+    metavar="FILE",
+    help=_("Run the simulation described in a file."),
+)
+@click.option("--shrink", "shrinks", is_flag=True, help=_("Reduce a failing run to a smaller one."))
+@click.argument("seeds", required=False, metavar="[SEED]")
+def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: str | None) -> int:
+    """Simulate small networks in which links, disks and peers fail, and check everything.
+
+    A seed determines a whole run: who takes part, who lies, what goes wrong and when. Seeds are
+    written as 7, 1-20 or 1,2,5-9.
+
+    The exit code is 1 if a check fails, and 3 if none does but some never had anything to check in
+    several runs: then they prove nothing.
+    """
+    from lichen.lab.checkers.ledger import Tally  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.lab.faults.fuzz import shrink  # noqa: PLC0415
+    from lichen.lab.faults.run import CHECKS, run_plan  # noqa: PLC0415 (see above)
+
+    plans = _plans(path, seeds)
+    tally, failed = Tally(), 0
+    for plan in plans:
+        outcome = run_plan(plan, tally)
+        _show_outcome(
+            session.out, plan, outcome, is_long=len(plans) == 1 or outcome.failure is not None
+        )
+        if outcome.failure is not None:
+            failed += 1
+            if shrinks:
+                _show_small(session.out, shrink(plan))
+    if failed:
+        session.out.info(
+            _("Checks failed in {failed} of {count} runs.").format(failed=failed, count=len(plans))
+        )
+        return Exit.FAILED
+    return _judge_checks(session.out, tally, tally.idle(CHECKS), len(plans))
+
+
+def _plans(path: Path | None, seeds: str | None) -> "list[Plan]":
+    """Return the plans that a file or the seeds select. Raises ApiError."""
+    from lichen.lab.faults.plan import draw_plan, read_plan  # noqa: PLC0415 (not for --help)
+    from lichen.research.experiments.experiment import parse_seeds  # noqa: PLC0415
+
+    if (path is None) == (seeds is None):
+        raise usage_error(
+            _("Specify a seed, or a file with --plan."), _("For example: lichen lab replay 7")
+        )
+    if path is None:
+        assert seeds is not None, "one of both is there"
+        with impossible_as_usage_error():
+            return [draw_plan(seed) for seed in parse_seeds(seeds)]
+    try:
+        return [read_plan(path)]
+    except FileNotFoundError as error:
+        raise no_file(path, _("lichen lab replay SEED needs no file.")) from error
+    except (OSError, ValueError) as error:
+        raise ApiError(
+            Exit.FAILED.slug,
+            _("{path} is not a valid simulation plan: {words}.").format(path=path, words=error),
+            _("Plans are JSON, as in tests/lab/regressions."),
+        ) from error
+
+
+def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: bool) -> None:
+    if out.is_json:
+        out.line_of_json({"plan": _plain(plan), **_plain(outcome)})
+        return
+    from lichen.lab.faults.fuzz import describe  # noqa: PLC0415 (see above)
+
+    if is_long:
+        roles = ", ".join(f"{number} {role}" for number, role in sorted(plan.roles.items()))
+        out.text(
+            _("{peers} peers, {links} links, {follows} follows; not honest: {roles}").format(
+                peers=plan.peers,
+                links=len(plan.links),
+                follows=len(plan.follows),
+                roles=roles or _("nobody"),
+            )
+        )
+        if plan.faults:
+            out.text(describe(plan.faults))
+    verdict = _("all checks passed") if outcome.failure is None else outcome.failure
+    out.text(
+        _("seed {seed}: {events} events in {seconds} s, trace {trace}: {told}").format(
+            seed=outcome.seed,
+            events=outcome.events,
+            seconds=f"{outcome.virtual_s:.0f}",
+            trace=outcome.trace_hash,
+            told=verdict,
+        )
+    )
+
+
+def _plain(value: msgspec.Struct) -> "dict[str, JsonValue]":
+    """Convert a struct to plain JSON: lists for tuples, and strings for numeric keys."""
+    made: dict[str, JsonValue] = msgspec.json.decode(msgspec.json.encode(value))
+    return made
+
+
+def _show_small(out: Output, plan: "Plan") -> None:
+    if out.is_json:
+        out.line_of_json({"smaller": _plain(plan)})
+        return
+    out.text(_("A smaller run fails in the same way:"))
+    out.text(msgspec.json.format(msgspec.json.encode(plan), indent=1).decode())
+
+
+def _judge_checks(out: Output, tally: "Tally", idle: list[str], count: int) -> int:
+    """Report what was checked. A check that had no case in several runs proves nothing."""
+    if out.is_json:
+        out.line_of_json({"looks": dict(sorted(tally.counts.items())), "idle": [*idle]})
+    looks = ", ".join(f"{name} {number}" for name, number in sorted(tally.counts.items()))
+    out.info(_("Checked: {looks}").format(looks=looks))
+    if not idle:
+        return Exit.DONE
+    names = ", ".join(idle)
+    out.info(_("Nothing to check in any run: {names}.").format(names=names))
+    return Exit.DONE if count == 1 else Exit.PARTLY_DONE
+
+
+@command(
+    "corpus",
+    examples=(
+        "lichen lab corpus --messages 10000 --authors 50 --seed 1 village",
+        "lichen import village/corpus.jsonl.gz",
+    ),
+    exits=(Exit.REFUSED,),
+    sets=(settings.HMAC_KEY,),
+)
+@click.option("--messages", type=click.IntRange(min=1), default=10_000, show_default=True)
+@click.option("--authors", type=click.IntRange(min=1), default=50, show_default=True)
+@click.option("--seed", type=int, default=1, show_default=True)
+@click.argument("out", metavar="FOLDER", type=click.Path(path_type=Path))
+def corpus_command(session: Session, messages: int, authors: int, seed: int, out: Path) -> None:
+    """Write the log of made-up people into a folder: the same seed gives the same messages.
+
+    Keys and signatures are real. The folder also holds the secret of the first author and the
+    follow graph.
+    """
+    import msgspec  # noqa: PLC0415 (slow, and not for --help)
+
+    from lichen.lab.corpus import generate_corpus  # noqa: PLC0415 (imported to be run)
+
+    try:
+        summary = generate_corpus(messages, authors, seed, out, session.settings.hmac_key)
+    except FileExistsError as error:
+        raise ApiError(
+            Exit.REFUSED.slug,
+            _("{path} holds a secret that is not of this corpus.").format(path=out),
+            _("Choose another folder."),
+        ) from error
+    except OSError as error:
+        raise cannot_write(out, error) from error
+    session.out.value(
+        {"folder": str(out), **msgspec.to_builtins(summary)},
+        _("{count} messages of {authors} people written to {path}").format(
+            count=WORDS.number(messages),
+            authors=WORDS.number(authors),
+            path=out / "corpus.jsonl.gz",
+        ),
+    )
+    session.out.info(_("Next: lichen import {path}").format(path=out / "corpus.jsonl.gz"))
+
+
+lab_command = command_group(
+    "lab",
+    _("Experiments, published tables, test data."),
+    list_command,
+    run_section,
+    sweep_section,
+    reproduce_command,
+    replay_command,
+    corpus_command,
+)
