@@ -170,7 +170,7 @@ def test_a_missed_tolerance_is_reported_and_fails_the_command(
     assert ended.code == 1
     assert "FAIL" in ended.out
     assert "FAIL  stigmergy/traces: made up\n      known why\n" in ended.err
-    assert tables.MARKS in ended.err
+    assert lab.MARKS in ended.err
 
 
 def test_a_run_is_replayed_from_its_seed(lichen: Lichen) -> None:

@@ -5,24 +5,21 @@ an address to dial, so that the figures show the choice of sources and not that 
 """
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from math import ceil, inf
 from typing import NamedTuple
 
 from lichen.feed.content import Contact
 from lichen.gossip import events
 from lichen.gossip.effects import Effect
-from lichen.lab.acceptance.harness import AcceptanceTest, Figure
+from lichen.lab.acceptance.harness import AcceptanceTest, Baseline, Figure
 from lichen.lab.baselines.broadcast import Flood, Plumtree
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.peers import Core, LabPeer
+from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import Watcher, World
 
-MakeCore = Callable[[LabPeer], Core] | None
-"""None: the deployed core."""
-
-CORES: Mapping[str, MakeCore] = {"ours": None, "flood": Flood, "Plumtree": Plumtree}
+CORES: Mapping[str, Baseline] = {"ours": None, "flood": Flood, "Plumtree": Plumtree}
 LINKS = 8
 AUTHORS = 8
 MEDIAN_DELAY_S = 0.08
@@ -73,7 +70,7 @@ class Outcome(NamedTuple):
     surplus_percent: float
 
 
-def _add_reader(world: World, authors: int, make_core: MakeCore) -> LabPeer:
+def _add_reader(world: World, authors: int, make_core: Baseline) -> LabPeer:
     """Add a peer that follows the first peers of the world."""
     own = lab_identity(len(world.peers), is_sealed=True).id
     feeds = (lab_identity(number, is_sealed=True).id for number in range(authors))
@@ -84,7 +81,7 @@ def _add_reader(world: World, authors: int, make_core: MakeCore) -> LabPeer:
 class Mesh:
     """Peers with ``LINKS`` random links each, who all carry the feeds of the first few."""
 
-    def __init__(self, seed: int, size: int, make_core: MakeCore, *, receipts: bool = True) -> None:
+    def __init__(self, seed: int, size: int, make_core: Baseline, *, receipts: bool = True) -> None:
         world = self.world = World(seed, latency=_SameDelays(seed))
         world.ingest_s = WRITE_S
         self._watch = world.watcher = _Stopwatch()
@@ -165,7 +162,7 @@ def measure_crash(seed: int, size: int) -> list[Figure]:
     return _compare("30 % crash", outcomes, 1.3, None)
 
 
-def sync_newcomer(seed: int, size: int, make_core: MakeCore) -> Outcome:
+def sync_newcomer(seed: int, size: int, make_core: Baseline) -> Outcome:
     """Let a newcomer fetch ``size`` messages of about 700 bytes from neighbours that have all."""
     world = World(seed, latency=_SameDelays(seed))
     world.uplink_bytes_per_s = UPLINK_BYTES_PER_S

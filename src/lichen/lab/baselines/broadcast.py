@@ -49,8 +49,6 @@ class Flood:
                 out = [Send(event.connection, _OPEN), *self._greet(event.connection, _OPEN.call)]
             case events.Disconnected():
                 self._calls.pop(event.connection, None)
-            case _:
-                pass
         return out
 
     def _greet(self, connection: ConnectionId, call: int) -> list[Effect]:

@@ -2,13 +2,10 @@
 
 from collections import Counter
 from collections.abc import Iterable
-from typing import Final
 
 from lichen.feed.message import ChainedMessage, FeedId, RawMessage
 from lichen.lab.world.formats import LabFormat
 from lichen.lab.world.peers import LabPeer
-
-ONE_VERSION: Final = 1
 
 
 class Ledger:
@@ -19,7 +16,7 @@ class Ledger:
     def __init__(self, feed_format: LabFormat) -> None:
         self._format = feed_format
         self.versions: dict[FeedId, list[list[bytes]]] = {}
-        self._known: dict[bytes, None] = {}
+        self._known: set[bytes] = set()
 
     def write(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> bool:
         """Record a message; return False if the author wrote another with that sequence."""
@@ -27,7 +24,7 @@ class Ledger:
         while len(versions) <= branch:
             versions.append([])
         version = versions[branch]
-        self._known[data] = None
+        self._known.add(data)
         if sequence == len(version) + 1:
             version.append(data)
         return version[sequence - 1 : sequence] == [data]
@@ -53,7 +50,7 @@ class Ledger:
 
     def is_forked(self, feed: FeedId) -> bool:
         """Return whether a feed was written in more than one version."""
-        return len(self.versions.get(feed, ())) > ONE_VERSION
+        return len(self.versions.get(feed, ())) > 1
 
     def length(self, feed: FeedId) -> int:
         """Return how many messages an author has written."""

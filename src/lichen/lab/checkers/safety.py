@@ -4,7 +4,7 @@ Cheap checks run at every event. Those that scan a peer's whole state run every
 ``FULL_CHECK_EVENTS`` events.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from hashlib import sha256
 from typing import Final
 
@@ -74,11 +74,6 @@ class Safety(Watcher):
         self.cuts: dict[int, dict[FeedId, None]] = {}
         """Peer to the feeds that have failed an audit there."""
         self._events = 0
-        self._effect_checks: dict[type, Callable[[LabPeer, Effect], None]] = {
-            effects.Ingest: self._check_ingest,
-            effects.SendMessages: self._check_run,
-            effects.Send: self._check_send,
-        }
 
     def _hold(self, check: str, claim: bool, message: str) -> None:
         self.tally.hold(_NAMES[check], claim, message)
@@ -121,9 +116,12 @@ class Safety(Watcher):
         elif type(event) is events.Started and event.is_guarded:
             self._hold("recovery", peer.node.is_guarded, f"{peer.name} may write")
         for effect in answer:
-            check = self._effect_checks.get(type(effect))
-            if check is not None:
-                check(peer, effect)
+            if type(effect) is effects.Ingest:
+                self._check_ingest(peer, effect)
+            elif type(effect) is effects.SendMessages:
+                self._check_run(peer, effect)
+            elif type(effect) is effects.Send:
+                self._check_send(peer, effect)
         self._events += 1
         if self._events % FULL_CHECK_EVENTS == 0:
             self.check_all(peer)
@@ -156,8 +154,7 @@ class Safety(Watcher):
             message = f"{peer.name} blames {peer.world.by_id[event.source].name}"
             self._hold("blamed", not is_honest, message)
 
-    def _check_ingest(self, peer: LabPeer, effect: Effect) -> None:
-        assert isinstance(effect, effects.Ingest)
+    def _check_ingest(self, peer: LabPeer, effect: effects.Ingest) -> None:
         wanted = peer.node._state.replication.wanted
         for raw in effect.batch:
             self._hold("carried", raw.author in wanted, f"{peer.name} took {raw.author[:6]}")
@@ -167,8 +164,7 @@ class Safety(Watcher):
             self._hold("waiting", is_trusted and effect.source in wanted, message)
         self._hold("bounds", len(effect.batch) <= INGEST_BATCH_MAX, "a batch is too long")
 
-    def _check_run(self, peer: LabPeer, effect: Effect) -> None:
-        assert isinstance(effect, effects.SendMessages)
+    def _check_run(self, peer: LabPeer, effect: effects.SendMessages) -> None:
         end = peer.ends.get(effect.connection)
         replication = peer.node._state.replication
         message = f"{peer.name} gave {effect.feed[:6]}"
@@ -179,8 +175,7 @@ class Safety(Watcher):
             if blockers:
                 self._hold("blocks", effect.feed not in blockers, f"{message} to {end.other.peer}")
 
-    def _check_send(self, peer: LabPeer, effect: Effect) -> None:
-        assert isinstance(effect, effects.Send)
+    def _check_send(self, peer: LabPeer, effect: effects.Send) -> None:
         command = effect.command
         if not isinstance(command, SendItems) or command.body_type is not BodyType.JSON:
             return

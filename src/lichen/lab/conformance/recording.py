@@ -8,7 +8,7 @@ The format is one JSON line per step, with bytes in base64 and times at full pre
 """
 
 from collections.abc import Callable
-from typing import Final
+from typing import Final, TypeVar
 
 import msgspec
 
@@ -29,6 +29,9 @@ Plain = dict[str, object]
 """A value as JSON, with the name of its type under ``is``."""
 Lookup = tuple[str, str, int | float | None]
 """One read of a port by the core: method, argument and result."""
+
+
+_Seen = TypeVar("_Seen", bound=float | None)
 
 
 class Step(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -94,28 +97,21 @@ class _RecordedPorts:
         self.sights: list[Lookup] = []
 
     def received(self, feed: FeedId) -> int:
-        seen = self._log.received(feed)
-        self._note("received", feed, seen)
-        return seen
+        return self._note("received", feed, self._log.received(feed))
 
     def audited(self, feed: FeedId) -> int:
-        seen = self._log.audited(feed)
-        self._note("audited", feed, seen)
-        return seen
+        return self._note("audited", feed, self._log.audited(feed))
 
     def size(self, blob: BlobId) -> int | None:
-        seen = None if self._blobs is None else self._blobs.size(blob)
-        self._note("size", blob, seen)
-        return seen
+        return self._note("size", blob, None if self._blobs is None else self._blobs.size(blob))
 
     def random(self) -> float:
-        seen = self._rng.random()
-        self._note("random", "", seen)
-        return seen
+        return self._note("random", "", self._rng.random())
 
-    def _note(self, question: str, of: str, seen: float | None) -> None:
+    def _note(self, question: str, of: str, seen: _Seen) -> _Seen:
         if self.is_handling:
             self.sights.append((question, of, seen))
+        return seen
 
 
 class Recorder(Node):

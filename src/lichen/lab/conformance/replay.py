@@ -8,7 +8,7 @@ the lab: its links must produce the same muxrpc events as the real session, and 
 pipes must report the same results.
 """
 
-from collections import deque
+from collections import Counter, deque
 from typing import Final
 
 import msgspec
@@ -149,7 +149,7 @@ class _LabReplay:
         self._step: Step | None = None
         self._reported: list[Event] = []
         self._received = self._effects = 0
-        self._reports: dict[str, int] = {}
+        self._reports: Counter[str] = Counter()
         self.world = World(0, latency=Steady(0.0), is_sealed=False)
         self.world.jitter = 0.0
         self.world.ingest_s = (0.0, 0.0)
@@ -181,7 +181,7 @@ class _LabReplay:
                 self._play(step, event_of(step.event))
             except DeviationError as error:
                 raise DeviationError(f"step {number}, {step.event['is']}: {error}") from None
-        return Compared(self._effects, self._received, self._reports)
+        return Compared(self._effects, self._received, dict(self._reports))
 
     def _play(self, step: Step, event: Event) -> None:
         self.world.run(until=step.now)
@@ -217,8 +217,6 @@ class _LabReplay:
                     peer.blobs.add(data)
             case events.BlobRemoved():
                 peer.blobs.held.pop(event.blob, None)
-            case _:
-                pass
 
     def _audit(self, event: events.Audited | events.AuditFailed) -> None:
         """Audit the lab's log as far as the real one was, and compare the result."""
@@ -251,10 +249,10 @@ class _LabReplay:
         """Pass the remote peer's command through the lab's call table, and compare the event."""
         if end is None or isinstance(recorded, FrameArriving):  # the lab's links carry whole frames
             return
-        heard, answer = end.calls.receive(_command(recorded))
-        if heard != recorded:
+        found, answer = end.calls.receive(_command(recorded))
+        if found != recorded:
             raise DeviationError(
-                f"the lab's calls heard {heard!r:.300} in place of {recorded!r:.300}"
+                f"the lab's calls heard {found!r:.300} in place of {recorded!r:.300}"
             )
         if answer is not None:
             end.pipe.put(answer)
@@ -263,18 +261,17 @@ class _LabReplay:
     def _expect(self, event: Event) -> None:
         """Find the lab's own report of this event, and compare it."""
         wanted = _timeless(event)
-        for place, heard in enumerate(self._reported):
-            if type(heard) is type(event) and _of(heard) == _of(event):
+        for place, found in enumerate(self._reported):
+            if type(found) is type(event) and _of(found) == _of(event):
                 del self._reported[place]
-                self._same(wanted, _timeless(heard))
+                self._same(wanted, _timeless(found))
                 return
         raise DeviationError(f"the lab reports no {wanted!r:.300}, but {self._reported[:3]!r:.300}")
 
     def _same(self, before: Event, now: Event) -> None:
         if plain(before) != plain(now):
             raise DeviationError(f"the lab reports {now!r:.400} in place of {before!r:.400}")
-        name = type(before).__name__
-        self._reports[name] = self._reports.get(name, 0) + 1
+        self._reports[type(before).__name__] += 1
 
 
 def replay_in_lab(recording: Recording) -> Compared:

@@ -5,19 +5,14 @@ from them. Every command must produce the same event and the same number of byte
 link, so both worlds have the same trace.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from hashlib import sha256
-from typing import TYPE_CHECKING
 
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.links import CallTable, End, Pipe, frame_bytes
 from lichen.lab.world.world import World
 from lichen.wire.connection import Connection
-
-if TYPE_CHECKING:
-    from lichen.wire.events import Command, EndCall, MuxrpcEvent
+from lichen.wire.events import Command, EndCall, MuxrpcEvent
 
 NETWORK_KEY = sha256(b"lichen lab").digest()
 
@@ -62,11 +57,11 @@ class WiredCalls(CallTable):
 
     def receive(self, command: Command) -> tuple[MuxrpcEvent | None, EndCall | None]:
         """Return the event that the real session parses from the bytes of a command."""
-        heard = self._stack.receive_data(self._source.under_way.popleft())
+        parsed = self._stack.receive_data(self._source.under_way.popleft())
         event, answer = super().receive(command)
-        if heard != ([] if event is None else [event]):
-            raise WireMismatchError(f"{heard!r:.300} was heard, not {event!r:.300}")
-        return (heard[0] if heard else None), answer  # type: ignore[return-value]
+        if parsed != ([] if event is None else [event]):
+            raise WireMismatchError(f"{parsed!r:.300} was heard, not {event!r:.300}")
+        return (parsed[0] if parsed else None), answer  # type: ignore[return-value]
 
 
 class WiredWorld(World):

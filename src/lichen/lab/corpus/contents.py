@@ -6,12 +6,15 @@ The shapes are those of real clients (ssb-typescript, ssb-git-repo, patchcore). 
 
 from collections import deque
 from collections.abc import Callable
+from itertools import accumulate
 from typing import Final
+
+import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, FeedState, MsgId
-from lichen.lab.corpus.rng import CorpusRng, Weighted
+from lichen.lab.corpus.rng import CorpusRng
 from lichen.lab.corpus.texts import CHANNELS, EXPRESSIONS, write_text, write_words
 
 LAG_MS_MAX: Final = 2 * 24 * 3600 * 1000
@@ -44,19 +47,15 @@ class People:
 
     __slots__ = ("_rng", "_ties", "authors", "graph", "weights")
 
-    def __init__(self, rng: CorpusRng, count: int, names: list[str]) -> None:
+    def __init__(self, rng: CorpusRng, count: int) -> None:
         self._rng = rng
-        self.authors = [
-            Author(
-                generate_identity(rng.key_seed(number)),
-                names[number],
-                rng.small(LAG_MS_MAX) if number else 0,
-            )
-            for number in range(count)
-        ]
+        names = [write_words(rng, rng.between(1, 2)) for _ in range(count)]
+        lags_ms = [0, *(rng.small(LAG_MS_MAX) for _ in names[1:])]
+        identities = (generate_identity(rng.key_seed(number)) for number in range(count))
+        self.authors = list(map(Author, identities, names, lags_ms))
         self.graph: Graph = {}
         self._ties: set[frozenset[FeedId]] = set()
-        self.weights = Weighted([1 / (rank + 3) for rank in range(count)])
+        self.weights = list(accumulate(1 / (rank + 3) for rank in range(count)))
 
     def introductions(self) -> list[tuple[Author, Author]]:
         """Return the initial follows, in order."""
@@ -95,15 +94,12 @@ RECENT_THREADS: Final = 150
 HEADS_MAX: Final = 3
 
 
-class Thread:
+class Thread(msgspec.Struct):
     """A thread's root and its unanswered messages."""
 
-    __slots__ = ("author", "heads", "root")
-
-    def __init__(self, root: MsgId, author: FeedId) -> None:
-        self.root = root
-        self.author = author
-        self.heads: list[MsgId] = [root]
+    root: MsgId
+    author: FeedId
+    heads: list[MsgId]
 
 
 class Contents:
@@ -131,7 +127,7 @@ class Contents:
         self._messages.append((key, author))
         kind = content.get("type")
         if kind in {"post", "blog"} and "root" not in content:
-            self._threads.append(Thread(key, author))
+            self._threads.append(Thread(key, author, [key]))
         elif kind == "post":
             self._grow_thread(content, key)
         elif kind == "git-repo":
@@ -185,19 +181,19 @@ class Contents:
             if rng.happens(0.2):
                 content["reply"] = {thread.root: thread.author}
         mentions = self._mentions()
-        links = "".join(f" [{_name(mention)}]({_link(mention)})" for mention in mentions)
+        links = "".join(f" [{mention['name']}]({mention['link']})" for mention in mentions)
         content["text"] = write_text(rng) + links
         if rng.happens(0.2):
             content["channel"] = rng.pick(CHANNELS)
         if mentions or rng.happens(0.4):
-            content["mentions"] = mentions
+            content["mentions"] = [*mentions]
         if rng.happens(0.02):
             content["contentWarning"] = write_words(rng, 2)
         return content
 
-    def _mentions(self) -> list[JsonValue]:
+    def _mentions(self) -> list[Content]:
         rng = self._rng
-        mentions: list[JsonValue] = []
+        mentions: list[Content] = []
         if rng.happens(0.15):
             friend = self._people.somebody()
             mentions.append({"link": friend.id, "name": friend.name})
@@ -353,19 +349,4 @@ MAKERS: Final[tuple[tuple[float, Maker], ...]] = (
 )
 """The generators with their weights: roughly the shares in the public network."""
 
-_WEIGHTS = Weighted([weight for weight, _maker in MAKERS])
-
-
-def _name(mention: JsonValue) -> JsonValue:
-    assert isinstance(mention, dict), "mentions are made above"
-    return mention["name"]
-
-
-def _link(mention: JsonValue) -> JsonValue:
-    assert isinstance(mention, dict), "mentions are made above"
-    return mention["link"]
-
-
-def name_people(rng: CorpusRng, count: int) -> list[str]:
-    """Return names, some of them in other scripts."""
-    return [write_words(rng, rng.between(1, 2)) for _ in range(count)]
+_WEIGHTS = list(accumulate(weight for weight, _maker in MAKERS))

@@ -41,7 +41,7 @@ def write_odd_content(rng: CorpusRng) -> str:
 
 def _floats(rng: CorpusRng) -> str:
     numbers = [rng.pick(FLOATS) for _ in range(rng.between(1, 8))]
-    nested = f"{rng.fraction() * 360 - 180!r}"
+    nested = f"{rng.random() * 360 - 180!r}"
     return (
         f'{{"type":"odd-floats","numbers":[{",".join(numbers)}],"place":{{"longitude":{nested}}}}}'
     )

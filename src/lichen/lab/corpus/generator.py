@@ -20,7 +20,7 @@ from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file
 from lichen.feed.message import FeedState, Message, Reason
-from lichen.lab.corpus.contents import Author, Content, Contents, People, name_people
+from lichen.lab.corpus.contents import Author, Content, Contents, People
 from lichen.lab.corpus.edge_cases import write_odd_content
 from lichen.lab.corpus.rng import CorpusRng
 
@@ -69,22 +69,10 @@ class _Draft(msgspec.Struct, frozen=True):
 class _Generator:
     """Generates the messages of one corpus."""
 
-    __slots__ = (
-        "_bytes",
-        "_contents",
-        "_counts",
-        "_first_messages",
-        "_format",
-        "_now_ms",
-        "_rng",
-        "_types",
-        "people",
-    )
-
     def __init__(self, authors: int, seed: int, hmac_key: bytes | None) -> None:
         self._rng = CorpusRng(seed)
         self._format = ClassicFormat(hmac_key)
-        self.people = People(self._rng, authors, name_people(self._rng, authors))
+        self.people = People(self._rng, authors)
         self._contents = Contents(self._rng, self.people)
         self._first_messages = self._introduce()
         self._now_ms = START_MS
@@ -98,11 +86,13 @@ class _Generator:
         for number in range(messages):
             author, message = self._next()
             arrival_ms = self._now_ms + author.lag_ms
-            heappush(under_way, (arrival_ms, number, _write_line(message, arrival_ms)))
+            line = _write_line(message, arrival_ms)
+            self._bytes += len(line)
+            heappush(under_way, (arrival_ms, number, line))
             while under_way and under_way[0][0] <= self._now_ms:
-                yield self._arrive(under_way)
+                yield heappop(under_way)[2]
         while under_way:
-            yield self._arrive(under_way)
+            yield heappop(under_way)[2]
 
     def summary(self, seed: int) -> CorpusSummary:
         """Return the summary of what was generated."""
@@ -118,11 +108,6 @@ class _Generator:
             fractional=self._counts["fractional"],
             odd=self._counts["odd"],
         )
-
-    def _arrive(self, under_way: list[tuple[int, int, bytes]]) -> bytes:
-        line = heappop(under_way)[2]
-        self._bytes += len(line)
-        return line
 
     def _introduce(self) -> Iterator[tuple[Author, Content]]:
         """Yield everybody's first messages: a profile and follows."""
@@ -218,11 +203,8 @@ def _draft_of(content: Content | str) -> _Draft:
 
 
 def _write_line(message: Message, received_ms: int) -> bytes:
-    return b'{"key":"%b","value":%b,"timestamp":%d}\n' % (
-        message.key.encode(),
-        message.data,
-        received_ms,
-    )
+    parts = (message.key.encode(), message.data, received_ms)
+    return b'{"key":"%b","value":%b,"timestamp":%d}\n' % parts
 
 
 def _write_secret(path: Path, author: Author) -> None:

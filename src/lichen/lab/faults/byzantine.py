@@ -4,22 +4,19 @@ They take part in the whole protocol, and lie selectively. ``Old`` is honest but
 ``TwoFaced`` forks its own feed and shows each branch to half of the other peers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from functools import partial
+from typing import Final
 
 import orjson
 
-from lichen.feed.message import ChainedMessage, FeedId, FeedState, RawMessage
+from lichen.feed.message import ChainedMessage, FeedId, FeedState
 from lichen.gossip.calls.ebt import EBT_REPLICATE
 from lichen.gossip.exchange.notes import encode_note
+from lichen.lab.world.links import End
 from lichen.lab.world.peers import START_MS, Behaviour, LabPeer
+from lichen.lab.world.rng import Rng
 from lichen.wire.events import BodyType, Command, EndCall, OpenCall, SendItems
-
-if TYPE_CHECKING:
-    from lichen.lab.world.links import End
-    from lichen.lab.world.rng import Rng
 
 FORKS_AFTER: Final = 3
 """Messages that both branches of a forked feed share."""
@@ -28,6 +25,8 @@ _SPLICED_MIN: Final = 3
 _HIGH: Final = "Ł".encode()
 """A two-byte letter whose UTF-16 unit has the low byte 0x41."""
 _LOW: Final = b"A"
+
+Alter = Callable[[list[bytes], BodyType, Rng], list[bytes]]
 
 
 def _is_message(item: bytes) -> bool:
@@ -40,27 +39,6 @@ class Mute:
     def say(self, end: End, command: Command) -> Command | None:
         """Drop the command."""
         return None
-
-
-class Liar:
-    """Claims a thousand messages more of every feed than it has, and wants none."""
-
-    def say(self, end: End, command: Command) -> Command | None:
-        """Inflate notes."""
-        if not isinstance(command, SendItems) or command.body_type is not BodyType.JSON:
-            return command
-        return SendItems(command.call, command.body_type, tuple(map(self._twist, command.items)))
-
-    def _twist(self, item: bytes) -> bytes:
-        if not item.startswith(b'{"@'):
-            return item
-        notes = orjson.loads(item)
-        return orjson.dumps(
-            {
-                feed: note if note < 0 else encode_note((note >> 1) + 1000, receives=False)
-                for feed, note in notes.items()
-            }
-        )
 
 
 class Withholder:
@@ -76,132 +54,105 @@ class Withholder:
         return None if is_blob or any(map(_is_message, command.items)) else command
 
 
-class Replayer:
-    """Resends earlier items in random order."""
+class Tampering:
+    """Alters the items of streams with a function, and leaves other commands as they are."""
 
-    def __init__(self, rng: Rng) -> None:
+    def __init__(self, alter: Alter, rng: Rng) -> None:
+        self._alter = alter
         self._rng = rng
-        self._sent: list[bytes] = []
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Add old items to new ones."""
-        if not isinstance(command, SendItems) or command.body_type is not BodyType.JSON:
+        """Return the command with altered items."""
+        if not isinstance(command, SendItems):
             return command
-        items = list(command.items)
-        self._sent = (self._sent + items)[-_ITEMS_KEPT:]
-        items += [self._rng.pick(self._sent) for _ in range(self._rng.below(20))]
-        if self._rng.happens(0.3):
-            self._rng.shuffle(items)
+        items = self._alter(list(command.items), command.body_type, self._rng)
         return SendItems(command.call, command.body_type, tuple(items))
 
 
-class _Random:
-    """A behaviour that draws random numbers."""
+def _lie(items: list[bytes], kind: BodyType, _rng: Rng) -> list[bytes]:
+    """Claim a thousand messages more of every feed than there are, and want none."""
+    for place, item in enumerate(items):
+        if kind is BodyType.JSON and item.startswith(b'{"@'):
+            notes = {
+                feed: note if note < 0 else encode_note((note >> 1) + 1000, receives=False)
+                for feed, note in orjson.loads(item).items()
+            }
+            items[place] = orjson.dumps(notes)
+    return items
 
-    def __init__(self, rng: Rng) -> None:
-        self._rng = rng
+
+def _replay(sent: list[bytes], items: list[bytes], kind: BodyType, rng: Rng) -> list[bytes]:
+    """Resend earlier items, in random order."""
+    if kind is BodyType.JSON:
+        sent[:] = (sent + items)[-_ITEMS_KEPT:]
+        items += [rng.pick(sent) for _ in range(rng.below(20))]
+        if rng.happens(0.3):
+            rng.shuffle(items)
+    return items
 
 
-class Babbler(_Random):
-    """Replaces some items with garbage, and truncates others."""
-
-    def say(self, end: End, command: Command) -> Command | None:
-        """Corrupt some items."""
-        rng = self._rng
-        if not isinstance(command, SendItems):
-            return command
-        if command.body_type is BodyType.BINARY:
-            noise = tuple(rng.octets(len(item)) for item in command.items)
-            return SendItems(command.call, command.body_type, noise)
-        if not rng.happens(0.3):
-            return command
-        items = list(command.items)
+def _garble(items: list[bytes], kind: BodyType, rng: Rng) -> list[bytes]:
+    """Replace some items with garbage, and truncate others."""
+    if kind is BodyType.BINARY:
+        return [rng.octets(len(item)) for item in items]
+    if rng.happens(0.3):
         place = rng.below(len(items))
-        whole = items[place]
-        items[place] = rng.pick(
-            (
-                whole[: 1 + rng.below(len(whole))],
-                rng.octets(rng.between(1, 100)),
-                b'{"@":1e999}',
-                b'{"previous":null}',
-                b"[]",
-            )
-        )
-        return SendItems(command.call, command.body_type, tuple(items))
+        truncated = items[place][: 1 + rng.below(len(items[place]))]
+        noise = rng.octets(rng.between(1, 100))
+        items[place] = rng.pick((truncated, noise, b'{"@":1e999}', b'{"previous":null}', b"[]"))
+    return items
 
 
-class Forger(_Random):
-    """Changes a letter in the messages that it relays."""
-
-    def say(self, end: End, command: Command) -> Command | None:
-        """Forge some messages."""
-        if not isinstance(command, SendItems):
-            return command
-        items = [
-            item.replace(b"x", b"y", 1) if _is_message(item) and self._rng.happens(0.2) else item
-            for item in command.items
-        ]
-        return SendItems(command.call, command.body_type, tuple(items))
+def _forge(items: list[bytes], _kind: BodyType, rng: Rng) -> list[bytes]:
+    """Change a letter in some relayed messages."""
+    return [
+        item.replace(b"x", b"y", 1) if _is_message(item) and rng.happens(0.2) else item
+        for item in items
+    ]
 
 
-class Lowerer(_Random):
-    """Replaces letters in relayed messages with others that give the same message id.
+def _lower(items: list[bytes], _kind: BodyType, rng: Rng) -> list[bytes]:
+    """Replace letters in relayed messages with others that give the same message id.
 
     The last message of a run is left intact, because its signature is verified on receipt.
     """
-
-    def say(self, end: End, command: Command) -> Command | None:
-        """Alter some messages."""
-        if not isinstance(command, SendItems):
-            return command
-        lowered = [
-            item.replace(_HIGH, _LOW) if _is_message(item) and self._rng.happens(0.7) else item
-            for item in command.items[:-1]
-        ]
-        return SendItems(command.call, command.body_type, (*lowered, *command.items[-1:]))
+    items[:-1] = [
+        item.replace(_HIGH, _LOW) if _is_message(item) and rng.happens(0.7) else item
+        for item in items[:-1]
+    ]
+    return items
 
 
-class Splicer(_Random):
-    """Rearranges the messages of a run."""
-
-    def say(self, end: End, command: Command) -> Command | None:
-        """Swap, leave out, repeat or renumber a message between others."""
-        items = list(command.items) if isinstance(command, SendItems) else []
-        if len(items) < _SPLICED_MIN or not all(map(_is_message, items)):
-            return command
-        place = self._rng.between(1, len(items) - 2)
-        match self._rng.below(5):
-            case 0:
-                items[place - 1], items[place] = items[place], items[place - 1]
-            case 1:
-                del items[place]
-            case 2:
-                items[place] = items[place - 1]
-            case 3:
-                items[place] = _renumbered(items[place - 1])
-            case _:
-                pass
-        assert isinstance(command, SendItems), "only those have items"
-        return SendItems(command.call, command.body_type, tuple(items))
-
-
-def _renumbered(item: bytes) -> bytes:
-    value = orjson.loads(item)
-    return orjson.dumps({**value, "sequence": value["sequence"] + 1})
+def _splice(items: list[bytes], _kind: BodyType, rng: Rng) -> list[bytes]:
+    """Swap, leave out, repeat or renumber a message between others."""
+    if len(items) < _SPLICED_MIN or not all(map(_is_message, items)):
+        return items
+    place = rng.between(1, len(items) - 2)
+    match rng.below(5):
+        case 0:
+            items[place - 1], items[place] = items[place], items[place - 1]
+        case 1:
+            del items[place]
+        case 2:
+            items[place] = items[place - 1]
+        case 3:
+            value = orjson.loads(items[place - 1])
+            items[place] = orjson.dumps({**value, "sequence": value["sequence"] + 1})
+    return items
 
 
 class Old:
     """Lacks ebt.replicate: never calls it, and refuses it with the usual error."""
 
     def __init__(self) -> None:
-        self._unsaid: dict[tuple[int, int], None] = {}
+        self._dropped: dict[tuple[int, int], None] = {}
 
     def say(self, end: End, command: Command) -> Command | None:
         """Drop the commands of EBT calls."""
         call = (end.connection, command.call)
         if isinstance(command, OpenCall) and command.name == EBT_REPLICATE:
-            self._unsaid[call] = None
-        return None if call in self._unsaid else command
+            self._dropped[call] = None
+        return None if call in self._dropped else command
 
 
 class TwoFaced(LabPeer):
@@ -220,7 +171,9 @@ class TwoFaced(LabPeer):
             made = self.world.feed_format.create(text, self.identity, self._state, at)
             own = made.data
         self.second.append(own)
-        self._state = _state_of(self, own)
+        chained = self.world.feed_format.chain_text(own)
+        assert isinstance(chained, ChainedMessage), "it was just made"
+        self._state = FeedState(chained.sequence, chained.key)
         self.world.published(self, sequence, own, branch=1)
         return sequence
 
@@ -231,25 +184,15 @@ class TwoFaced(LabPeer):
         return super().read(feed, first, last, end)
 
 
-def _state_of(peer: LabPeer, data: bytes) -> FeedState:
-    raw = peer.world.feed_format.parse(data)
-    assert isinstance(raw, RawMessage), "it was just made"
-    chained = peer.world.feed_format.chain_alone(raw)
-    assert isinstance(chained, ChainedMessage), "it was just made"
-    return FeedState(chained.sequence, chained.key)
-
-
 def make_behaviour(role: str, rng: Rng) -> Behaviour | None:
     """Return the tampering for a role, or None if it has none."""
-    makers: dict[str, Callable[[], Behaviour]] = {
-        "mute": Mute,
-        "lie": Liar,
-        "withhold": Withholder,
-        "replay": lambda: Replayer(rng),
-        "garbage": lambda: Babbler(rng),
-        "forge": lambda: Forger(rng),
-        "lower": lambda: Lowerer(rng),
-        "splice": lambda: Splicer(rng),
-        "old": Old,
+    alterations: dict[str, Alter] = {
+        "lie": _lie,
+        "replay": partial(_replay, []),
+        "garbage": _garble,
+        "forge": _forge,
+        "lower": _lower,
+        "splice": _splice,
     }
-    return makers[role]() if role in makers else None
+    others: dict[str, Behaviour] = {"mute": Mute(), "withhold": Withholder(), "old": Old()}
+    return Tampering(alterations[role], rng) if role in alterations else others.get(role)

@@ -4,9 +4,10 @@ A campaign in which some checker never had anything to check also fails, as it p
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.lab.checkers.ledger import Tally
 from lichen.lab.faults.plan import Fault, Plan, draw_plan
@@ -14,8 +15,6 @@ from lichen.lab.faults.run import CHECKS, Outcome, run_plan
 
 RUNS_MAX: Final = 400
 """The number of runs allowed for shrinking one plan."""
-
-Part = TypeVar("Part")
 
 
 class Fuzzed(msgspec.Struct, frozen=True):
@@ -71,16 +70,12 @@ class Shrinker:
 
     def shrink(self) -> Plan:
         """Return the smallest plan found that still fails."""
-        self._reduce(self.plan.faults, lambda faults: self._with(faults=faults))
-        self._reduce(self.plan.links, lambda links: self._with(links=links))
-        self._reduce(self.plan.follows, lambda follows: self._with(follows=follows))
-        self._reduce(tuple(self.plan.roles.items()), lambda roles: self._with(roles=dict(roles)))
-        self._try(self._with(posts=(0,) * self.plan.peers))
-        self._reduce(self.plan.faults, lambda faults: self._with(faults=faults))
+        for part in ("faults", "links", "follows"):
+            self._reduce(part, getattr(self.plan, part), tuple)
+        self._reduce("roles", tuple(self.plan.roles.items()), dict)
+        self._try(replace(self.plan, posts=(0,) * self.plan.peers))
+        self._reduce("faults", self.plan.faults, tuple)
         return self.plan
-
-    def _with(self, **parts: object) -> Plan:
-        return msgspec.structs.replace(self.plan, **parts)
 
     def _try(self, plan: Plan) -> bool:
         self._runs += 1
@@ -89,13 +84,13 @@ class Shrinker:
         self.plan = plan
         return True
 
-    def _reduce(self, parts: tuple[Part, ...], rebuild: Callable[[tuple[Part, ...]], Plan]) -> None:
+    def _reduce(self, name: str, parts: tuple[object, ...], kind: type) -> None:
         size = max(1, len(parts) // 2)
         while parts:
             start, was_reduced = 0, False
             while start < len(parts):
                 rest = parts[:start] + parts[start + size :]
-                if self._try(rebuild(rest)):
+                if self._try(replace(self.plan, **{name: kind(rest)})):
                     parts, was_reduced = rest, True
                 else:
                     start += size

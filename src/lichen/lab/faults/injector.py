@@ -1,20 +1,17 @@
-"""Injects faults. Each kind of fault is a method, and saved plans refer to it by name."""
+"""Injects faults. Each kind of fault is a method, and saved plans refer to it by name.
 
-from __future__ import annotations
+Every such method takes the fault's two peers and its count, and uses those that it needs.
+"""
 
-from typing import TYPE_CHECKING
-
+from lichen.feed.message import BlobId
 from lichen.gossip import events
+from lichen.lab.checkers.ledger import Ledger
 from lichen.lab.faults.byzantine import TwoFaced
+from lichen.lab.faults.plan import Fault
+from lichen.lab.world.links import End
+from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
-
-if TYPE_CHECKING:
-    from lichen.feed.message import BlobId
-    from lichen.lab.checkers.ledger import Ledger
-    from lichen.lab.faults.plan import Fault
-    from lichen.lab.world.links import End
-    from lichen.lab.world.peers import LabPeer
-    from lichen.lab.world.world import World
+from lichen.lab.world.world import World
 
 SLOW_BYTES_PER_S = 1_000.0
 
@@ -34,14 +31,8 @@ class Injector:
 
     def perform(self, fault: Fault) -> None:
         """Inject one fault."""
-        getattr(self, fault.kind)(fault)
-
-    def _pair(self, fault: Fault) -> tuple[LabPeer, LabPeer]:
-        return self._world.peers[fault.first], self._world.peers[fault.second]
-
-    def _links(self, fault: Fault) -> list[End]:
-        first, second = self._pair(fault)
-        return [end for end in first.ends.values() if end.other.owner is second]
+        peers = self._world.peers
+        getattr(self, fault.kind)(peers[fault.first], peers[fault.second], fault.count)
 
     # Writing
 
@@ -60,235 +51,221 @@ class Injector:
         if self._may_write(peer):
             peer.publish(content or next_post(peer))
 
-    def publish(self, fault: Fault) -> None:
+    def publish(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Write a message."""
-        self._write(self._world.peers[fault.first])
+        self._write(peer)
 
-    def burst(self, fault: Fault) -> None:
+    def burst(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Write many messages at once."""
-        for _ in range(fault.count):
-            self._write(self._world.peers[fault.first])
+        for _ in range(count):
+            self._write(peer)
 
-    def _contact(self, fault: Fault, **words: bool) -> None:
-        first, second = self._pair(fault)
-        self._write(first, {"type": "contact", "contact": second.id, **words})
+    def _contact(self, peer: LabPeer, other: LabPeer, **words: bool) -> None:
+        self._write(peer, {"type": "contact", "contact": other.id, **words})
 
-    def follow(self, fault: Fault) -> None:
+    def follow(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Follow somebody."""
-        self._contact(fault, following=True)
+        self._contact(peer, other, following=True)
 
-    def unfollow(self, fault: Fault) -> None:
+    def unfollow(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Unfollow somebody."""
-        self._contact(fault, following=False)
+        self._contact(peer, other, following=False)
 
-    def block(self, fault: Fault) -> None:
+    def block(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Block somebody."""
-        self._contact(fault, blocking=True)
+        self._contact(peer, other, blocking=True)
 
-    def unblock(self, fault: Fault) -> None:
+    def unblock(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Unblock and follow somebody."""
-        self._contact(fault, blocking=False, following=True)
+        self._contact(peer, other, blocking=False, following=True)
 
     # Runs
 
-    def start(self, fault: Fault) -> None:
+    def start(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Start the given peer if it is down, or else the next one that is."""
         peers = self._world.peers
-        for step in range(len(peers)):
-            peer = peers[(fault.first + step) % len(peers)]
-            if not peer.is_up:
-                peer.start()
+        for each in peers[peer.number :] + peers[: peer.number]:
+            if not each.is_up:
+                each.start()
                 return
 
-    def stop(self, fault: Fault) -> None:
+    def stop(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Stop a peer cleanly."""
-        peer = self._world.peers[fault.first]
         if peer.is_up:
             peer.stop()
 
-    def crash(self, fault: Fault) -> None:
+    def crash(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Kill a peer; what was not flushed is lost."""
         self._world.is_torn = False
-        self._crash(self._world.peers[fault.first])
+        self._crash(peer)
 
-    def tear(self, fault: Fault) -> None:
+    def tear(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Cut the power: a random prefix of the unflushed data survives."""
         self._world.is_torn = True
-        self._crash(self._world.peers[fault.first])
+        self._crash(peer)
 
     def _crash(self, peer: LabPeer) -> None:
         if peer.is_up:
             peer.crash()
 
-    def relapse(self, fault: Fault) -> None:
+    def relapse(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Break a link, let it reconnect, and lose what it then delivered in a crash."""
-        first, second = self._pair(fault)
-        self._world.break_between(first, second, "reset")
-        self._world.after(3.0, self._write, second)
-        self._world.after(3.6, self._crash, first)
+        self._world.break_between(peer, other, "reset")
+        self._world.after(3.0, self._write, other)
+        self._world.after(3.6, self._crash, peer)
 
-    def restore(self, fault: Fault) -> None:
+    def restore(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Restore an old backup."""
-        peer = self._world.peers[fault.first]
         if isinstance(peer, TwoFaced):
             return  # its branches would get mixed up
         self.restored[peer.number] = None
-        peer.restore((fault.count, 4))
+        peer.restore((count, 4))
         peer.start()
 
-    def detour(self, fault: Fault) -> None:
+    def detour(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Let a peer get messages that its neighbour cannot store, and then lose them.
 
         The neighbour then remembers a claim that is too high, and is the only peer that can bring
         the messages back.
         """
-        near, far = self._pair(fault)
-        others = [end.other.owner for end in near.ends.values() if end.other.owner is not far]
-        if not others or isinstance(far, TwoFaced):
+        authors = [end.other.owner for end in peer.ends.values() if end.other.owner is not other]
+        if not authors or isinstance(other, TwoFaced):
             return
-        author = self._rng.pick(others)
-        near.disk.is_full = True
-        for _ in range(fault.count):
+        author = self._rng.pick(authors)
+        peer.disk.is_full = True
+        for _ in range(count):
             self._write(author)
-        self._world.see(far, author)
-        self._world.after(6.0, self._end_detour, near, far, author)
+        self._world.see(other, author)
+        self._world.after(6.0, self._end_detour, peer, other, author)
 
-    def _end_detour(self, near: LabPeer, far: LabPeer, author: LabPeer) -> None:
-        self._world.break_between(far, author, "reset")
-        self.restored[far.number] = None
-        far.restore((1, 2))
-        far.start()
-        near.disk.is_full = False
+    def _end_detour(self, peer: LabPeer, other: LabPeer, author: LabPeer) -> None:
+        self._world.break_between(other, author, "reset")
+        self.restored[other.number] = None
+        other.restore((1, 2))
+        other.start()
+        peer.disk.is_full = False
 
     # Links
 
-    def connect(self, fault: Fault) -> None:
+    def connect(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Have a peer dial another one."""
-        self._world.connect(*self._pair(fault))
+        self._world.connect(peer, other)
 
-    def cut(self, fault: Fault) -> None:
+    def cut(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Partition two peers."""
-        self._world.cut(*self._pair(fault))
+        self._world.cut(peer, other)
 
-    def sever(self, fault: Fault) -> None:
+    def sever(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Break a link. Data in transit is lost, but redialling works."""
-        self._world.break_between(*self._pair(fault), "reset")
+        self._world.break_between(peer, other, "reset")
 
-    def cut_one_way(self, fault: Fault) -> None:
+    def cut_one_way(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Drop everything that one peer sends to another."""
-        self._world.cut_one_way(*self._pair(fault))
+        self._world.cut_one_way(peer, other)
 
-    def heal(self, fault: Fault) -> None:
+    def heal(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Remove all partitions."""
         self._world.heal()
 
-    def freeze(self, fault: Fault) -> None:
+    def freeze(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Silently drop everything on a link."""
-        for end in self._links(fault):
+        for end in _links(peer, other):
             end.pipe.is_stuck = end.other.pipe.is_stuck = True
 
-    def clog(self, fault: Fault) -> None:
+    def clog(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Hold everything in one direction of a link for a while."""
-        for end in self._links(fault):
-            end.pipe.clogged_until = self._world.now + fault.count
+        for end in _links(peer, other):
+            end.pipe.clogged_until = self._world.now + count
 
-    def swizzle(self, fault: Fault) -> None:
+    def swizzle(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Clog links one after the other, and release them in another order."""
-        ends = [end for peer in self._world.peers for end in peer.ends.values()]
+        ends = [end for each in self._world.peers for end in each.ends.values()]
         for end in ends:
             if self._rng.happens(0.5):
-                until = self._world.now + self._rng.within(0.5, 2.0 * fault.count)
+                until = self._world.now + self._rng.within(0.5, 2.0 * count)
                 self._world.after(self._rng.within(0.0, 0.5), _clog, end, until)
 
-    def slow(self, fault: Fault) -> None:
+    def slow(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Limit a link to a few kilobytes per second."""
-        for end in self._links(fault):
-            end.pipe.bytes_per_s = SLOW_BYTES_PER_S * fault.count
+        for end in _links(peer, other):
+            end.pipe.bytes_per_s = SLOW_BYTES_PER_S * count
 
-    def slow_peer(self, fault: Fault) -> None:
+    def slow_peer(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Give a peer a slow disk and a slow uplink."""
-        peer = self._world.peers[fault.first]
-        peer.uplink_bytes_per_s = SLOW_BYTES_PER_S * fault.count
+        peer.uplink_bytes_per_s = SLOW_BYTES_PER_S * count
         peer.disk.write_s = (0.1, 1.0)
 
-    def lag(self, fault: Fault) -> None:
+    def lag(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Multiply the delay of all links of a peer."""
-        self._world.peers[fault.first].slowness = fault.count
+        peer.slowness = count
 
-    def jump(self, fault: Fault) -> None:
+    def jump(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Advance a peer's clock, by a time that no float represents exactly."""
-        self._world.peers[fault.first].jump_clock(fault.count + 0.1)
+        peer.jump_clock(count + 0.1)
 
     # Disks
 
-    def fill(self, fault: Fault) -> None:
+    def fill(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Fill up a disk."""
-        self._world.peers[fault.first].disk.is_full = True
+        peer.disk.is_full = True
 
-    def empty(self, fault: Fault) -> None:
+    def empty(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Free up all full disks."""
-        for peer in self._world.peers:
-            peer.disk.is_full = False
+        for each in self._world.peers:
+            each.disk.is_full = False
 
-    def spoil(self, fault: Fault) -> None:
+    def spoil(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Let the next writes of a disk fail."""
-        self._world.peers[fault.first].disk.faults_left = fault.count
+        peer.disk.faults_left = count
 
     # Actions of users
 
-    def change_hops(self, fault: Fault) -> None:
+    def change_hops(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Change the hops limit."""
-        peer = self._world.peers[fault.first]
-        peer.hops_max = fault.count
-        self._world.dispatch(peer, events.HopsChanged(fault.count))
+        peer.hops_max = count
+        self._world.dispatch(peer, events.HopsChanged(count))
 
-    def see(self, fault: Fault) -> None:
+    def see(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Announce one peer to another on the local network, for a few seconds."""
-        first, second = self._pair(fault)
         for step in range(3):
-            self._world.after(2.0 * step, self._world.see, first, second)
+            self._world.after(2.0 * step, self._world.see, peer, other)
 
-    def dismiss(self, fault: Fault) -> None:
+    def dismiss(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Dismiss a peer."""
-        first, second = self._pair(fault)
-        self._world.dispatch(first, events.PeerDismissed(second.id))
+        self._world.dispatch(peer, events.PeerDismissed(other.id))
 
-    def forget_address(self, fault: Fault) -> None:
+    def forget_address(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Delete an address from the address book."""
-        first, second = self._pair(fault)
-        self._world.dispatch(first, events.AddressForgotten(second.address))
+        self._world.dispatch(peer, events.AddressForgotten(other.address))
 
-    def push_blob(self, fault: Fault) -> None:
+    def push_blob(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Add and push a blob."""
-        peer = self._world.peers[fault.first]
         if peer.is_up:
-            self.blobs.append(peer.add_blob(self._rng.octets(8) * (fault.count // 8 + 1)))
+            self.blobs.append(peer.add_blob(self._rng.octets(8) * (count // 8 + 1)))
 
-    def keep_blob(self, fault: Fault) -> None:
+    def keep_blob(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Let two peers offer the same blob, without pushing it."""
-        data = self._rng.octets(8) * (fault.count // 8 + 1)
-        for peer in self._pair(fault):
-            if peer.is_up:
-                blob = peer.blobs.add(data)
-                self._world.dispatch(peer, events.BlobsOffered("lab", (blob,)))
-                self._world.dispatch(peer, events.BlobStored(blob, len(data)))
+        data = self._rng.octets(8) * (count // 8 + 1)
+        for each in (peer, other):
+            if each.is_up:
+                blob = each.blobs.add(data)
+                self._world.dispatch(each, events.BlobsOffered("lab", (blob,)))
+                self._world.dispatch(each, events.BlobStored(blob, len(data)))
                 self.blobs.append(blob)
 
-    def want_blob(self, fault: Fault) -> None:
+    def want_blob(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Want one of the newest blobs."""
-        peer = self._world.peers[fault.first]
         if self.blobs and peer.is_up:
-            blob = self.blobs[-1 - fault.count % min(3, len(self.blobs))]
+            blob = self.blobs[-1 - count % min(3, len(self.blobs))]
             self.wanted[peer.number, blob] = peer.run_count
-            if fault.count % 4:  # as if an own message named it, so that strangers are asked too
+            if count % 4:  # as if an own message named it, so that strangers are asked too
                 self._world.dispatch(peer, events.BlobsNamed((blob,), {}))
             self._world.dispatch(peer, events.BlobWanted(blob))
 
-    def remove_blob(self, fault: Fault) -> None:
+    def remove_blob(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Delete a blob."""
-        peer = self._world.peers[fault.first]
         if self.blobs and peer.is_up:
-            blob = self.blobs[fault.count % len(self.blobs)]
+            blob = self.blobs[count % len(self.blobs)]
             if peer.blobs.held.pop(blob, None) is not None:
                 self.wanted.pop((peer.number, blob), None)
                 self._world.dispatch(peer, events.BlobRemoved(blob))
@@ -298,6 +275,10 @@ def next_post(peer: LabPeer) -> dict[str, object]:
     """Return the next post. Every third has a letter that the message id does not fully cover."""
     first = "Ł" if peer.log.received(peer.id) % 3 == 2 else "x"
     return {"type": "post", "text": first + "x" * 39}
+
+
+def _links(peer: LabPeer, other: LabPeer) -> list[End]:
+    return [end for end in peer.ends.values() if end.other.owner is other]
 
 
 def _clog(end: End, until: float) -> None:

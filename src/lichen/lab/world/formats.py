@@ -29,6 +29,7 @@ from lichen.feed.message import (
     RawMessage,
     Reason,
     Rejected,
+    as_verified,
 )
 from lichen.feed.refs import feed_key_bytes
 
@@ -55,16 +56,13 @@ def lab_identity(number: int, *, is_sealed: bool = True) -> Identity:
     return SealedIdentity(made.id, made.secret) if is_sealed else made
 
 
-class _Known:
+class _Known(msgspec.Struct):
     """The cached results for one message."""
 
-    __slots__ = ("chained", "raw", "stamp", "verdict")
-
-    def __init__(self, raw: RawMessage) -> None:
-        self.raw = raw
-        self.chained: ChainedMessage | Rejected | None = None
-        self.verdict: Message | Rejected | None = None
-        self.stamp: bytes | None = None
+    raw: RawMessage
+    chained: ChainedMessage | Rejected | None = None
+    verdict: Message | Rejected | None = None
+    stamp: bytes | None = None
 
 
 class SealedFormat(ClassicFormat):
@@ -193,7 +191,7 @@ class StandInFormat:
             return Rejected(Reason.SEQUENCE_GAP, raw.author, raw.sequence)
         return self.chain_alone(raw)
 
-    def chain_alone(self, raw: RawMessage) -> ChainedMessage | Rejected:
+    def chain_alone(self, raw: RawMessage) -> ChainedMessage:
         """Compute the id."""
         message = _decode(raw.data)
         return ChainedMessage(
@@ -215,15 +213,7 @@ class StandInFormat:
         """Check the ``valid`` flag."""
         if not self.is_signed(message.author, message.data):
             return Rejected(Reason.SIGNATURE, message.author, message.sequence)
-        return Message(
-            message.key,
-            None,
-            message.author,
-            message.sequence,
-            0.0,
-            message.content,
-            message.data,
-        )
+        return as_verified(message)
 
     def is_signed(self, author: FeedId, data: bytes) -> bool:
         """Return the ``valid`` flag."""
@@ -238,21 +228,12 @@ class StandInFormat:
     ) -> Message:
         """Create the next message."""
         sequence = 1 if state is None else state.sequence + 1
-        raw = RawMessage(
-            identity.id, sequence, encode_message(identity.id, sequence, orjson.loads(content))
-        )
-        message = self.verify(_chained(self.chain_alone(raw)))
-        assert isinstance(message, Message), "it was made to be valid"
-        return message
+        data = encode_message(identity.id, sequence, orjson.loads(content))
+        return as_verified(self.chain_alone(RawMessage(identity.id, sequence, data)))
 
     def stamp(self, data: bytes) -> bytes:
         """Return the message itself as its entry in the trace."""
         return data
-
-
-def _chained(outcome: ChainedMessage | Rejected) -> ChainedMessage:
-    assert isinstance(outcome, ChainedMessage), "a stand-in has no rules to break"
-    return outcome
 
 
 LabFormat = SealedFormat | StandInFormat

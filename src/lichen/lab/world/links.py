@@ -12,7 +12,10 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
+
+import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
@@ -62,53 +65,30 @@ def frame_bytes(command: Command) -> int:
     return size + BOX_BYTES * -(-size // BODY_BYTES_MAX)
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Pipe:
     """One direction of a link: commands leave one after the other and arrive a delay later."""
 
-    __slots__ = (
-        "_arrives_at",
-        "_deliver",
-        "_end",
-        "_free_at",
-        "_leaving",
-        "_leaving_bytes",
-        "_unread",
-        "_unread_bytes",
-        "_world",
-        "bytes_per_s",
-        "clogged_until",
-        "delay_s",
-        "is_read",
-        "is_stuck",
-        "queued_bytes_peak",
-    )
-
-    def __init__(
-        self,
-        world: World,
-        end: End,
-        deliver: Callable[[End, Command, int], None],
-        delay_s: float,
-        bytes_per_s: float,
-    ) -> None:
-        self._world = world
-        self._end = end
-        self._deliver = deliver
-        self._leaving: deque[tuple[float, int]] = deque()
-        self._leaving_bytes = 0
-        self._unread: deque[tuple[Command, int]] = deque()
-        self._unread_bytes = 0
-        self._free_at = self._arrives_at = 0.0
-        self.bytes_per_s = bytes_per_s
-        self.delay_s = delay_s
-        """The delay without jitter and slow peers. A change applies to what is sent after it."""
-        self.clogged_until = 0.0
-        """Nothing arrives before this time; then everything does, in order."""
-        self.is_read = True
-        """The receiver is reading; otherwise commands queue up."""
-        self.is_stuck = False
-        """All data is silently dropped."""
-        self.queued_bytes_peak = 0
+    _world: World
+    _end: End
+    _deliver: Callable[[End, Command, int], None]
+    delay_s: float
+    """The delay without jitter and slow peers. A change applies to what is sent after it."""
+    bytes_per_s: float
+    clogged_until: float = 0.0
+    """Nothing arrives before this time; then everything does, in order."""
+    is_read: bool = True
+    """The receiver is reading; otherwise commands queue up."""
+    is_stuck: bool = False
+    """All data is silently dropped."""
+    queued_bytes_peak: int = 0
+    free_at: float = 0.0
+    """When all queued data will have been sent."""
+    _arrives_at: float = 0.0
+    _leaving: deque[tuple[float, int]] = field(default_factory=deque)
+    _leaving_bytes: int = 0
+    _unread: deque[tuple[Command, int]] = field(default_factory=deque)
+    _unread_bytes: int = 0
 
     @property
     def queued_bytes(self) -> int:
@@ -123,11 +103,6 @@ class Pipe:
         """Whether data will arrive much later than the delay of the link explains."""
         return self._arrives_at > self._world.now + 1.0
 
-    @property
-    def free_at(self) -> float:
-        """When all queued data will have been sent."""
-        return self._free_at
-
     def put(self, command: Command) -> None:
         """Queue a command."""
         size = frame_bytes(command)
@@ -138,12 +113,11 @@ class Pipe:
         world, sender = self._world, self._end.owner
         now = world.now
         bytes_per_s = self.bytes_per_s
-        start = self._free_at
-        start = max(start, now)
+        start = max(self.free_at, now)
         if sender.uplink_bytes_per_s:
             start = max(start, sender.uplink_free_at)
             bytes_per_s = min(bytes_per_s, sender.uplink_bytes_per_s)
-        left = self._free_at = start + size / bytes_per_s
+        left = self.free_at = start + size / bytes_per_s
         if sender.uplink_bytes_per_s:
             sender.uplink_free_at = left
         self._leaving.append((left, size))
@@ -169,10 +143,7 @@ class Pipe:
             rest -= size
             at = left
         if rest <= DRAINED_BYTES:
-            self._world.at(at, self._report_drained)
-
-    def _report_drained(self) -> None:
-        self._world.report_drained(self._end)
+            self._world.at(at, self._world.report_drained, self._end)
 
     def set_read(self, *, is_read: bool) -> None:
         """Pause or resume the receiver's reading."""
@@ -196,7 +167,7 @@ class Pipe:
             self._unread_bytes -= size
             self._deliver(self._end.other, command, size)
         if was_full and self.queued_bytes <= DRAINED_BYTES:
-            self._report_drained()
+            self._world.report_drained(self._end)
 
 
 class CallTable:
@@ -252,37 +223,26 @@ class CallTable:
         return CallEnded(call, command.error), answer
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class End:
     """One peer's end of a link."""
 
-    __slots__ = (
-        "address",
-        "calls",
-        "connection",
-        "is_alive",
-        "is_client",
-        "is_open",
-        "other",
-        "owner",
-        "peer",
-        "pipe",
-    )
+    owner: LabPeer
+    connection: ConnectionId
+    is_client: bool
+    address: str
+    is_open: bool = False
+    is_alive: bool = True
+    """The link has not been broken, and this side has not closed it."""
+    calls: CallTable = field(default_factory=CallTable)
+    pipe: Pipe = field(init=False)
+    """To the other end."""
+    other: End = field(init=False)
 
-    def __init__(
-        self, owner: LabPeer, connection: ConnectionId, *, is_client: bool, address: str
-    ) -> None:
-        self.owner = owner
-        self.peer: FeedId = owner.id
-        self.connection = connection
-        self.is_client = is_client
-        self.address = address
-        self.is_open = False
-        self.is_alive = True
-        """The link has not been broken, and this side has not closed it."""
-        self.calls = CallTable()
-        self.pipe: Pipe
-        """To the other end."""
-        self.other: End
+    @property
+    def peer(self) -> FeedId:
+        """The id of the owner."""
+        return self.owner.id
 
     @property
     def is_stuck(self) -> bool:
@@ -298,69 +258,57 @@ class Latency(Protocol):
         ...
 
 
-class Steady:
+class Steady(msgspec.Struct, frozen=True):
     """A constant delay."""
 
-    __slots__ = ("_delay_s",)
-
-    def __init__(self, delay_s: float) -> None:
-        self._delay_s = delay_s
+    delay_s: float
 
     def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
         """Return the delay."""
-        return self._delay_s
+        return self.delay_s
 
 
-class Uniform:
+class Uniform(msgspec.Struct, frozen=True):
     """A uniformly distributed delay."""
 
-    __slots__ = ("_high_s", "_low_s")
-
-    def __init__(self, low_s: float, high_s: float) -> None:
-        self._low_s = low_s
-        self._high_s = high_s
+    low_s: float
+    high_s: float
 
     def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
         """Return a delay."""
-        return rng.within(self._low_s, self._high_s)
+        return rng.within(self.low_s, self.high_s)
 
 
-class Lognormal:
+class Lognormal(msgspec.Struct, frozen=True):
     """A lognormal delay, which has the long tail measured on the internet."""
 
-    __slots__ = ("_median_s",)
-
-    def __init__(self, median_s: float = 0.08) -> None:
-        self._median_s = median_s
+    median_s: float = 0.08
 
     def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
         """Return a delay."""
-        return rng.lognormal(self._median_s)
+        return rng.lognormal(self.median_s)
 
 
-class Square:
+class Square(msgspec.Struct):
     """A delay that grows with the distance between random points on a square."""
 
-    __slots__ = ("_near_s", "_places", "_seed", "_side_s")
-
-    def __init__(self, seed: int, near_s: float = 0.005, side_s: float = 0.1) -> None:
-        self._seed = seed
-        self._near_s = near_s
-        self._side_s = side_s
-        self._places: dict[int, tuple[float, float]] = {}
+    seed: int
+    near_s: float = 0.005
+    side_s: float = 0.1
+    _places: dict[int, tuple[float, float]] = {}
 
     def place(self, peer: int) -> tuple[float, float]:
         """Return a peer's position, as fractions of the side."""
         found = self._places.get(peer)
         if found is None:
-            rng = Rng(self._seed, "place", peer)
+            rng = Rng(self.seed, "place", peer)
             found = self._places[peer] = (rng.random(), rng.random())
         return found
 
     def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
         """Return the delay over the distance between them."""
         (x, y), (u, v) = self.place(sender), self.place(receiver)
-        return self._near_s + self._side_s * _root((x - u) * (x - u) + (y - v) * (y - v))
+        return self.near_s + self.side_s * _root((x - u) * (x - u) + (y - v) * (y - v))
 
 
 def _root(square: float) -> float:

@@ -190,7 +190,7 @@ class MemoryLog:
         else:
             self.feeds.pop(feed, None)
 
-    def _set_stretches(self, changed: Mapping[FeedId, Stretches]) -> Mapping[FeedId, Stretches]:
+    def _set_stretches(self, changed: Mapping[FeedId, Stretches]) -> dict[FeedId, Stretches]:
         """Set unaudited ranges; return the previous ones."""
         before = {feed: self.unaudited.get(feed, ()) for feed in changed}
         for feed, stretches in changed.items():
@@ -226,16 +226,12 @@ class MemoryLog:
         feeds, added = self.feeds, []
         for message in decided.messages:
             author = message.author
-            messages = feeds.get(author)
-            if messages is None:
-                feeds[author] = [message.data]
-            else:
-                messages.append(message.data)
+            feeds.setdefault(author, []).append(message.data)
             added.append(author)
             self._states[author] = FeedState(message.sequence, message.key)
         if added:
             before = self._set_stretches(with_stretches(self.unaudited, decided.unaudited))
-            self._fresh.append(_Transaction(dict(before), added))
+            self._fresh.append(_Transaction(before, added))
         for fork in decided.forks:
             self.forked[fork.first.author] = fork.first.sequence
         self.doubted += decided.doubted
@@ -265,16 +261,9 @@ class MemoryLog:
         before = self.audited(feed)
         stretches = self.unaudited[feed]
         source = next(each.source for each in stretches if each.first <= first <= each.last)
-        wrong = next(
-            (
-                sequence
-                for sequence in range(first, last + 1)
-                if isinstance(
-                    self._format.verify(self._read(self.feeds[feed][sequence - 1])), Rejected
-                )
-            ),
-            None,
-        )
+        messages = (self._read(data) for data in self.feeds[feed][first - 1 : last])
+        invalid = (each for each in messages if isinstance(self._format.verify(each), Rejected))
+        wrong = next((each.sequence for each in invalid), None)
         if wrong is not None:
             last = _UNBOUNDED
             self.lost_contacts += self._contacts_in(self.feeds[feed][wrong - 1 :])
@@ -282,7 +271,7 @@ class MemoryLog:
             if self.forked.get(feed, 0) >= wrong:
                 del self.forked[feed]
         old = self._set_stretches({feed: without(stretches, first, last)})
-        self._fresh.append(_Transaction(dict(old)))
+        self._fresh.append(_Transaction(old))
         if wrong is not None:
             self.sync()
         news: list[Audited | AuditFailed] = []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from math import inf, nextafter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from lichen.gossip import effects, events
 from lichen.gossip.events import Address
@@ -17,6 +17,16 @@ if TYPE_CHECKING:
     from lichen.lab.world.world import World
 
 
+def _on_link(perform: Callable[[End, Any], None]) -> Callable[[LabPeer, Any], None]:
+    """Return a handler for effects on a link, which ignores them if the link is closed."""
+
+    def handle(peer: LabPeer, effect: Any) -> None:
+        if (end := peer.open_end(effect.connection)) is not None:
+            perform(end, effect)
+
+    return handle
+
+
 class SimulatedShell:
     """Performs effects and reports the events that ``gossip.effects`` specifies."""
 
@@ -26,13 +36,13 @@ class SimulatedShell:
         self._world = world
         self.handlers: dict[type, Callable[..., None]] = {
             effects.Send: self._send,
-            effects.SendMessages: self._send_messages,
-            effects.ReadBlob: self._send_blob,
-            effects.AwaitDrain: self._await_drain,
+            effects.SendMessages: _on_link(self._send_messages),
+            effects.ReadBlob: _on_link(self._send_blob),
+            effects.AwaitDrain: _on_link(lambda end, _: end.pipe.await_drain()),
             effects.Reached: lambda _peer, _effect: None,
-            effects.Close: self._close,
-            effects.PauseReading: self._pause,
-            effects.ResumeReading: self._resume,
+            effects.Close: _on_link(lambda end, _: world.close(end)),
+            effects.PauseReading: _on_link(lambda end, _: end.other.pipe.set_read(is_read=False)),
+            effects.ResumeReading: _on_link(lambda end, _: end.other.pipe.set_read(is_read=True)),
             effects.Ingest: self._ingest,
             effects.Dial: lambda peer, effect: world.dial(peer, effect.address),
             effects.WakeAt: self._wake_at,
@@ -47,51 +57,26 @@ class SimulatedShell:
             effects.DropBlob: lambda peer, effect: peer.blobs.drop(effect.connection, effect.call),
             effects.SavePush: lambda peer, effect: peer.save_push(effect),
         }
-        """The handler of each type of effect. Effects on a closed link are ignored."""
+        """The handler of each type of effect."""
 
     # Links
 
     def _send(self, peer: LabPeer, effect: effects.Send) -> None:
         end = peer.ends.get(effect.connection)
         if end is not None and end.is_open:
-            self._put(peer, end, effect.command)
+            self._put(end, effect.command)
 
-    def _put(self, peer: LabPeer, end: End, command: Command) -> None:
+    def _put(self, end: End, command: Command) -> None:
         if end.calls.perform(command):
-            if peer.behaviour is not None:
-                altered = peer.behaviour.say(end, command)
-                if altered is None:
-                    return
-                command = altered
-            end.pipe.put(command)
+            behaviour = end.owner.behaviour
+            sent = command if behaviour is None else behaviour.say(end, command)
+            if sent is not None:
+                end.pipe.put(sent)
 
-    def _await_drain(self, peer: LabPeer, effect: effects.AwaitDrain) -> None:
-        end = peer.open_end(effect.connection)
-        if end is not None:
-            end.pipe.await_drain()
-
-    def _close(self, peer: LabPeer, effect: effects.Close) -> None:
-        end = peer.open_end(effect.connection)
-        if end is not None:
-            self._world.close(end)
-
-    def _pause(self, peer: LabPeer, effect: effects.PauseReading) -> None:
-        end = peer.open_end(effect.connection)
-        if end is not None:
-            end.other.pipe.set_read(is_read=False)
-
-    def _resume(self, peer: LabPeer, effect: effects.ResumeReading) -> None:
-        end = peer.open_end(effect.connection)
-        if end is not None:
-            end.other.pipe.set_read(is_read=True)
-
-    def _send_messages(self, peer: LabPeer, run: effects.SendMessages) -> None:
-        end = peer.open_end(run.connection)
-        if end is None:
-            return
-        items = peer.read(run.feed, run.first, run.last, end)
+    def _send_messages(self, end: End, run: effects.SendMessages) -> None:
+        items = end.owner.read(run.feed, run.first, run.last, end)
         if items:
-            self._put(peer, end, SendItems(run.call, BodyType.JSON, items))
+            self._put(end, SendItems(run.call, BodyType.JSON, items))
         last = run.first - 1 + len(items)
         self._world.after(0.0, self._report_sent, end, run, last)
 
@@ -101,13 +86,10 @@ class SimulatedShell:
             sent = events.MessagesSent(end.connection, run.call, run.feed, run.first, last, queued)
             self._world.dispatch(end.owner, sent)
 
-    def _send_blob(self, peer: LabPeer, run: effects.ReadBlob) -> None:
-        end = peer.open_end(run.connection)
-        if end is None:
-            return
-        data = peer.blobs.held.get(run.blob, b"")[run.start : run.end]
+    def _send_blob(self, end: End, run: effects.ReadBlob) -> None:
+        data = end.owner.blobs.held.get(run.blob, b"")[run.start : run.end]
         if data:
-            self._put(peer, end, SendItems(run.call, BodyType.BINARY, split_blob(data)))
+            self._put(end, SendItems(run.call, BodyType.BINARY, split_blob(data)))
         self._world.after(0.0, self._report_read, end, run, run.start + len(data))
 
     def _report_read(self, end: End, run: effects.ReadBlob, reached: int) -> None:

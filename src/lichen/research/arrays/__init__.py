@@ -1,1 +1,1 @@
-"""Array models for up to millions of peers, one rule per module, on numpy and optionally numba."""
+"""Array models for up to millions of peers, one model per module, on numpy and optionally numba."""

@@ -104,7 +104,7 @@ def carry(
     waiting = np.zeros(flows)
     served, queue = np.zeros((steps, flows)), np.zeros(steps)
     sent_all = 0.0
-    for step, room in enumerate(capacity * STEP_S):
+    for step, servable in enumerate(capacity * STEP_S):
         now_s = step * STEP_S
         sent = crowd.send(now_s, came[step], lost[step])
         sent = np.where(begins_s <= now_s, sent, 0.0)
@@ -112,11 +112,11 @@ def carry(
         sent_all += float(sent.sum())
         waiting += sent
         total = float(waiting.sum())
-        over = max(0.0, total - room - buffer)
+        over = max(0.0, total - servable - buffer)
         dropped = sent * (over / sent.sum()) if over and sent.sum() else np.zeros(flows)
         waiting -= dropped
         total -= float(dropped.sum())
-        passed = waiting * min(1.0, room / total) if total else np.zeros(flows)
+        passed = waiting * min(1.0, servable / total) if total else np.zeros(flows)
         waiting -= passed
         served[step], queue[step] = passed, waiting.sum()
         came[step + later], lost[step + later] = passed, dropped

@@ -54,29 +54,9 @@ def elect_adrift(
 class _Crowd:
     """The state of all peers, and the event queue."""
 
-    __slots__ = (
-        "beeps",
-        "draws",
-        "ends",
-        "has_beeped",
-        "hears",
-        "is_active",
-        "is_late_kept",
-        "is_member",
-        "latencies",
-        "lengths",
-        "number",
-        "probability",
-        "queue",
-        "slots",
-    )
-
     def __init__(self, graph: Graph, drift: float, rng: ArrayRng, *, is_late_kept: bool) -> None:
         peers = graph.peers
-        self.ends = [
-            graph.ends[graph.starts[peer] : graph.starts[peer + 1]].tolist()
-            for peer in range(peers)
-        ]
+        self.ends = graph.neighbours()
         wide = LATENCY_MAX - LATENCY_MIN
         self.latencies = (LATENCY_MIN + wide * rng.fractions(peers)).tolist()
         self.lengths = (1 + drift * (2 * rng.fractions(peers) - 1)).tolist()

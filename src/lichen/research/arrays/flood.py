@@ -95,15 +95,20 @@ def _spread(starts: Ints, ends: Ints, is_heard: Flags, source: int) -> Ints:
     hop = 0
     while len(frontier):
         hop += 1
-        counts = starts[frontier + 1] - starts[frontier]
-        offsets = np.cumsum(counts) - counts
-        slots = np.repeat(starts[frontier] - offsets, counts) + np.arange(int(counts.sum()))
+        slots = _slots(starts, frontier)
         informed = ends[slots[is_heard[slots]] if len(is_heard) else slots]
         informed = informed[hops[informed] == UNREACHED]
         hops[informed] = hop
         is_wide = len(informed) > len(hops) // 64
         frontier = np.flatnonzero(hops == hop) if is_wide else np.unique(informed)
     return hops
+
+
+def _slots(starts: Ints, rows: Ints) -> Ints:
+    """Return the indexes of all entries of some rows."""
+    counts = starts[rows + 1] - starts[rows]
+    offsets = np.cumsum(counts) - counts
+    return np.repeat(starts[rows] - offsets, counts) + np.arange(int(counts.sum()))
 
 
 def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
@@ -191,9 +196,6 @@ def _hops(at_s: Floats, before: Ints, author: int) -> Ints:
     firsts = np.searchsorted(before[children], np.arange(len(at_s) + 1))
     while len(frontier):
         depth += 1
-        counts = firsts[frontier + 1] - firsts[frontier]
-        offsets = np.cumsum(counts) - counts
-        slots = np.repeat(firsts[frontier] - offsets, counts) + np.arange(int(counts.sum()))
-        frontier = children[slots]
+        frontier = children[_slots(firsts, frontier)]
         hops[frontier] = depth
     return hops

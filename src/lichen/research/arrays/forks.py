@@ -91,16 +91,10 @@ def crowd(people: int, mean: float, deviation: float, rng: ArrayRng) -> tuple[fl
     least share that holds itself up; pledges come down from everybody to the greatest.
     """
     thresholds = np.sort(mean + deviation * rng.normal(people))
-    act = 0
-    while True:
-        more = int(np.searchsorted(thresholds, act / people, side="right"))
-        if more == act:
-            break
-        act = more
-    pledged = people
-    while True:
-        fewer = int(np.searchsorted(thresholds, pledged / people, side="right"))
-        if fewer == pledged:
-            break
-        pledged = fewer
-    return act / people, pledged / people
+
+    def settle(acting: int) -> float:
+        while (then := int(np.searchsorted(thresholds, acting / people, side="right"))) != acting:
+            acting = then
+        return acting / people
+
+    return settle(0), settle(people)

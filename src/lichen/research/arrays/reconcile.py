@@ -1,11 +1,11 @@
 """Scuttlebutt reconciliation under load: digests, packets that fill up, and flow control.
 
 R. van Renesse, D. Dumitriu, V. Gough, C. Thomas, "Efficient reconciliation and flow control for
-anti-entropy protocols", LADIS 2008. Once a second everybody compares with one other what is known
-of each origin, and each gets what it misses, oldest first and without a gap, the largest backlog
-first (scuttle-depth), as far as one packet goes. With flow control whoever fills a packet lowers
-its rate of new updates by a share and else raises it by a step, and two that meet share the mean of
-their rates.
+anti-entropy protocols", LADIS 2008. Once a second each participant compares digests with one
+other, and each gets what it lacks, oldest first and without a gap, the largest backlog first
+(scuttle-depth), up to one packet. With flow control, a participant that fills a packet lowers its
+rate of new updates by a share, and otherwise raises it by a step; two that meet average their
+rates.
 """
 
 import msgspec

@@ -32,11 +32,8 @@ def reach_after_crash(
 
 def repair(graph: Graph, views: Ints, is_gone: Flags, active: int, rng: ArrayRng) -> Graph:
     """Return the graph after a few sweeps in which all peers replace their lost links."""
-    rows = [
-        graph.ends[graph.starts[peer] : graph.starts[peer + 1]].tolist()
-        for peer in range(graph.peers)
-    ]
-    addresses = [row for row in views.tolist()]  # noqa: C416 (lists that shrink)
+    rows = graph.neighbours()
+    addresses = views.tolist()
     alive = np.flatnonzero(~is_gone)
     for _sweep in range(SWEEPS):
         drawn = iter(rng.fractions(len(alive)).tolist())

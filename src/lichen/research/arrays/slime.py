@@ -93,8 +93,7 @@ class _Pressures:
 
     def __init__(self, mesh: Mesh) -> None:
         ones = np.ones(len(mesh.first))
-        shape = (mesh.points, mesh.points)
-        matrix = sparse.csr_array((ones, (mesh.first, mesh.second)), shape=shape)
+        matrix = _roads(mesh.points, mesh.first, mesh.second, ones)
         order = csgraph.reverse_cuthill_mckee((matrix + matrix.T).tocsr(), symmetric_mode=True)
         self._rank = np.argsort(order)
         ends = np.sort([self._rank[mesh.first], self._rank[mesh.second]], axis=0)
@@ -180,7 +179,7 @@ def _is_bridge(points: int, first: Ints, second: Ints, edge: int) -> bool:
 
 
 MAZE_FLOOR = 1e-12
-"""The minimum conductance, which keeps the pressures defined."""
+"""``FLOOR`` for mazes."""
 
 
 class Maze(msgspec.Struct, frozen=True):
@@ -240,7 +239,7 @@ def solve(mazes: list[Maze], nodes: int, dt: float, steps: int) -> list[bool]:
 
 def _path(nodes: int, first: Ints, second: Ints, lengths: Floats) -> tuple[float, list[int]]:
     """Return length and edges of the shortest path from node 0 to the last; no edges if none."""
-    roads = sparse.csr_array((lengths, (first, second)), shape=(nodes, nodes))
+    roads = _roads(nodes, first, second, lengths)
     ways, before = csgraph.dijkstra(roads, directed=False, indices=0, return_predecessors=True)
     if not np.isfinite(ways).all():
         return float(ways[-1]), []

@@ -3,7 +3,7 @@
 - an acknowledged tree: agreed on before; every parent sends to each child until it answers;
 - flooding: once over every link, no answers;
 - push-pull: in each round everybody asks a random neighbour "have you got it?" in one bit, and
-  whoever has it gives it.
+  the one that has it sends it.
 
 The tree sends least but loses whole branches. The random methods cost copies or small queries, but
 need no coordination.
@@ -11,6 +11,7 @@ need no coordination.
 
 from collections.abc import Callable
 
+import msgspec
 import numpy as np
 from scipy.sparse import csgraph
 
@@ -26,21 +27,17 @@ TRIES_MAX = 20
 ROUNDS_MAX = 200
 
 
-class _Broadcast:
+class _Broadcast(msgspec.Struct):
     """The state of one broadcast: crashed peers, arrival rounds and costs."""
 
-    __slots__ = ("bits", "graph", "heard_at", "is_gone", "loss", "messages", "payloads", "rng")
-
-    def __init__(self, graph: Graph, is_gone: Flags, loss: float, rng: ArrayRng) -> None:
-        self.graph = graph
-        self.is_gone = is_gone
-        self.loss = loss
-        self.rng = rng
-        self.heard_at = np.full(graph.peers, -1, dtype=np.int64)
-        self.heard_at[0] = 0
-        self.messages = 0
-        self.payloads = 0
-        self.bits = 0
+    graph: Graph
+    is_gone: Flags
+    loss: float
+    rng: ArrayRng
+    heard_at: Ints
+    messages: int = 0
+    payloads: int = 0
+    bits: int = 0
 
     @property
     def has(self) -> Flags:
@@ -72,7 +69,8 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     rows = []
     for way, spread in WAYS.items():
         stream = ArrayRng(seed, "broadcast", way)
-        state = _Broadcast(graph, is_gone, float(values["loss"]), stream)
+        state = _Broadcast(graph, is_gone, float(values["loss"]), stream, np.full(graph.peers, -1))
+        state.heard_at[0] = 0
         spread(state)
         rows.append(_row(way, state))
     return rows

@@ -1,6 +1,6 @@
 """Simple against complex leader election, and what each method costs.
 
-Four ways to the same end (no two leaders adjacent, everybody else beside one):
+Four methods find a maximal independent set (no adjacent leaders, every other peer next to one):
 
 - beeps with feedback: one bit, no names, randomised (``arrays/beeps.py``);
 - beeps by a fixed schedule: the same without feedback;

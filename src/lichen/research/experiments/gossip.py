@@ -127,22 +127,18 @@ class Gossip:
         copies = -world.message_count
         self._disturb(ends_at)
         pause_s = 3600.0 / (float(values["rate"]) * int(values["feeds"]))
-        at, number = SETTLE_S, 0
+        at = SETTLE_S
         while at < ends_at:
             world.run(at)
-            self._write(world.peers[number % int(values["feeds"])])
+            world.peers[self.messages % int(values["feeds"])].publish()
             at += self.rng.exponential(pause_s)
-            number += 1
+            self.messages += 1
         world.run(ends_at)
         for peer in world.peers:
             if not peer.is_up:
                 peer.start()
         world.run(ends_at + SETTLE_S)
         return self._row(copies + world.message_count)
-
-    def _write(self, peer: LabPeer) -> None:
-        peer.publish()
-        self.messages += 1
 
     # Faults
 

@@ -16,12 +16,12 @@ best connected, and peers that a bad message does not infect.
 from collections.abc import Callable, Iterator, Sequence
 
 import numpy as np
-from scipy.sparse import csgraph
 
 from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
 from lichen.research.graphs.generators import (
     Plane,
     clique,
+    flood_tree,
     random_regular,
     ring,
     scale_free,
@@ -45,10 +45,7 @@ SOURCES = 20
 
 def _trees(plane: Plane, _values: Values, _rng: ArrayRng) -> Iterator[Graph]:
     yield tree(plane.peers, 2)
-    order, before = csgraph.breadth_first_order(plane.near(4).matrix(), 0, directed=False)
-    yield Graph(
-        plane.peers, np.asarray(order[1:], np.int64), np.asarray(before[order[1:]], np.int64)
-    )
+    yield flood_tree(plane.near(4))
 
 
 def _regular(plane: Plane, values: Values, rng: ArrayRng) -> Iterator[Graph]:

@@ -7,6 +7,7 @@ R. Albert, Science 286:509 (1999). Long links by distance: J. Kleinberg, Nature 
 import math
 
 import numpy as np
+from scipy.sparse import csgraph
 
 from lichen.research.graphs.graph import Graph, GraphError
 from lichen.research.rng import ArrayRng, Flags, Floats, Ints
@@ -49,6 +50,12 @@ def tree(peers: int, branches: int = 2) -> Graph:
         raise GraphError(f"a tree needs at least one branch at each peer, not {branches}")
     below = np.arange(1, peers)
     return Graph(peers, (below - 1) // branches, below)
+
+
+def flood_tree(graph: Graph) -> Graph:
+    """Return the links over which a flood from peer 0 first reaches everybody."""
+    order, before = csgraph.breadth_first_order(graph.matrix(), 0, directed=False)
+    return Graph(graph.peers, order[1:].astype(np.int64), before[order[1:]].astype(np.int64))
 
 
 def grid(side: int) -> Graph:

@@ -4,6 +4,8 @@ Links go both ways, no peer is linked with itself, no two are linked twice. The 
 compressed form: the neighbours of peer ``i`` are ``ends[starts[i]:starts[i + 1]]``.
 """
 
+from functools import cached_property
+
 import numpy as np
 from scipy import sparse
 
@@ -18,8 +20,6 @@ class GraphError(ParameterError):
 class Graph:
     """Peers ``0 .. peers - 1`` and the links between them."""
 
-    __slots__ = ("_ends", "_starts", "first", "peers", "second")
-
     def __init__(self, peers: int, first: Ints, second: Ints) -> None:
         if peers < 1:
             raise GraphError("a graph needs at least one peer")
@@ -29,8 +29,6 @@ class Graph:
         self.peers = peers
         self.first = links // peers
         self.second = links % peers
-        self._starts: Ints | None = None
-        self._ends: Ints | None = None
 
     @property
     def links(self) -> int:
@@ -40,16 +38,12 @@ class Graph:
     @property
     def starts(self) -> Ints:
         """The start of each peer's row, and the end of the last."""
-        self._make_rows()
-        assert self._starts is not None
-        return self._starts
+        return self._rows[0]
 
     @property
     def ends(self) -> Ints:
         """The neighbours, row after row."""
-        self._make_rows()
-        assert self._ends is not None
-        return self._ends
+        return self._rows[1]
 
     @property
     def degrees(self) -> Ints:
@@ -72,13 +66,15 @@ class Graph:
         keep = ~(is_gone[self.first] | is_gone[self.second])
         return Graph(self.peers, self.first[keep], self.second[keep])
 
-    def _make_rows(self) -> None:
-        if self._starts is None:
-            sources = np.concatenate([self.first, self.second])
-            targets = np.concatenate([self.second, self.first])
-            shape = (self.peers, self.peers)
-            ones = np.ones(len(sources), dtype=np.int8)
-            rows = sparse.coo_array((ones, (sources, targets)), shape=shape).tocsr()
-            rows.sort_indices()
-            self._starts = rows.indptr.astype(np.int64)
-            self._ends = rows.indices.astype(np.int64)
+    def neighbours(self) -> list[list[int]]:
+        """Return the neighbours of each peer as lists."""
+        return [row.tolist() for row in np.split(self.ends, self.starts[1:-1])]
+
+    @cached_property
+    def _rows(self) -> tuple[Ints, Ints]:
+        sources = np.concatenate([self.first, self.second])
+        targets = np.concatenate([self.second, self.first])
+        ones = np.ones(len(sources), dtype=np.int8)
+        rows = sparse.coo_array((ones, (sources, targets)), shape=(self.peers, self.peers)).tocsr()
+        rows.sort_indices()
+        return rows.indptr.astype(np.int64), rows.indices.astype(np.int64)

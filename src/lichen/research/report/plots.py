@@ -32,14 +32,15 @@ _STYLE: Any = {
 FRAMES_MAX = 12
 """More frames of one broadcast than these are too small to see."""
 
-Draw = Callable[[Sequence[Run], Figure, Words], None]
+Translate = Callable[[str], str]
+Draw = Callable[[Sequence[Run], Figure, Translate], None]
 
 
 def draw(runs: Sequence[Run], words: Words) -> str:
     """Plot the runs of one experiment that have the same parameters."""
     with mpl.rc_context(_STYLE):
         figure = Figure(figsize=(8.5, 3.8), layout="constrained")
-        PICTURES[runs[0].experiment](runs, figure, words)
+        PICTURES[runs[0].experiment](runs, figure, words.gettext)
         text = io.StringIO()
         figure.savefig(text, format="svg", metadata={"Date": None})
     svg = text.getvalue()
@@ -53,8 +54,7 @@ def _scatter(axes: Axes, points: dict[str, list[float]]) -> None:
     axes.margins(0.15, 0.1)
 
 
-def _topology(runs: Sequence[Run], figure: Figure, words: Words) -> None:
-    _ = words.gettext
+def _topology(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     left, right = figure.subplots(1, 2)
     found = means(runs, "net", "rounds_p90", "rounds_p90_quiet", "robustness", "length_each")
     for name, (noisy, quiet, robustness, length) in found.items():
@@ -79,8 +79,7 @@ def _topology(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     figure.legend(loc="outside lower center", ncols=len(NETS))
 
 
-def _degree(runs: Sequence[Run], figure: Figure, words: Words) -> None:
-    _ = words.gettext
+def _degree(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     left, right = figure.subplots(1, 2)
     found = means(runs, "degree", "rounds_p99", "score", "infected", "reach_accident")
     degrees = [int(degree) for degree in found]
@@ -101,8 +100,7 @@ def _degree(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     right.legend()
 
 
-def _election(runs: Sequence[Run], figure: Figure, words: Words) -> None:
-    _ = words.gettext
+def _election(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     left, right = figure.subplots(1, 2)
     _scatter(left, means(runs, "way", "bits_each", "rounds"))
     left.set(xscale="log", yscale="log", xlabel=_("bits for each peer"), ylabel=_("rounds"))
@@ -118,8 +116,7 @@ def _election(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     right.legend()
 
 
-def _broadcast(runs: Sequence[Run], figure: Figure, words: Words) -> None:
-    _ = words.gettext
+def _broadcast(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     left, right = figure.subplots(1, 2)
     _scatter(left, means(runs, "way", "copies_each", "rounds_all"))
     left.set(xlabel=_("copies for each peer"), ylabel=_("rounds until the last delivery"))
@@ -129,8 +126,7 @@ def _broadcast(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     right.set_title(_("Cost against reach"))
 
 
-def _flood(runs: Sequence[Run], figure: Figure, words: Words) -> None:
-    _ = words.gettext
+def _flood(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     left, right = figure.subplots(1, 2)
     row = runs[0].results[0]
     reached_at = row["reached_at"]
@@ -150,8 +146,7 @@ def _flood(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     right.set_title(_("Time to all against redundancy"))
 
 
-def _gossip(runs: Sequence[Run], figure: Figure, words: Words) -> None:
-    _ = words.gettext
+def _gossip(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     left, right = figure.subplots(1, 2)
     for place, run in enumerate(runs):
         row = run.results[0]
@@ -170,8 +165,7 @@ def _gossip(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     right.set_title(_("Time to all against redundancy"))
 
 
-def _joining(runs: Sequence[Run], figure: Figure, words: Words) -> None:
-    _ = words.gettext
+def _joining(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     plot = figure.subplots()
     columns = {
         "first_s": _("first of the nearest"),

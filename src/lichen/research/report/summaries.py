@@ -1,6 +1,6 @@
 """Summaries of plots, in a few sentences generated from their figures."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from lichen.research.experiments.experiment import ResultRow, Run
 from lichen.research.experiments.topology import NETS, best_of_both
@@ -42,17 +42,11 @@ def _topology(runs: Sequence[Run], words: Words) -> str:
     missing = [name for name in NETS if name not in found]
     text = [_best(runs, pareto_front(came), words)]
     if late:
-        text.append(
-            words.ngettext("{nets} never tells 90 %.", "{nets} never tell 90 %.", len(late)).format(
-                nets=_list(late, words)
-            )
-        )
+        never = words.ngettext("{nets} never tells 90 %.", "{nets} never tell 90 %.", len(late))
+        text.append(never.format(nets=_list(late, words)))
     if missing:
-        text.append(
-            words.gettext("{nets} would be too long to be paid for.").format(
-                nets=_list(missing, words)
-            )
-        )
+        too_long = words.gettext("{nets} would be too long to be paid for.")
+        text.append(too_long.format(nets=_list(missing, words)))
     return " ".join([*text, _small_world(came, words)])
 
 
@@ -148,12 +142,6 @@ def _election(runs: Sequence[Run], words: Words) -> str:
     found = means(runs, "way", *names)
     least = min(found, key=lambda way: found[way][1])
     most = max(found, key=lambda way: found[way][1])
-    costs = [
-        _("{way}: {messages} messages, {bits} bits a peer, {rounds} rounds").format(
-            way=way, **_figures(found[way], "messages", "bits", "rounds")
-        )
-        for way in (least, most)
-    ]
     faults = [
         _(
             "{way}: {conflicts} pairs of adjacent leaders, {undecided} peers undecided, {without} "
@@ -175,18 +163,12 @@ def _election(runs: Sequence[Run], words: Words) -> str:
         silent=_percent(number(values["silent"])),
         faults="; ".join(faults),
     )
-    return " ".join([_("Cost: {ways}.").format(ways="; ".join(costs)), world])
+    return f"{_costs(found, (least, most), words)} {world}"
 
 
 def _broadcast(runs: Sequence[Run], words: Words) -> str:
     _ = words.gettext
     found = means(runs, "way", "messages_each", "bits_each", "rounds_all", "reach")
-    costs = [
-        _("{way}: {messages} messages, {bits} bits a peer, {rounds} rounds").format(
-            way=way, **_figures(row, "messages", "bits", "rounds")
-        )
-        for way, row in found.items()
-    ]
     reach = [
         _("{way} reaches {share} %").format(way=way, share=f"{100 * row[3]:.1f}")
         for way, row in found.items()
@@ -198,7 +180,15 @@ def _broadcast(runs: Sequence[Run], words: Words) -> str:
         gone=_percent(number(values["gone"])),
         reach=_list(reach, words),
     )
-    return " ".join([_("Cost: {ways}.").format(ways="; ".join(costs)), text])
+    return f"{_costs(found, found, words)} {text}"
+
+
+def _costs(found: dict[str, list[float]], ways: Iterable[str], words: Words) -> str:
+    each = words.gettext("{way}: {messages} messages, {bits} bits a peer, {rounds} rounds")
+    costs = (
+        each.format(way=way, **_figures(found[way], "messages", "bits", "rounds")) for way in ways
+    )
+    return words.gettext("Cost: {ways}.").format(ways="; ".join(costs))
 
 
 def _figures(row: Sequence[float], *names: str) -> dict[str, str]:

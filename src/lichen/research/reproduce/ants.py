@@ -13,6 +13,7 @@ from lichen.research.arrays.bottleneck import (
     Rule,
     carry,
 )
+from lichen.research.arrays.reconcile import fairness
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, at_most, within_share
 from lichen.research.rng import Floats
 from lichen.words import N_
@@ -235,8 +236,7 @@ def _fairness(effort: Effort, flows: int) -> tuple[float, float]:
     rng = effort.rng("fairness", flows)
     served = carry(Control(Rule.COLONY), capacity, 50, begins, rng).served
     shares = [served[-count * slots :].sum(axis=0) for count in (1, LAST)]
-    first, second = (float(got.sum() ** 2 / (flows * (got**2).sum())) for got in shares)
-    return first, second
+    return fairness(shares[0]), fairness(shares[1])
 
 
 def _fair(effort: Effort) -> dict[str, float]:

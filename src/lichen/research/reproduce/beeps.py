@@ -38,8 +38,7 @@ ELECTIONS: dict[str, dict[int, tuple[float, float, float]]] = {
     "grid": {1024: (14.9, 1.15, 29.3), 4096: (17.9, 1.16, 38.9), 16384: (19.6, 1.17, 49.9)},
 }
 """Rounds and beeps of each peer with feedback, rounds with the sweep."""
-RUNS_SMALL = 60
-RUNS_LARGE = 60
+ELECTION_RUNS = 60
 
 
 def _elections(effort: Effort) -> dict[str, float]:
@@ -48,7 +47,7 @@ def _elections(effort: Effort) -> dict[str, float]:
         ratio_before = 0.0
         for peers in row:
             rng = effort.rng("elections", kind, peers)
-            runs = effort.runs(RUNS_SMALL if peers <= 1024 else RUNS_LARGE)
+            runs = effort.runs(ELECTION_RUNS)
             graphs = [KINDS[kind](peers, rng) for _run in range(runs)]
             fed = [elect(graph, Schedule.FEEDBACK, rng) for graph in graphs]
             swept = [elect(graph, Schedule.SWEEP, rng).rounds for graph in graphs]

@@ -4,7 +4,8 @@ Both spread the same messages over the same links with the same delays. ``world`
 and frames, and ``arrays`` evaluates a formula on the graph. They share no code except the graph.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator
+from itertools import product
 
 import numpy as np
 
@@ -152,14 +153,17 @@ SHAPES: dict[str, Callable[[ArrayRng], Graph]] = {
 }
 
 
-def _compare(
+def _table(
     name: str,
+    title: str,
+    parameters: str,
     spread: Callable[[Graph, Floats, ArrayRng], Cost],
     core: Callable[[LabPeer], Core] | None,
     delays: Callable[[ArrayRng, int], Floats],
     figures: tuple[str, ...] = FIGURES,
     jitter: float = 0.0,
-) -> Callable[[Effort], Mapping[str, float]]:
+    note: str = "",
+) -> Table:
     def measure(effort: Effort) -> dict[str, float]:
         found: dict[str, float] = {}
         for shape, make in SHAPES.items():
@@ -180,66 +184,60 @@ def _compare(
                 found[f"{shape}, {figure}, arrays / world"] = array / world
         return found
 
-    return measure
-
-
-def _figures(figures: tuple[str, ...] = FIGURES) -> tuple[Figure, ...]:
-    return tuple(
-        each
-        for shape in SHAPES
-        for figure in figures
-        for each in (
-            Figure(f"{shape}, {figure}, world"),
-            Figure(f"{shape}, {figure}, arrays"),
-            Figure(f"{shape}, {figure}, arrays / world", before=1.0, gate=within(0.1)),
-        )
+    return Table(
+        name=f"crosscheck/{name}",
+        title=title,
+        source="no paper: two programs of ours on the same graphs",
+        parameters=f"{PEERS} peers on {GRAPHS} graphs of each shape, {parameters}",
+        gate="arrays within 10 % of the world",
+        figures=tuple(_figures(figures)),
+        measure=measure,
+        note=note,
     )
 
 
-FLOOD = Table(
-    name="crosscheck/flood",
-    title=N_("Flooding: a world of cores that flood beside the array model"),
-    source="no paper: two programs of ours on the same graphs",
-    parameters=f"{PEERS} peers on {GRAPHS} graphs of each shape, equal delays, {MESSAGES} "
-    "messages; copies = redundancy + 1, all figures for each delivery",
-    gate="arrays within 10 % of the world",
-    figures=_figures(),
-    measure=_compare("flood", _eager, EagerCore, lambda _rng, count: np.full(count, 0.05)),
+def _figures(figures: tuple[str, ...]) -> Iterator[Figure]:
+    for shape, figure in product(SHAPES, figures):
+        yield Figure(f"{shape}, {figure}, world")
+        yield Figure(f"{shape}, {figure}, arrays")
+        yield Figure(f"{shape}, {figure}, arrays / world", before=1.0, gate=within(0.1))
+
+
+def _random_delays(rng: ArrayRng, count: int) -> Floats:
+    return 0.02 + 0.18 * rng.fractions(count)
+
+
+FLOOD = _table(
+    "flood",
+    N_("Flooding: a world of cores that flood beside the array model"),
+    f"equal delays, {MESSAGES} messages; copies = redundancy + 1, all figures for each delivery",
+    _eager,
+    EagerCore,
+    lambda _rng, count: np.full(count, 0.05),
 )
-SOURCES = Table(
-    name="crosscheck/sources",
-    title=N_("The deployed exchange: a world of real cores beside the tree of shortest delays"),
-    source="no paper: two programs of ours on the same graphs",
-    parameters=f"{PEERS} peers on {GRAPHS} graphs of each shape, each link with delays of its "
-    f"own from 20 to 200 ms, {MESSAGES} messages after {WARM_MESSAGES}; copies = redundancy + 1, "
-    "all figures for each delivery",
-    gate="arrays within 10 % of the world",
-    figures=_figures(),
-    measure=_compare(
-        "sources", _sources, None, lambda rng, count: 0.02 + 0.18 * rng.fractions(count)
-    ),
+SOURCES = _table(
+    "sources",
+    N_("The deployed exchange: a world of real cores beside the tree of shortest delays"),
+    f"each link with delays of its own from 20 to 200 ms, {MESSAGES} messages after "
+    f"{WARM_MESSAGES}; copies = redundancy + 1, all figures for each delivery",
+    _sources,
+    None,
+    _random_delays,
     note=N_(
         "Delays are the same for each message. Where they change from message to message, peers "
         "keep changing their source, and the arrays say too little: "
         "lichen lab run gossip measures it."
     ),
 )
-JITTERED = Table(
-    name="crosscheck/jitter",
-    title=N_("Flooding where each message takes a time of its own: world beside arrays"),
-    source="no paper: two programs of ours on the same graphs",
-    parameters=f"{PEERS} peers on {GRAPHS} graphs of each shape, each link with a delay of its own "
-    f"from 20 to 200 ms, each message up to {JITTER:.0%} later, {MESSAGES} messages",
-    gate="arrays within 10 % of the world",
-    figures=_figures(TIMED),
-    measure=_compare(
-        "jitter",
-        _jittered,
-        EagerCore,
-        lambda rng, count: 0.02 + 0.18 * rng.fractions(count),
-        TIMED,
-        JITTER,
-    ),
+JITTERED = _table(
+    "jitter",
+    N_("Flooding where each message takes a time of its own: world beside arrays"),
+    f"each link with a delay of its own from 20 to 200 ms, each message up to {JITTER:.0%} later, "
+    f"{MESSAGES} messages",
+    _jittered,
+    EagerCore,
+    _random_delays,
+    TIMED,
+    JITTER,
 )
-
 TABLES = (FLOOD, SOURCES, JITTERED)

@@ -1,12 +1,11 @@
 """Gossip: rounds to reach everybody, rumour mongering, flooding on Scuttlebutt's nets, trees."""
 
 import math
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import product
 from types import MappingProxyType
 
 import numpy as np
-from scipy.sparse import csgraph
 
 from lichen.research.arrays.flood import flood
 from lichen.research.arrays.rumours import (
@@ -17,7 +16,7 @@ from lichen.research.arrays.rumours import (
     push_feedback,
     rounds_to_all,
 )
-from lichen.research.graphs.generators import links_made, random_regular
+from lichen.research.graphs.generators import flood_tree, links_made, random_regular
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import hops_from, largest_component
 from lichen.research.reproduce.table import (
@@ -25,11 +24,10 @@ from lichen.research.reproduce.table import (
     Effort,
     Figure,
     Table,
-    Tolerance,
     within,
     within_share,
 )
-from lichen.research.rng import ArrayRng, Floats
+from lichen.research.rng import ArrayRng
 from lichen.words import N_
 
 ROUNDS: dict[int, tuple[float, float, float]] = {
@@ -104,23 +102,16 @@ def _rumours(
 
 
 def _rumour_figures(
-    residues: dict[int, tuple[float, float | None]],
-    traffics: dict[int, tuple[float, float | None]],
-    lasts: dict[int, tuple[float | None, float | None]],
-    whys: Mapping[str, str] = MappingProxyType({}),
-) -> Iterator[Figure]:
-    named: list[tuple[str, dict[int, tuple[float | None, float | None]], Tolerance | None]] = [
-        ("residue s", dict(residues), within_share(0.10)),
-        ("traffic m", dict(traffics), within_share(0.02)),
-        ("t_last", lasts, None),
-    ]
-    for k in residues:
-        for name, known, gate in named:
-            if k in known:
-                paper, before = known[k]
-                label = f"{name}, k = {k}"
-                stated = gate if k <= 3 else None
-                yield Figure(label, paper, "M", before, stated, whys.get(label, ""))
+    *rows: Sequence[tuple[float, float | None]], whys: Mapping[str, str] = MappingProxyType({})
+) -> tuple[Figure, ...]:
+    """Return the figures for k = 1, 2 ... A row has (paper, before) for each measure."""
+    gates = {"residue s": within_share(0.10), "traffic m": within_share(0.02), "t_last": None}
+    figures = []
+    for k, row in enumerate(rows, 1):
+        for name, (paper, before) in zip(gates, row, strict=False):
+            label, gate = f"{name}, k = {k}", gates[name] if k <= 3 else None
+            figures.append(Figure(label, paper, "M", before, gate, whys.get(label, "")))
+    return tuple(figures)
 
 
 DEMERS = "A. Demers and others, PODC 1987, n = 1000"
@@ -133,24 +124,12 @@ PUSH_FEEDBACK = Table(
     parameters="useful = the target did not know when the cycle began; a useful push sets the "
     "counter back; 2000 runs",
     gate=DEMERS_GATE,
-    figures=tuple(
-        _rumour_figures(
-            {
-                1: (0.18, 0.172),
-                2: (0.037, 0.0376),
-                3: (0.011, 0.0111),
-                4: (0.0036, None),
-                5: (0.0012, None),
-            },
-            {
-                1: (1.74, 1.749),
-                2: (3.30, 3.300),
-                3: (4.53, 4.525),
-                4: (5.64, None),
-                5: (6.68, None),
-            },
-            {},
-        )
+    figures=_rumour_figures(
+        [(0.18, 0.172), (1.74, 1.749)],
+        [(0.037, 0.0376), (3.30, 3.300)],
+        [(0.011, 0.0111), (4.53, 4.525)],
+        [(0.0036, None), (5.64, None)],
+        [(0.0012, None), (6.68, None)],
     ),
     measure=_rumours(push_feedback, dict.fromkeys(range(1, 6), 2000)),
     note=N_("Law: s = exp(-m)."),
@@ -161,24 +140,12 @@ PUSH_BLIND = Table(
     source=DEMERS,
     parameters="after each push interest is lost with probability 1/k; 2000 runs",
     gate=DEMERS_GATE,
-    figures=tuple(
-        _rumour_figures(
-            {
-                1: (0.960, 0.959),
-                2: (0.205, 0.203),
-                3: (0.060, 0.057),
-                4: (0.021, 0.021),
-                5: (0.008, 0.007),
-            },
-            {
-                1: (0.04, 0.04),
-                2: (1.59, 1.59),
-                3: (2.82, 2.84),
-                4: (3.91, 3.91),
-                5: (4.95, 4.96),
-            },
-            {},
-        )
+    figures=_rumour_figures(
+        [(0.960, 0.959), (0.04, 0.04)],
+        [(0.205, 0.203), (1.59, 1.59)],
+        [(0.060, 0.057), (2.82, 2.84)],
+        [(0.021, 0.021), (3.91, 3.91)],
+        [(0.008, 0.007), (4.95, 4.96)],
     ),
     measure=_rumours(push_blind, dict.fromkeys(range(1, 6), 2000)),
     note=N_("The traffic of k = 1 is printed as 0.04, a rounded figure."),
@@ -190,19 +157,17 @@ PULL_FEEDBACK = Table(
     parameters="counter set back if any asker of the cycle needed the answer, else plus one; "
     "2000, 4000 and 40000 runs",
     gate=DEMERS_GATE,
-    figures=tuple(
-        _rumour_figures(
-            {1: (3.1e-2, 3.2e-2), 2: (5.8e-4, 5.2e-4), 3: (4.0e-6, None)},
-            {1: (2.70, 2.69), 2: (4.49, 4.49), 3: (6.09, 6.09)},
-            {1: (17.6, 17.7), 2: (15.4, 14.8), 3: (14.0, 14.0)},
-            {
-                "residue s, k = 3": N_(
-                    "The paper's 4.0e-6 (remembered) is one missed peer in 250 runs: even 4000 "
-                    "runs know it within a quarter only. 200000 runs of ours give 3.41e-6 ± "
-                    "0.13e-6, with traffic and t_last as printed."
-                ),
-            },
-        )
+    figures=_rumour_figures(
+        [(3.1e-2, 3.2e-2), (2.70, 2.69), (17.6, 17.7)],
+        [(5.8e-4, 5.2e-4), (4.49, 4.49), (15.4, 14.8)],
+        [(4.0e-6, None), (6.09, 6.09), (14.0, 14.0)],
+        whys={
+            "residue s, k = 3": N_(
+                "The paper's 4.0e-6 (remembered) is one missed peer in 250 runs: even 4000 "
+                "runs know it within a quarter only. 200000 runs of ours give 3.41e-6 ± "
+                "0.13e-6, with traffic and t_last as printed."
+            ),
+        },
     ),
     measure=_rumours(pull_feedback, {1: 2000, 2: 4000, 3: 40_000}, has_last=True),
     note=N_(
@@ -289,6 +254,13 @@ def _ssb_connectivity(effort: Effort) -> dict[str, float]:
     return found
 
 
+def _connectivity_figures() -> Iterator[Figure]:
+    for links_each, (probability, hops) in SSB_LINKS.items():
+        if probability is not None:
+            yield Figure(f"P(connected), {links_each:g} links", probability, "S")
+        yield Figure(f"eccentricity, {links_each:g} links", hops, "S")
+
+
 SSB_CONNECTIVITY = Table(
     name="gossip/ssb-connectivity",
     title=N_("Is a random net of 1000 peers connected?"),
@@ -297,18 +269,7 @@ SSB_CONNECTIVITY = Table(
     "over the nets that are connected",
     gate="none is stated",
     note=N_("The source does not say how the links were drawn."),
-    figures=tuple(
-        figure
-        for links_each, (probability, hops) in SSB_LINKS.items()
-        for figure in (
-            *(
-                [Figure(f"P(connected), {links_each:g} links", probability, "S")]
-                if probability is not None
-                else []
-            ),
-            Figure(f"eccentricity, {links_each:g} links", hops, "S"),
-        )
-    ),
+    figures=tuple(_connectivity_figures()),
     measure=_ssb_connectivity,
 )
 
@@ -320,17 +281,6 @@ TREE_RUNS = 10
 TREE_SOURCES = 40
 
 
-def _frozen_tree(graph: Graph, root: int) -> Graph:
-    """Return the links over which a flood from ``root`` first reached everybody."""
-    order, before = csgraph.breadth_first_order(graph.matrix(), root, directed=False)
-    below = np.asarray(order[1:], dtype=np.int64)
-    return Graph(graph.peers, below, np.asarray(before[below], dtype=np.int64))
-
-
-def _depths(tree: Graph, sources: Floats) -> float:
-    return float(hops_from(tree, sources.astype(np.int64)).max(axis=1).mean())
-
-
 def _trees(effort: Effort) -> dict[str, float]:
     found: dict[str, float] = {}
     for peers in TREES:
@@ -339,15 +289,11 @@ def _trees(effort: Effort) -> dict[str, float]:
         for _run in range(effort.runs(TREE_RUNS)):
             graph = random_regular(peers, 5, rng)
             result = flood(graph, 0)
-            tree = _frozen_tree(graph, 0)
+            tree = flood_tree(graph)
+            root = flood(tree, 0)
+            others = hops_from(tree, rng.below(peers, TREE_SOURCES)).max(axis=1).mean()
             columns.append(
-                (
-                    result.redundancy,
-                    result.hops_last,
-                    flood(tree, 0).redundancy,
-                    flood(tree, 0).hops_last,
-                    _depths(tree, rng.fractions(TREE_SOURCES) * peers),
-                )
+                (result.redundancy, result.hops_last, root.redundancy, root.hops_last, others)
             )
         names = ("flood RMR", "flood LDH", "tree RMR", "tree LDH, root", "tree LDH, others")
         for name, values in zip(names, zip(*columns, strict=True), strict=True):

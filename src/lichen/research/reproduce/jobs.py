@@ -1,8 +1,7 @@
 """Computes tables in parallel, one per process and all from the same seed."""
 
 from collections.abc import Iterator, Sequence
-
-import msgspec
+from functools import partial
 
 from lichen.research.parallel import perform_here
 from lichen.research.reproduce.catalogue import load
@@ -19,16 +18,8 @@ _SLOW = (
 """These begin first, so that no core waits for them at the end."""
 
 
-class Job(msgspec.Struct, frozen=True):
-    """One table to compute."""
-
-    table: str
-    effort: Effort
-
-
-def compute(job: Job) -> list[Row]:
-    """Compute one table."""
-    return load(job.table).rows(job.effort)
+def _compute(effort: Effort, name: str) -> list[Row]:
+    return load(name).rows(effort)
 
 
 def reproduce(
@@ -37,6 +28,5 @@ def reproduce(
     """Yield tables as they are done."""
     order = [name for name in _SLOW if name in names]
     order += [name for name in names if name not in _SLOW]
-    jobs = [Job(name, effort) for name in order]
-    for number, rows in perform_here(compute, jobs, min(workers, len(jobs))):
+    for number, rows in perform_here(partial(_compute, effort), order, min(workers, len(order))):
         yield order[number], rows

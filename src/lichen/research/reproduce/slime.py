@@ -1,6 +1,7 @@
 """Slime mould: the network between cities, and the shortest path."""
 
 from collections.abc import Callable
+from functools import partial
 
 import numpy as np
 
@@ -11,14 +12,8 @@ from lichen.words import N_
 
 CITIES = 36
 SEEDS = 8
-
-
-def _strewn(rng: ArrayRng) -> Floats:
-    return strewn(500, rng)
-
-
-def _even(rng: ArrayRng) -> Floats:
-    return one_in_each_cell(22, 23, rng)
+_strewn = partial(strewn, 500)
+_even = partial(one_in_each_cell, 22, 23)
 
 
 def _moulds(

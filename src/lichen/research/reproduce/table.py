@@ -12,7 +12,7 @@ Tolerances are fixed before anything is computed. Figures without one are only s
 
 import math
 from collections.abc import Callable, Mapping
-from enum import StrEnum
+from functools import partial
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -21,72 +21,44 @@ if TYPE_CHECKING:
     from lichen.research.rng import ArrayRng
 
 
-class Kind(StrEnum):
-    """How a tolerance compares."""
-
-    WITHIN = "within"
-    WITHIN_SHARE = "within-share"
-    AT_MOST = "at-most"
-    AT_LEAST = "at-least"
-    BETWEEN = "between"
-
-
 class Tolerance(msgspec.Struct, frozen=True):
-    """The bounds of a computed figure. ``width`` is a distance, a share or a limit."""
+    """The bounds of a computed figure: as they are printed, and as a test of reference and ours."""
 
-    kind: Kind
-    width: float
-    low: float = 0.0
+    words: str
+    holds: Callable[[float, float], bool]
 
     def passes(self, reference: float, ours: float) -> bool:
         """Return whether a figure is within the tolerance."""
-        if not math.isfinite(ours):
-            return False
-        slack = 1e-9 * max(1.0, abs(reference))
-        if self.kind is Kind.AT_MOST:
-            return ours <= self.width
-        if self.kind is Kind.AT_LEAST:
-            return ours >= self.width
-        if self.kind is Kind.BETWEEN:
-            return self.low <= ours <= self.width
-        width = self.width * abs(reference) if self.kind is Kind.WITHIN_SHARE else self.width
-        return abs(ours - reference) <= width + slack
+        return math.isfinite(ours) and self.holds(reference, ours)
 
-    @property
-    def words(self) -> str:
-        """The tolerance as it is printed beside a figure."""
-        return {
-            Kind.WITHIN: f"± {self.width:g}",
-            Kind.WITHIN_SHARE: f"± {100 * self.width:g} %",
-            Kind.AT_MOST: f"≤ {self.width:g}",
-            Kind.AT_LEAST: f"≥ {self.width:g}",
-            Kind.BETWEEN: f"{self.low:g} to {self.width:g}",
-        }[self.kind]
+
+def _is_near(reference: float, ours: float, width: float) -> bool:
+    return abs(ours - reference) <= width + 1e-9 * max(1.0, abs(reference))
 
 
 def within(width: float) -> Tolerance:
     """Return an absolute tolerance."""
-    return Tolerance(Kind.WITHIN, width)
+    return Tolerance(f"± {width:g}", partial(_is_near, width=width))
 
 
 def within_share(share: float) -> Tolerance:
     """Return a relative tolerance."""
-    return Tolerance(Kind.WITHIN_SHARE, share)
+    return Tolerance(f"± {100 * share:g} %", lambda to, ours: _is_near(to, ours, share * abs(to)))
 
 
 def at_most(bound: float) -> Tolerance:
     """Return an upper bound."""
-    return Tolerance(Kind.AT_MOST, bound)
+    return Tolerance(f"≤ {bound:g}", lambda _, ours: ours <= bound)
 
 
 def at_least(bound: float) -> Tolerance:
     """Return a lower bound."""
-    return Tolerance(Kind.AT_LEAST, bound)
+    return Tolerance(f"≥ {bound:g}", lambda _, ours: ours >= bound)
 
 
 def between(low: float, high: float) -> Tolerance:
     """Return a range, both ends included."""
-    return Tolerance(Kind.BETWEEN, high, low)
+    return Tolerance(f"{low:g} to {high:g}", lambda _, ours: low <= ours <= high)
 
 
 EXACT = within(0)
@@ -153,8 +125,8 @@ class Table(msgspec.Struct, frozen=True):
     def rows(self, effort: Effort) -> list[Row]:
         """Compute every figure, and judge those that have a tolerance."""
         ours = self.measure(effort)
-        strangers = set(ours) - {figure.label for figure in self.figures}
-        assert not strangers, f"figures that the table does not list: {sorted(strangers)}"
+        unlisted = set(ours) - {figure.label for figure in self.figures}
+        assert not unlisted, f"figures that the table does not list: {sorted(unlisted)}"
         return [self._row(figure, float(ours[figure.label])) for figure in self.figures]
 
     def _row(self, figure: Figure, ours: float) -> Row:
