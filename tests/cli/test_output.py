@@ -13,7 +13,9 @@ import pytest
 from lichen import __version__, daemon
 from lichen.cli import settings
 from lichen.cli.exits import Exit
+from lichen.cli.files import raise_file_limit
 from lichen.cli.output import Output, wants_colour
+from lichen.cli.tree import built_in_tree
 
 KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="
 
@@ -32,6 +34,43 @@ def test_version_imports_no_peer() -> None:
     ended = subprocess.run([sys.executable, "-c", code], capture_output=True, check=False)
     assert ended.stderr == b""
     assert ended.returncode == 0
+
+
+# Forks for each command, so that none sees the imports of another.
+HELP_OF_EACH = """
+import os, sys
+from lichen.cli.main import run
+from lichen.cli.tree import built_in_tree
+
+for name in built_in_tree().commands:
+    if os.fork() == 0:
+        code = run([name, "--help"])
+        print(name, code, *{"lichen.node.peer", "segno"} & set(sys.modules), file=sys.stderr)
+        os._exit(0)
+    os.wait()
+"""
+
+
+def test_the_help_of_no_command_imports_the_peer_or_the_qr_library() -> None:
+    ended = subprocess.run(
+        [sys.executable, "-c", HELP_OF_EACH], capture_output=True, text=True, check=True
+    )
+    assert ended.stderr.splitlines() == [f"{name} 0" for name in built_in_tree().commands]
+
+
+@pytest.mark.parametrize(
+    ("limits", "raised"),
+    [((256, -1), [(1024, -1)]), ((256, 512), [(512, 512)]), ((4096, 8192), []), ((-1, -1), [])],
+)
+def test_the_limit_on_open_files_is_raised_within_the_hard_one_and_never_lowered(
+    monkeypatch: pytest.MonkeyPatch, limits: tuple[int, int], raised: list[tuple[int, int]]
+) -> None:
+    calls: list[tuple[int, int]] = []
+    monkeypatch.setattr("resource.RLIM_INFINITY", -1)
+    monkeypatch.setattr("resource.getrlimit", lambda _kind: limits)
+    monkeypatch.setattr("resource.setrlimit", lambda _kind, new: calls.append(new))
+    raise_file_limit(1024)
+    assert calls == raised
 
 
 def test_module_form_is_the_command() -> None:

@@ -171,7 +171,7 @@ def test_a_session_lasts_while_it_is_used(logins: Logins) -> None:
         assert logins.access.is_session(value)
     logins.restart()
     assert not logins.access.is_session(other)
-    assert logins.access.session_count() == 1
+    assert len(logins.access._sessions) == 1
     logins.clock.now += (limits.SESSION_DAYS + 1) * DAY_S
     assert not logins.access.is_session(value)
 
@@ -189,7 +189,7 @@ def test_sessions_are_limited_and_the_oldest_is_evicted(logins: Logins) -> None:
         False,
         True,
     ]
-    assert logins.access.session_count() == limits.SESSIONS_MAX
+    assert len(logins.access._sessions) == limits.SESSIONS_MAX
 
 
 def test_a_session_ends_at_once(logins: Logins) -> None:

@@ -1,8 +1,9 @@
-"""Write output files atomically, and without overwriting by accident."""
+"""Output files that are written atomically and overwrite nothing; the limit on open files."""
 
 import contextlib
 import gzip
 import os
+import resource
 from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO, cast
@@ -43,3 +44,12 @@ def refuse_existing(path: Path, hint: str) -> None:
     with contextlib.suppress(OSError):  # the write will report the error
         if path.exists():
             raise usage_error(_("The file {path} already exists.").format(path=path), hint)
+
+
+def raise_file_limit(wanted: int) -> None:
+    """Allow this process ``wanted`` open files and sockets, or as many as the system permits."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    allowed = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
+    if 0 <= soft < allowed:
+        with contextlib.suppress(ValueError, OSError):  # it may permit fewer than it reports
+            resource.setrlimit(resource.RLIMIT_NOFILE, (allowed, hard))

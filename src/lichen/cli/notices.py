@@ -34,14 +34,17 @@ def format_indexing(behind: JsonValue) -> str:
     )
 
 
+def phrase_member(record: JsonValue, name: str) -> str:
+    """Return a text of a record, translated if the record has it among its ``phrases``."""
+    return WORDS.translate(
+        parse_phrase(member(record, "phrases", name)) or text_member(record, name)
+    )
+
+
 def pause_words(answer: JsonValue) -> list[str]:
     """Return the cause and the remedy if an answer says that publishing is paused."""
     pause = member(answer, "paused")
-    return [
-        WORDS.translate(parse_phrase(member(pause, "phrases", name)) or text_member(pause, name))
-        for name in ("words", "remedy")
-        if pause is not None
-    ]
+    return [] if pause is None else [phrase_member(pause, name) for name in ("words", "remedy")]
 
 
 def warn_if_paused(out: Output, answer: JsonValue) -> None:

@@ -10,6 +10,8 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from string import Formatter
 from typing import TYPE_CHECKING
 
+import msgspec
+
 from lichen.cli.output import Output
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, START, Plain, plain
 from lichen.cli.words import WORDS, _
@@ -85,8 +87,6 @@ class Session:
 
     def settings_in(self, home: "Home") -> "Settings":
         """Return the settings for a run in a data directory. Raises ApiError."""
-        import msgspec  # noqa: PLC0415 (slow, and not for --help)
-
         from lichen.node.home import Settings  # noqa: PLC0415
 
         known = set(Settings.__struct_fields__)

@@ -10,11 +10,12 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 import click
 
 from lichen.cli.words import WORDS, _
+from lichen.node.errors import ApiError
 
 Plain = str | int | bool | None
 """A value as the config file and ``--json`` write it."""
@@ -53,7 +54,6 @@ def _parse_blob_limit(text: str) -> int:
 
 
 def _check_proxy(text: str) -> str:
-    from lichen.node.errors import ApiError  # noqa: PLC0415 (slow, and not for --help)
     from lichen.node.net.transports.socks import parse_proxy  # noqa: PLC0415
 
     try:
@@ -63,16 +63,13 @@ def _check_proxy(text: str) -> str:
     return text
 
 
-class Setting:
+class Setting(NamedTuple):
     """A setting. Without a ``metavar``, its flags are --NAME and --no-NAME."""
 
-    __slots__ = ("help", "metavar", "name", "type")
-
-    def __init__(self, name: str, kind: "click.ParamType[Any]", metavar: str, text: str) -> None:
-        self.name = name
-        self.type = kind
-        self.metavar = metavar
-        self.help = text
+    name: str
+    type: "click.ParamType[Any]"
+    metavar: str
+    help: str
 
     @property
     def variable(self) -> str:
@@ -86,18 +83,14 @@ class Setting:
 
     def option(self) -> click.Option:
         """Return the option for a command."""
-        if not self.metavar:
-            return click.Option(
-                [f"{self.flag}/--no-{self.flag[2:]}"],
-                default=None,
-                callback=lambda _ctx, _param, on: None if on is None else self.parse(str(on)),
-                help=f"{self.help} [{self.variable}]",
-            )
+        words = f"{self.help} [{self.variable}]"
+        if self.metavar:
+            return click.Option([self.flag], type=self.type, metavar=self.metavar, help=words)
         return click.Option(
-            [self.flag],
-            type=self.type,
-            metavar=self.metavar,
-            help=f"{self.help} [{self.variable}]",
+            [f"{self.flag}/--no-{self.flag[2:]}"],
+            default=None,
+            callback=lambda _ctx, _param, on: None if on is None else self.parse(str(on)),
+            help=words,
         )
 
     def parse(self, text: str) -> object:

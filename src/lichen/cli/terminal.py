@@ -9,7 +9,8 @@ instead.
 
 import json
 import re
-import unicodedata
+
+from lichen.text.columns import cell_width
 
 KEY_FRAGMENT_CHARS = 6
 ELLIPSIS = "…"
@@ -59,13 +60,6 @@ def cut(line: str, cells_max: int) -> str:
         if used > cells_max:
             return line[:kept].rstrip() + ELLIPSIS
     return line
-
-
-def cell_width(char: str) -> int:
-    """Return how many columns one character takes."""
-    if unicodedata.combining(char) or unicodedata.category(char) in {"Mn", "Me", "Cf"}:
-        return 0
-    return 2 if unicodedata.east_asian_width(char) in {"W", "F"} else 1
 
 
 def text_width(text: str) -> int:

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from lichen.apps import PACKAGES, app_packages
 from lichen.cli.app import Commands
 from lichen.cli.words import _
+from lichen.node.errors import ApiError
 from lichen.words import add_locale
 
 OURS = "lichen.cli"
@@ -36,7 +37,6 @@ class Location(NamedTuple):
         except Exception as error:
             if self.app in {OURS, *PACKAGES}:
                 raise
-            from lichen.node.errors import ApiError  # noqa: PLC0415 (kept out of the way)
 
             raise ApiError("failed", _describe_error(self.app, error)) from error
 
@@ -142,7 +142,6 @@ def whole_tree() -> Tree:
 def broken_commands() -> list[str]:
     """Import all commands of the installed apps that load, and return the errors."""
     from lichen.apps.installed import can_load  # noqa: PLC0415 (not for every command)
-    from lichen.node.errors import ApiError  # noqa: PLC0415
 
     running = [app for app in app_packages() if app not in PACKAGES and can_load(app)]
     if not running:

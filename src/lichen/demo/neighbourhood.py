@@ -1,7 +1,6 @@
 """The peers of the demo. Each has its own folder, key and port; all share a new network key."""
 
 import os
-import resource
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
@@ -26,7 +25,6 @@ Peers = Mapping[str, Service]
 @asynccontextmanager
 async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
     """Run the peers in an empty folder, and connect the friends. Raises ApiError."""
-    _allow_files()
     settings = Settings(port=0, host="127.0.0.1", network_key=os.urandom(32), lan="off")
     apps = all_apps()
     peers = {
@@ -62,10 +60,3 @@ async def _introduce(peers: Peers, name: str) -> None:
     friends = [each for pair in script.FRIENDS if name in pair for each in pair if each != name]
     follows = [encode_follow(peers[each].keyring.id) for each in friends]
     await peers[name].publish([profile, *follows])
-
-
-def _allow_files() -> None:
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = FILES_MIN if hard == resource.RLIM_INFINITY else min(FILES_MIN, hard)
-    if 0 <= soft < wanted:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))

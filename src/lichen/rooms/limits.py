@@ -1,6 +1,7 @@
 """A server's fixed limits, each with its reason. Those that admins set are in ``policy``."""
 
-DAY_S = 86_400
+from lichen.words.words import DAY_S
+
 TICK_S = 0.5  # between checks of the database and the connections; a ban takes this long
 BUSY_MS_MAX = 5000  # a command and the server wait this long for each other's transaction
 

@@ -2,10 +2,9 @@
 
 import asyncio
 import os
-import resource
 import signal
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import ExitStack, aclosing, asynccontextmanager, closing, suppress
+from contextlib import ExitStack, aclosing, asynccontextmanager, closing
 from urllib.parse import urlsplit
 
 import msgspec
@@ -57,7 +56,6 @@ def run_server(
 ) -> None:
     """Serve until SIGINT or SIGTERM. ``changes`` update the policy. Raises ApiError."""
     os.umask(0o077)
-    _allow_many_sockets()
     url = options.url and parse_url(options.url)
     with closing(open_database(home, kind, may_create=bool(url))) as db:
         run = _Run(kind, db, msgspec.structs.replace(options, url=url), changes, on_ready)
@@ -171,10 +169,3 @@ def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
             yield
 
     run_service(home, settings, (), announce=lambda _notice: None, frontend=frontend)
-
-
-def _allow_many_sockets() -> None:
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = limits.FILES_MAX if hard == resource.RLIM_INFINITY else min(hard, limits.FILES_MAX)
-    with suppress(ValueError, OSError):  # the system may allow fewer than it reports
-        resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, wanted), hard))

@@ -23,12 +23,11 @@ from urllib.parse import unquote
 
 import msgspec
 
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.store.local import Local
 from lichen.web import limits
+from lichen.words.words import DAY_S
 
-DAY_S = 86_400
 SESSIONS_SETTING = "web_sessions"
 
 
@@ -52,7 +51,9 @@ class Access:
         self._directory = directory
         self._clock_s = clock_s
         self._links: dict[bytes, tuple[float, Path]] = {}
-        self._sessions = _parse_sessions(local.setting(SESSIONS_SETTING))
+        saved = local.setting(SESSIONS_SETTING)
+        days = saved.items() if isinstance(saved, dict) else ()
+        self._sessions = {session: day for session, day in days if isinstance(day, int)}
         self._remove_files()
 
     def make_link(self, origin: str) -> Link:
@@ -70,7 +71,7 @@ class Access:
     def use_link(self, token: str) -> str | None:
         """Consume a link and return a session cookie, or None if the link is not valid."""
         self.drop_old_links()
-        if self._drop_link(_digest(token)) is None:
+        if not self._drop_link(_digest(token)):
             return None
         value = secrets.token_urlsafe(32)
         while len(self._sessions) >= limits.SESSIONS_MAX:
@@ -107,10 +108,6 @@ class Access:
         self._save()
         return len(ended)
 
-    def session_count(self) -> int:
-        """Return the number of sessions."""
-        return len(self._sessions)
-
     def close(self) -> None:
         """Delete the unused links and their files."""
         self._links.clear()
@@ -130,12 +127,11 @@ class Access:
         self._sessions = {each: used for each, used in self._sessions.items() if used >= oldest}
         self._local.set_setting(SESSIONS_SETTING, dict(self._sessions))
 
-    def _drop_link(self, digest: bytes) -> Path | None:
+    def _drop_link(self, digest: bytes) -> bool:
         link = self._links.pop(digest, None)
-        if link is None:
-            return None
-        link[1].unlink(missing_ok=True)
-        return link[1]
+        if link is not None:
+            link[1].unlink(missing_ok=True)
+        return link is not None
 
     def _remove_files(self) -> None:
         # Several peers may share the folder.
@@ -162,12 +158,6 @@ def folder_for_browsers(private: Path) -> Path:
 def _digest(secret: str) -> bytes:
     # Looking up by digest leaks nothing about the secret through timing.
     return hashlib.sha256(secret.encode("utf-8", "replace")).digest()
-
-
-def _parse_sessions(value: JsonValue) -> dict[str, int]:
-    if not isinstance(value, dict):
-        return {}
-    return {session: day for session, day in value.items() if isinstance(day, int)}
 
 
 def _write_private(file: Path, text: str) -> None:

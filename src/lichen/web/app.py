@@ -1,37 +1,30 @@
 """The web app's own pages, watches and places, declared like those of any app."""
 
+from lichen.api.client import OfflineClient
 from lichen.node.app import App, NavItem
 from lichen.node.apps import METHOD, PAGE
-from lichen.node.page import OWN_PAGES, Page, Watch
+from lichen.node.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
-from lichen.web.pages import data, invites
-from lichen.web.pages.files import add_files, show_blob, show_face
-from lichen.web.pages.network import (
-    allow_lan,
-    disconnect_peer,
-    forget_address,
-    set_neighbours,
-    show_network,
-    watch_network,
-    watch_sync,
-)
-from lichen.web.pages.settings import save_settings, show_settings
-from lichen.web.pages.status import (
-    allow_publishing,
-    show_guide,
-    show_publishing,
-    show_status,
-    trust_peer,
-    watch_views,
-)
+from lichen.web.pages import data, files, invites, network, settings, status
 from lichen.words import N_
+
+
+def _button(path: str, method: str, field: str) -> Page:
+    """Return a form that calls a method with one field, and leads back to the page above it."""
+
+    async def press(visit: OwnVisit) -> Answer:
+        await OfflineClient(visit.service).call(method, visit.form.get(field, ""))
+        return Moved(path.rpartition("/")[0])
+
+    return Page(path, press, "POST")
+
 
 _WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
 
 PAGES = (
-    Page("/network", show_network),
+    Page("/network", network.show_network),
     Page("/network/connect", invites.show_join),
     Page("/network/connect", invites.add_peer, "POST"),
     Page("/network/invite", invites.show_inviting),
@@ -42,15 +35,15 @@ PAGES = (
     Page("/network/invite/{link}/revoke", invites.revoke_link, "POST"),
     Page("/network/room/{room}", invites.show_room),
     Page("/network/room/{room}", invites.act_in_room, "POST"),
-    Page("/network/disconnect", disconnect_peer, "POST"),
-    Page("/network/forget", forget_address, "POST"),
-    Page("/network/lan", allow_lan, "POST"),
-    Page("/network/neighbours", set_neighbours, "POST"),
-    Page("/guide", show_guide),
-    Page("/publishing", show_publishing),
-    Page("/publishing", allow_publishing, "POST"),
-    Page("/settings", show_settings),
-    Page("/settings", save_settings, "POST"),
+    _button("/network/disconnect", "conn.disconnect", "peer"),
+    _button("/network/forget", "conn.forget", "address"),
+    Page("/network/lan", network.allow_lan, "POST"),
+    Page("/network/neighbours", network.set_neighbours, "POST"),
+    Page("/guide", status.show_guide),
+    Page("/publishing", status.show_publishing),
+    Page("/publishing", status.allow_publishing, "POST"),
+    Page("/settings", settings.show_settings),
+    Page("/settings", settings.save_settings, "POST"),
     Page("/settings/data", data.show_data),
     Page("/settings/data", data.act_on_data, "POST"),
     Page("/settings/data/feed.zip", data.send_own_feed),
@@ -58,18 +51,18 @@ PAGES = (
     *(Page(f"/subscribe{path}", show_subscription) for path in _WITH_ATOM),
     *(Page(f"/atom{path}", send_atom, is_feed=True) for path in _WITH_ATOM),
     Page("/atom/blob/{blob}", data.send_feed_blob, is_feed=True),
-    Page("/status", show_status),
-    Page("/status/trust", trust_peer, "POST"),
-    Page("/face/{feed}.svg", show_face),
-    Page("/blob/{blob}", show_blob),
-    Page("/files", add_files, "POST"),
+    Page("/status", status.show_status),
+    _button("/status/trust", "lichen.trust", "peer"),
+    Page("/face/{feed}.svg", files.show_face),
+    Page("/blob/{blob}", files.show_blob),
+    Page("/files", files.add_files, "POST"),
 )
 WATCHES = (
-    Watch("web.network", watch_network, is_polled=True),
+    Watch("web.network", network.watch_network, is_polled=True),
     Watch("web.invite", invites.watch_link),
     Watch("web.room", invites.watch_room),
-    Watch("web.sync", watch_sync),
-    Watch("web.views", watch_views),
+    Watch("web.sync", network.watch_sync),
+    Watch("web.views", status.watch_views),
     Watch("web.files", watch_files),
     Watch("web.copies", watch_copies),
 )

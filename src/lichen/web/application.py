@@ -7,7 +7,8 @@ of pages take a token instead.
 
 import asyncio
 import re
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote
 
@@ -21,7 +22,7 @@ from starlette.types import ASGIApp
 from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.app import App
 from lichen.node.errors import ApiError, from_store_error
-from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload, Visit
+from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.web import limits
@@ -44,8 +45,9 @@ from lichen.web.guard import Guard
 from lichen.web.live import Live
 from lichen.web.rendering import Renderer
 from lichen.words import N_, Words
+from lichen.words.words import DAY_S
 
-COOKIE_AGE_S = limits.SESSION_DAYS * 86_400
+COOKIE_AGE_S = limits.SESSION_DAYS * DAY_S
 FOREVER = "max-age=31536000, immutable"
 
 _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
@@ -69,7 +71,7 @@ class Application:
         self._frames = frames
         self._renderer = renderer
         self._live = live
-        self._sending = FormDeduplicator()
+        self._forms = FormDeduplicator()
         routes = [
             Route("/enter/{token}", self._enter),
             Route("/static/{digest}/{file:path}", self._static),
@@ -143,7 +145,7 @@ class Application:
                 await writes.done(with_drafts=False)
             except StoreError as error:
                 visit = self._frames.visit(request)
-                return await self._show(_error_page(error, visit), visit, request)
+                return await self._show(_error_page(from_store_error(error), visit), visit, request)
             return RedirectResponse("/settings", HTTPStatus.SEE_OTHER)
         self._access.end_session(cookie)
         response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
@@ -155,9 +157,7 @@ class Application:
 
     async def _signed_out(self, request: Request) -> Response:
         """Show the signed-out page, retaining a form's input."""
-        typed: Mapping[str, str] = {}
-        if request.method == "POST":
-            typed, _ = await read_form(request)
+        typed, _ = await read_form(request) if request.method == "POST" else ({}, {})
         data = {"is_stale": False, "typed": typed, "back_to": _path_of(request)}
         return await self._show(
             Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._frames.visit(request)
@@ -173,26 +173,17 @@ class Application:
                 return await self._feed(page, app, request)
             if not self._is_signed_in(request):
                 return await self._signed_out(request)
-            fields: Mapping[str, str] = {}
-            uploads: Mapping[str, Upload] = {}
             is_form = page.method == "POST"
-            if is_form:
-                fields, uploads = await read_form(request)
+            fields, uploads = await read_form(request) if is_form else ({}, {})
             visit = self._frames.visit(request, fields, uploads)
             seen = visit.for_app(app.name)
             try:
-                answer = await (
-                    self._sending.answer(
-                        request.url.path,
-                        fields,
-                        uploads,
-                        lambda: answer_form(
-                            visit, _path_of(request), lambda: _handle_form(page, seen)
-                        ),
-                    )
-                    if is_form
-                    else page.function(seen)
-                )
+                if is_form:
+                    handle = partial(_handle_form, page, seen)
+                    guarded = partial(answer_form, visit, _path_of(request), handle)
+                    answer = await self._forms.answer(request.url.path, fields, uploads, guarded)
+                else:
+                    answer = await page.function(seen)
             except (ApiError, StoreError) as error:
                 answer = _error_page(_as_api_error(error, visit), visit)
             response = await self._show(answer, visit, request)
@@ -208,7 +199,7 @@ class Application:
     async def _fetch(self, page: Page, app: App, request: Request) -> Response:
         visit = self._frames.visit(request)
         answer = await answer_fetch(page, app, visit, request)
-        assert not isinstance(answer, Shown), "the frame tells of private things"
+        assert not isinstance(answer, Shown), "the frame shows private data"
         return answer if isinstance(answer, Response) else await self._show(answer, visit)
 
     async def _feed(self, page: Page, app: App, request: Request) -> Response:
@@ -262,32 +253,19 @@ class Application:
         """Show an error page for an HTTP status."""
         assert isinstance(error, HTTPException), "it is registered for these"
         visit = self._frames.visit(request)
-        words = visit.words
-        texts = {
-            404: (words.gettext("This page does not exist."), words.gettext("Go back to Home.")),
-            405: (
-                words.gettext("This page does not accept forms."),
-                words.gettext("Go back to Home."),
-            ),
-            413: (
-                words.gettext("The form contains too much data."),
-                _advice_on_size(request, words),
-            ),
+        if not self._is_signed_in(request):  # do not reveal which pages exist
+            return await self._show(Shown("web/closed.html", {"is_stale": False}, 401), visit)
+        unreadable = (N_("This form could not be read."), N_("Go back and send it again."))
+        message, hint = {
+            404: (N_("This page does not exist."), N_("Go back to Home.")),
+            405: (N_("This page does not accept forms."), N_("Go back to Home.")),
+            413: (N_("The form contains too much data."), _advice_on_size(request, visit.words)),
             507: (
-                words.gettext("There is not enough disk space for this file."),
-                words.gettext("Free up disk space, then go back and send it again."),
+                N_("There is not enough disk space for this file."),
+                N_("Free up disk space, then go back and send it again."),
             ),
-        }.get(error.status_code)
-        message, hint = texts or (
-            words.gettext("This form could not be read."),
-            words.gettext("Go back and send it again."),
-        )
-        if not self._is_signed_in(request):
-            # Do not reveal which pages exist.
-            return await self._show(
-                Shown("web/closed.html", {"is_stale": False}, HTTPStatus.UNAUTHORIZED), visit
-            )
-        data = {"message": message, "hint": hint}
+        }.get(error.status_code, unreadable)
+        data = {"message": visit.words.translate(message), "hint": visit.words.translate(hint)}
         return await self._show(Shown("web/fault.html", data, error.status_code), visit, request)
 
     async def _show_internal_error(self, request: Request, error: Exception) -> Response:
@@ -406,8 +384,7 @@ def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     return from_store_error(error)
 
 
-def _error_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
-    error = from_store_error(error) if isinstance(error, StoreError) else error
+def _error_page(error: ApiError, visit: OwnVisit) -> Shown:
     message, hint = error.translate(visit.words)
     data = {"message": message, "hint": hint, "typed": dict(visit.form)}
     return Shown("web/fault.html", data, STATUSES.get(error.slug, 500))

@@ -10,7 +10,6 @@ import html
 import re
 from collections import OrderedDict
 from collections.abc import Collection
-from typing import Protocol
 from urllib.parse import parse_qs
 
 from lichen.feed.canonical import JsonValue
@@ -88,19 +87,7 @@ _FILE = re.compile(
 _KINDS = ("audio", "video")
 
 
-class Files(Protocol):
-    """Access to files while a page is rendered. Thread-safe."""
-
-    def find(self, blob: BlobId, unbox: str) -> FileInfo | None:
-        """Return a file's type and size, or None if it is not stored."""
-        ...
-
-    def ask(self, key: MsgId | None, blobs: Collection[BlobId]) -> Collection[BlobId]:
-        """Request a message's files from peers, and return which. A draft has no key."""
-        ...
-
-
-def show_files(markup: str, key: MsgId | None, files: Files, words: Words) -> str:
+def show_files(markup: str, key: MsgId | None, files: PageFiles, words: Words) -> str:
     """Replace the file links in a message's HTML according to their current state."""
     if '"/blob/' not in markup:
         return markup
@@ -120,7 +107,7 @@ def show_files(markup: str, key: MsgId | None, files: Files, words: Words) -> st
     return _FILE.sub(show, markup)
 
 
-def located_in(text: str, files: Files) -> list[str]:
+def located_in(text: str, files: PageFiles) -> list[str]:
     """Return a text's links to recordings that contain a location."""
     return [
         link.href

@@ -23,7 +23,7 @@ TITLE_CHARACTERS_MAX = 200
 SHARED = ("frame", "faces", "now")
 """The variables that a message's template inherits from the page."""
 
-Got = TypeVar("Got")
+Result = TypeVar("Result")
 
 
 class Kinds:
@@ -43,7 +43,7 @@ class Kinds:
         kind = self._kinds.get(type_)
         if kind is None:
             return ""
-        return clean_line(_tried(kind, lambda: kind.title(content)) or "", TITLE_CHARACTERS_MAX)
+        return clean_line(_or_none(kind, lambda: kind.title(content)) or "", TITLE_CHARACTERS_MAX)
 
     def path(self, type_: str | None, key: MsgId) -> str:
         """Return the path of an app's page for a message."""
@@ -51,7 +51,7 @@ class Kinds:
         if kind is None or kind.path is None:
             return ""
         show = kind.path
-        return _tried(kind, lambda: show(key)) or ""
+        return _or_none(kind, lambda: show(key)) or ""
 
     @jinja2.pass_context
     def body(self, context: Context, entry: Entry) -> Markup:
@@ -63,14 +63,14 @@ class Kinds:
             title = self.title(entry.type, entry.content)
             return Markup('<p class="voice" dir="auto">{}</p>').format(title) if title else Markup()
         template, shared = kind.template, {name: context[name] for name in SHARED}
-        html = _tried(
+        html = _or_none(
             kind,
             lambda: context.environment.get_template(template).render(shared, entry=entry),
         )
         return Markup(html or "")  # noqa: S704 (templates escape)
 
 
-def _tried(kind: Kind, show: Callable[[], Got]) -> Got | None:
+def _or_none(kind: Kind, show: Callable[[], Result]) -> Result | None:
     try:
         return show()
     except Exception:

@@ -85,7 +85,7 @@ class Live:
                     if answer is not None and sent.get(text) != answer:
                         sent[text] = answer
                         yield encode_event(text, answer)
-                while not await _is_set_soon(changed, _timeout_s(is_unsettled)):
+                while not await _is_set_soon(changed, is_unsettled):
                     if not is_signed_in():
                         return
                     if is_unsettled:
@@ -131,15 +131,10 @@ async def ask(watch: Watch, visit: Visit) -> bytes | None:
     return None
 
 
-def _timeout_s(is_unsettled: bool) -> float:
-    """Return how long to wait for a change before polling or pinging."""
-    return limits.LIVE_FLOOD_S_MIN if is_unsettled else limits.PING_S
-
-
-async def _is_set_soon(event: asyncio.Event, timeout_s: float) -> bool:
-    """Wait for an event until a timeout, and return whether it is set."""
+async def _is_set_soon(event: asyncio.Event, is_unsettled: bool) -> bool:
+    """Wait for an event until it is time to poll or to ping, and return whether it is set."""
     with suppress(TimeoutError):
-        async with asyncio.timeout(timeout_s):
+        async with asyncio.timeout(limits.LIVE_FLOOD_S_MIN if is_unsettled else limits.PING_S):
             await event.wait()
     return event.is_set()
 

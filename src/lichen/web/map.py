@@ -11,12 +11,12 @@ A template draws them, so that untrusted names and addresses are escaped.
 
 import hashlib
 import math
-import unicodedata
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.text.columns import cell_width
 from lichen.web.faces.shapes import Point, Wobble, between, closed
 
 NODES_MAX = 24
@@ -52,21 +52,15 @@ class _Ring(msgspec.Struct, frozen=True):
     turn: float
     stride: int
 
-    def place(self, number: int) -> Point:
-        return self.at(self.turn + number * math.tau / self.places)
-
     def take_place(self, wanted: int, free: set[int]) -> Point:
         number = wanted % self.places
         while number not in free:
             number = (number + self.stride) % self.places
         free.remove(number)
-        return self.place(number)
+        return self.at(self.turn + number * math.tau / self.places)
 
     def at(self, angle: float) -> Point:
-        return (
-            MIDDLE[0] + self.width * math.cos(angle),
-            MIDDLE[1] + self.height * math.sin(angle),
-        )
+        return _on_ellipse(self.width, self.height, angle)
 
 
 # Each stride is coprime to the number of positions, so every position is eventually tried.
@@ -168,19 +162,13 @@ def label_of(name: str) -> str:
     """Shorten a name to fit under a face, and isolate its text direction."""
     columns, kept = 0, ""
     for character in name:
-        columns += _columns(character)
+        columns += cell_width(character)
         if columns > LABEL_COLUMNS_MAX:
             whole_words = kept.rpartition(" ")[0].rstrip()
             kept = f"{(whole_words or kept).rstrip(_LOOSE)}…"
             break
         kept += character
     return f"\N{FIRST STRONG ISOLATE}{kept}\N{POP DIRECTIONAL ISOLATE}"
-
-
-def _columns(character: str) -> int:
-    if unicodedata.combining(character) or unicodedata.category(character) in {"Mn", "Me", "Cf"}:
-        return 0
-    return 2 if unicodedata.east_asian_width(character) in "WF" else 1
 
 
 def _by_feed(rows: Sequence[Neighbour], taken: set[FeedId]) -> dict[FeedId, Neighbour]:
@@ -199,23 +187,14 @@ def _in_order(rows: dict[FeedId, Neighbour]) -> list[Neighbour]:
     return [rows[feed] for feed in sorted(rows, key=_digest)]
 
 
-def _places(drawn: Sequence[Neighbour]) -> list[Point]:
+def _places(drawn: Sequence[Neighbour]) -> Iterator[Point]:
     """Assign each peer the position that its key selects, or the next free one."""
-    free = {ring.width: set(range(ring.places)) for ring in (INNER, OUTER)}
-    found: list[Point] = []
+    free = {ring: set(range(ring.places)) for ring in (INNER, OUTER)}
     for each in drawn:
-        ring = INNER if free[INNER.width] else OUTER
-        found.append(_settle(each.feed, ring, free[ring.width]))
-    return found
-
-
-def _settle(feed: FeedId, ring: _Ring, free: set[int]) -> Point:
-    digest = _digest(feed)
-    x, y = ring.take_place(digest[0], free)
-    return (
-        round(x + (digest[1] / 127.5 - 1) * JITTER, 1),
-        round(y + (digest[2] / 127.5 - 1) * JITTER, 1),
-    )
+        ring, digest = INNER if free[INNER] else OUTER, _digest(each.feed)
+        x, y = ring.take_place(digest[0], free[ring])
+        across, down = ((byte / 127.5 - 1) * JITTER for byte in digest[1:3])
+        yield round(x + across, 1), round(y + down, 1)
 
 
 def _spores(feeds: Sequence[FeedId]) -> list[Spore]:
@@ -311,12 +290,10 @@ def _direction(course: Sequence[Point], t: float) -> Point:
 def _growth_ring(width: float, height: float, wobble: Wobble) -> str:
     points = []
     for step in range(18):
-        angle = step * math.tau / 18
         reach = 1 + 0.025 * wobble()
-        points.append(
-            (
-                MIDDLE[0] + width * reach * math.cos(angle),
-                MIDDLE[1] + height * reach * math.sin(angle),
-            )
-        )
+        points.append(_on_ellipse(width * reach, height * reach, step * math.tau / 18))
     return closed(points)
+
+
+def _on_ellipse(width: float, height: float, angle: float) -> Point:
+    return MIDDLE[0] + width * math.cos(angle), MIDDLE[1] + height * math.sin(angle)

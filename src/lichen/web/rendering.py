@@ -6,7 +6,7 @@ An app's templates are in its own folder and are named ``APP/FILE``. The web app
 
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from types import CodeType
 
 import jinja2
@@ -29,7 +29,7 @@ from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
-from lichen.web.files import Files, file_path, located_in, show_files
+from lichen.web.files import PageFiles, file_path, located_in, show_files
 from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
@@ -67,7 +67,7 @@ class Frame(msgspec.Struct, frozen=True):
     copies: Callable[[int], str]
     folding: Callable[..., JsonValue]
     waiting: JsonValue
-    files: Files
+    files: PageFiles
     has_shortcuts: bool = True
     message_parts: Callable[[Stored], Sequence[Shown]] = lambda _stored: ()
     """Returns what apps add to the page of a message."""
@@ -101,7 +101,7 @@ class Renderer:
         )
         self.assets = Assets({name: each / "static" for name, each in folders.items()})
         self._kinds = Kinds(apps)
-        self._environments: dict[str, jinja2.Environment] = {}
+        self._environment = cache(self._make_environment)
         self._posts = RenderCache(render_post)
         self._pieces = RenderCache(partial(render, links=PATHS, is_piece=True))
 
@@ -109,13 +109,6 @@ class Renderer:
         """Return the HTML of a page."""
         found = self._environment(frame.words).get_template(template)
         return found.render({"faces": {}, **data, "frame": frame, "now": frame.now})
-
-    def _environment(self, words: Words) -> jinja2.Environment:
-        made = self._environments.get(words.language)
-        if made is None:
-            made = self._make_environment(words)
-            self._environments[words.language] = made
-        return made
 
     def _make_environment(self, words: Words) -> jinja2.Environment:
         made = Environment(

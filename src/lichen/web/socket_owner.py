@@ -9,7 +9,6 @@ any more. Elsewhere, the session is the only protection.
 import os
 import socket
 import struct
-from collections.abc import Iterator
 from pathlib import Path
 
 TABLES = Path("/proc/net")
@@ -37,11 +36,14 @@ def find_owner(client: End, server: End, tables: Path) -> int | None:
 
     Raises OSError if the system does not report it.
     """
-    for lines, ends in (
-        (_read_lines(tables / "tcp"), [_encode_end(client), _encode_end(server)]),
-        (_read_lines_if_any(tables / "tcp6"), [_encode_mapped(client), _encode_mapped(server)]),
-    ):
-        for line in lines:
+    for name, family, prefix in (("tcp", socket.AF_INET, ""), ("tcp6", socket.AF_INET6, "::ffff:")):
+        if name == "tcp6" and not (tables / name).exists():
+            break
+        ends = [
+            _encode(socket.inet_pton(family, prefix + host), port)
+            for host, port in (client, server)
+        ]
+        for line in (tables / name).read_text(encoding="ascii").splitlines():
             columns = line.split()
             # A closed socket with unsent data has no inode, and appears to belong to root.
             if columns[1:3] == ends and columns[9] != "0":
@@ -49,22 +51,7 @@ def find_owner(client: End, server: End, tables: Path) -> int | None:
     return None
 
 
-def _read_lines(table: Path) -> list[str]:
-    return table.read_text(encoding="ascii").splitlines()
-
-
-def _read_lines_if_any(table: Path) -> Iterator[str]:
-    if table.exists():
-        yield from _read_lines(table)
-
-
-def _encode_end(end: End) -> str:
-    """Format an IPv4 address and port as /proc/net/tcp does: as a native integer."""
-    (number,) = struct.unpack("=I", socket.inet_aton(end[0]))
-    return f"{number:08X}:{end[1]:04X}"
-
-
-def _encode_mapped(end: End) -> str:
-    """Format an IPv4-mapped address as /proc/net/tcp6 does: as four native integers."""
-    numbers = struct.unpack("=4I", socket.inet_pton(socket.AF_INET6, f"::ffff:{end[0]}"))
-    return "".join(f"{number:08X}" for number in numbers) + f":{end[1]:04X}"
+def _encode(address: bytes, port: int) -> str:
+    """Format an address and a port as the tables do, the address as native integers."""
+    words = "".join(f"{number:08X}" for (number,) in struct.iter_unpack("=I", address))
+    return f"{words}:{port:04X}"

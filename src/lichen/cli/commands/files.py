@@ -192,7 +192,7 @@ class _Meter:
     def show(self, record: JsonValue, file: str, before: int) -> None:
         """Show a progress record. ``before`` counts the messages of earlier files."""
         if self._out.is_json:
-            assert isinstance(record, dict), "the method tells records"
+            assert isinstance(record, dict), "the method sends records"
             self._out.line_of_json(record | {"file": file})
             self._out.flush()
         elif self._out.is_progress_due():

@@ -18,7 +18,6 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import Flaw, FriendLink, SignIn, parse_invite, text_of_file
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.node.errors import ApiError
-from lichen.node.invites.qr import qr_lines, qr_svg
 from lichen.text.lines import clean_line
 
 NETWORK_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
@@ -110,6 +109,8 @@ async def friend_command(
     The link works once, and only while both peers are running. Whoever has it can use it, so send
     it privately. Manyverse cannot use it: send the link of lichen rooms alias instead.
     """
+    from lichen.node.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
+
     answer = await session.call("invite.friend", options)
     link, out = text_member(answer, "link"), session.out
     if qr and not out.is_json:

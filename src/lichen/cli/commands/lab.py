@@ -6,7 +6,7 @@ The commands below ``run`` and ``sweep`` are generated from the catalogue of exp
 import math
 import os
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,22 +18,28 @@ from lichen.cli import settings
 from lichen.cli.command import LichenCommand, command, command_group, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
-from lichen.cli.session import Session
+from lichen.cli.session import Session, with_counts
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, cannot_write, no_file
 from lichen.research.experiments.catalogue import EXPERIMENTS
-from lichen.research.experiments.experiment import Experiment, Parameter, ParameterError, Value
+from lichen.research.experiments.experiment import (
+    Experiment,
+    ParameterError,
+    ResultRow,
+    Run,
+    Value,
+    parse_seeds,
+    perform,
+)
 from lichen.research.extras import missing, one_thread_each
-from lichen.research.reproduce.catalogue import NAMES, PAGES, named
+from lichen.research.reproduce.catalogue import NAMES, PAGES, load, named
+from lichen.research.reproduce.table import Effort, Row, Table
 
 if TYPE_CHECKING:
-    from lichen.feed.canonical import JsonValue
     from lichen.lab.checkers.ledger import Tally
     from lichen.lab.faults.plan import Plan
     from lichen.lab.faults.run import Outcome
-    from lichen.research.experiments.experiment import ResultRow, Run
-    from lichen.research.reproduce.table import Row, Table
     from lichen.research.sweeps import Results, Task
 
 
@@ -48,15 +54,10 @@ jobs_option = click.option(
 
 def require_libraries() -> None:
     """Raise ApiError if the lab's optional libraries are not installed."""
-    gone = missing()
-    if gone:
-        raise ApiError(
-            Exit.NOT_INSTALLED.slug,
-            _("The lab needs {names}, which this installation does not have.").format(
-                names=", ".join(gone)
-            ),
-            _('Install them with: pip install "lichen[lab]"'),
-        )
+    if names := ", ".join(missing()):
+        words = _("The lab needs {names}, which this installation does not have.")
+        hint = _('Install them with: pip install "lichen[lab]"')
+        raise ApiError(Exit.NOT_INSTALLED.slug, words.format(names=names), hint)
     one_thread_each()
 
 
@@ -90,7 +91,6 @@ def _described(experiment: Experiment) -> dict[str, JsonValue]:
 
 
 def _run_command(experiment: Experiment) -> LichenCommand:
-    """Return ``lab run NAME`` with an option for each parameter."""
 
     @click.option(
         "--seed",
@@ -107,13 +107,10 @@ def _run_command(experiment: Experiment) -> LichenCommand:
     )
     def run(session: Session, seed: int, report: Path | None, **given: str) -> None:
         require_libraries()
-        from lichen.research.experiments.experiment import perform  # noqa: PLC0415 (see above)
 
-        values = {}
         with impossible_as_usage_error():
-            for one in experiment.parameters:
-                if given[one.name] is not None:
-                    values[one.name] = one.parse(given[one.name])
+            named = (one for one in experiment.parameters if given[one.name] is not None)
+            values = {one.name: one.parse(given[one.name]) for one in named}
             began = time.process_time()
             made = perform(experiment, seed, values)
             lasted_s = time.process_time() - began
@@ -123,32 +120,34 @@ def _run_command(experiment: Experiment) -> LichenCommand:
             write_report_of(session.out, report, [made])
 
     run.__doc__ = _(experiment.title) + "."
-    flags = [parameter_option(one, "") for one in experiment.parameters]
-    made = command(
-        experiment.name,
-        examples=(
-            f"lichen lab run {experiment.name} --seed 7",
-            f"lichen lab run {experiment.name} {experiment.size.flag} 500 --report report.html",
-        ),
-        exits=(Exit.NOT_INSTALLED,),
-        sets=(),
-    )(run)
-    made.params = [*flags, *made.params]
+    examples = ("--seed 7", f"{experiment.size.flag} 500 --report report.html")
+    return _experiment_command("run", experiment, run, examples)
+
+
+def _experiment_command(
+    group: str,
+    experiment: Experiment,
+    run: Callable[..., object],
+    examples: Sequence[str],
+    *exits: Exit,
+) -> LichenCommand:
+    """Return ``lab GROUP NAME``, with an option for each parameter. A sweep's take lists."""
+    lines = [f"lichen lab {group} {experiment.name} {each}" for each in examples]
+    made = command(experiment.name, examples=lines, exits=(Exit.NOT_INSTALLED, *exits), sets=())(
+        run
+    )
+    for place, one in enumerate(experiment.parameters):
+        words = _(one.words)
+        words = f"{words[:1].upper()}{words[1:]}. [{_('default')}: {one.default}]"
+        value = f"[{'|'.join(one.choices)}]" if one.choices else "VALUE"
+        if group == "sweep":
+            words += " " + _("Separate several values with commas.")
+            value += "[,...]"
+        made.params.insert(place, click.Option([one.flag], metavar=value, help=words))
     return made
 
 
-def parameter_option(one: Parameter, more: str) -> click.Option:
-    """Return the option for a parameter. ``more`` is appended to its help."""
-    words = _(one.words)
-    value = f"[{'|'.join(one.choices)}]" if one.choices else "VALUE"
-    return click.Option(
-        [one.flag],
-        metavar=f"{value}[,...]" if more else value,
-        help=f"{words[:1].upper()}{words[1:]}. [{_('default')}: {one.default}]{more}",
-    )
-
-
-def _show_run(out: Output, run: "Run") -> None:
+def _show_run(out: Output, run: Run) -> None:
     if out.is_json:
         out.line_of_json(msgspec.to_builtins(run))
         return
@@ -164,23 +163,17 @@ def _show_run(out: Output, run: "Run") -> None:
     out.text(_("hash {hash}").format(hash=run.hash))
 
 
-def _show_pace(out: Output, run: "Run", lasted_s: float) -> None:
+def _show_pace(out: Output, run: Run, lasted_s: float) -> None:
     """Report the event rate, if the run has events. It varies, so it is not in the result."""
     counts = [row.get("events") for row in run.results]
     count = sum(events for events in counts if isinstance(events, int))
     if count:
-        out.info(
-            _(
-                "{count} gossip events processed in {seconds} s on one core: {pace} per second"
-            ).format(
-                count=WORDS.number(count),
-                seconds=WORDS.number(round(lasted_s, 1)),
-                pace=WORDS.number(round(count / lasted_s)),
-            )
-        )
+        words = _("{count} gossip events processed in {seconds} s on one core: {pace} per second")
+        numbers: JsonValue = {"count": count, "pace": round(count / lasted_s)}
+        out.info(with_counts(words, numbers, seconds=WORDS.number(round(lasted_s, 1))))
 
 
-def write_report_of(out: Output, path: Path, runs: "Sequence[Run]") -> None:
+def write_report_of(out: Output, path: Path, runs: Sequence[Run]) -> None:
     """Write the HTML report and print its path. Raises ApiError."""
     from lichen.research.report.page import write_report  # noqa: PLC0415 (slow, and not for --help)
 
@@ -203,18 +196,12 @@ def impossible_as_usage_error() -> Iterator[None]:
         ) from error
 
 
-run_section = command_group(
-    "run", _("Run an experiment once."), *(_run_command(one) for one in EXPERIMENTS.values())
-)
-
-
 BAR_CELLS = 24
 QUIET_S = 5.0
 """The interval between progress lines when standard error is not a terminal."""
 
 
 def _sweep_command(experiment: Experiment) -> LichenCommand:
-    """Return ``lab sweep NAME``: every parameter takes a list."""
 
     @click.option(
         "--seeds", default="1-10", show_default=True, help=_("Seeds, such as 7, 1-20 or 1,2,5-9.")
@@ -240,8 +227,7 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
         **given: str | None,
     ) -> int:
         require_libraries()
-        from lichen.research.experiments.experiment import parse_seeds  # noqa: PLC0415 (see above)
-        from lichen.research.sweeps import Results, plan  # noqa: PLC0415 (see above)
+        from lichen.research.sweeps import Results, plan  # noqa: PLC0415 (slow)
 
         with impossible_as_usage_error():
             grid: dict[str, list[Value]] = {
@@ -256,24 +242,15 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
                 raise cannot_write(out, error) from error
         return _sweep(session.out, tasks, results, out, jobs, scheduler=scheduler)
 
-    run.__doc__ = (
-        _(experiment.title)
-        + ", "
-        + _("over seeds and parameters. Finished runs are kept; an interrupted sweep goes on.")
+    words = _("over seeds and parameters. Finished runs are kept; an interrupted sweep goes on.")
+    run.__doc__ = f"{_(experiment.title)}, {words}"
+    examples = (
+        f"--seeds 1-20 {experiment.size.flag} 200,500 --out results",
+        "--scheduler tcp://127.0.0.1:8786",
     )
-    size = experiment.size.flag
-    made = command(
-        experiment.name,
-        examples=(
-            f"lichen lab sweep {experiment.name} --seeds 1-20 {size} 200,500 --out results",
-            f"lichen lab sweep {experiment.name} --scheduler tcp://127.0.0.1:8786",
-        ),
-        exits=(Exit.NOT_INSTALLED, Exit.PARTLY_DONE, Exit.UNREACHABLE),
-        sets=(),
-    )(run)
-    more = " " + _("Separate several values with commas.")
-    made.params[:0] = [parameter_option(one, more) for one in experiment.parameters]
-    return made
+    return _experiment_command(
+        "sweep", experiment, run, examples, Exit.PARTLY_DONE, Exit.UNREACHABLE
+    )
 
 
 def _sweep(
@@ -285,16 +262,17 @@ def _sweep(
     *,
     scheduler: str | None,
 ) -> int:
-    from lichen.research.parallel import ClusterError, WorkerError  # noqa: PLC0415 (see above)
+    from lichen.research.parallel import ClusterError, WorkerError  # noqa: PLC0415 (slow)
     from lichen.research.sweeps import Failed, sweep  # noqa: PLC0415
 
-    bar = _Bar(out, len(tasks), len(tasks) - len(results.missing(tasks)))
+    first = len(tasks) - len(results.missing(tasks))
+    show_progress = _progress_bar(out, len(tasks), first)
     refused: list[Failed] = []
     try:
-        for outcome in sweep(tasks, results, jobs, scheduler):
+        for done, outcome in enumerate(sweep(tasks, results, jobs, scheduler), first + 1):
             if isinstance(outcome, Failed):
                 refused.append(outcome)
-            bar.step()
+            show_progress(done)
     except (ClusterError, WorkerError) as error:
         words = _("{words}; {count} runs are kept.").format(
             words=WORDS.translate(error.args[0]), count=WORDS.number(len(results.runs))
@@ -328,48 +306,24 @@ def _sweep(
     return Exit.PARTLY_DONE if refused else Exit.DONE
 
 
-class _Bar:
-    """A progress bar on a terminal, and an occasional line elsewhere."""
+def _progress_bar(out: Output, count: int, first: int) -> Callable[[int], None]:
+    """Return a function that shows how many runs are done, of which ``first`` were at the start."""
+    started_at = shown_at = time.monotonic()
+    if first:
+        words = _("{done} of {count} runs are already done.")
+        out.info(words.format(done=WORDS.number(first), count=WORDS.number(count)))
 
-    __slots__ = ("_all", "_done", "_first", "_out", "_shown_at", "_started_at")
-
-    def __init__(self, out: Output, count: int, done: int) -> None:
-        self._out = out
-        self._all = count
-        self._done = self._first = done
-        self._started_at = self._shown_at = time.monotonic()
-        if done:
-            out.info(
-                _("{done} of {count} runs are already done.").format(
-                    done=WORDS.number(done), count=WORDS.number(count)
-                )
-            )
-
-    def step(self) -> None:
-        """Count a finished run and show the progress."""
-        self._done += 1
+    def show(done: int) -> None:
+        nonlocal shown_at
         now = time.monotonic()
-        if not self._out.is_error_tty and now - self._shown_at < QUIET_S and self._done < self._all:
-            return
-        self._shown_at = now
-        filled = BAR_CELLS * self._done // self._all
-        left_s = (now - self._started_at) / (self._done - self._first) * (self._all - self._done)
-        bar = "#" * filled + "." * (BAR_CELLS - filled)
-        self._out.progress(
-            _("[{bar}] {done}/{count}, {left} left").format(
-                bar=bar,
-                done=WORDS.number(self._done),
-                count=WORDS.number(self._all),
-                left=WORDS.duration(left_s),
-            )
-        )
+        if out.is_error_tty or now - shown_at >= QUIET_S or done == count:
+            shown_at = now
+            bar = ("#" * (BAR_CELLS * done // count)).ljust(BAR_CELLS, ".")
+            left = WORDS.duration((now - started_at) / (done - first) * (count - done))
+            words = _("[{bar}] {done}/{count}, {left} left")
+            out.progress(with_counts(words, {"done": done, "count": count}, bar=bar, left=left))
 
-
-sweep_section = command_group(
-    "sweep",
-    _("Run an experiment over seeds and parameters."),
-    *(_sweep_command(one) for one in EXPERIMENTS.values()),
-)
+    return show
 
 
 MARKS = _(
@@ -402,10 +356,8 @@ def reproduce_command(
     """
     names = list(NAMES) if is_all else _named_tables(tables)
     require_libraries()
-    from lichen.research.parallel import WorkerError  # noqa: PLC0415 (see above)
-    from lichen.research.reproduce.catalogue import load  # noqa: PLC0415 (see above)
+    from lichen.research.parallel import WorkerError  # noqa: PLC0415 (slow)
     from lichen.research.reproduce.jobs import reproduce  # noqa: PLC0415
-    from lichen.research.reproduce.table import Effort  # noqa: PLC0415
 
     found: dict[str, list[Row]] = {}
     shown = 0
@@ -445,7 +397,7 @@ def _named_tables(tables: Sequence[str]) -> list[str]:
     return names
 
 
-def _show_table(out: Output, table: "Table", rows: "Sequence[Row]") -> None:
+def _show_table(out: Output, table: Table, rows: Sequence[Row]) -> None:
     if out.is_json:
         for row in rows:
             out.line_of_json(msgspec.to_builtins(row))
@@ -461,14 +413,14 @@ def _show_table(out: Output, table: "Table", rows: "Sequence[Row]") -> None:
     out.text("")
 
 
-def _cells(row: "Row") -> list[str]:
+def _cells(row: Row) -> list[str]:
     paper = "" if row.published is None else f"{row.published:g} [{row.mark}]"
     before = "" if row.before is None else f"{row.before:g} [R]"
     verdict = {True: _("pass"), False: _("FAIL"), None: "-"}[row.passes]
     return [row.label, paper, before, f"{row.ours:.4g}", row.tolerance or "-", verdict]
 
 
-def _judge_tables(out: Output, rows: "Sequence[Row]") -> int:
+def _judge_tables(out: Output, rows: Sequence[Row]) -> int:
     gated = [row for row in rows if row.passes is not None]
     failed = [row for row in gated if not row.passes]
     out.info(MARKS)
@@ -515,7 +467,7 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
     """
     from lichen.lab.checkers.ledger import Tally  # noqa: PLC0415 (slow, and not for --help)
     from lichen.lab.faults.fuzz import shrink  # noqa: PLC0415
-    from lichen.lab.faults.run import CHECKS, run_plan  # noqa: PLC0415 (see above)
+    from lichen.lab.faults.run import CHECKS, run_plan  # noqa: PLC0415 (slow)
 
     plans = _plans(path, seeds)
     tally, failed = Tally(), 0
@@ -539,7 +491,6 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
 def _plans(path: Path | None, seeds: str | None) -> "list[Plan]":
     """Return the plans that a file or the seeds select. Raises ApiError."""
     from lichen.lab.faults.plan import draw_plan, read_plan  # noqa: PLC0415 (not for --help)
-    from lichen.research.experiments.experiment import parse_seeds  # noqa: PLC0415
 
     if (path is None) == (seeds is None):
         raise usage_error(
@@ -565,7 +516,7 @@ def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: boo
     if out.is_json:
         out.line_of_json({"plan": _plain(plan), **_plain(outcome)})
         return
-    from lichen.lab.faults.fuzz import describe  # noqa: PLC0415 (see above)
+    from lichen.lab.faults.fuzz import describe  # noqa: PLC0415 (slow)
 
     if is_long:
         roles = ", ".join(f"{number} {role}" for number, role in sorted(plan.roles.items()))
@@ -591,7 +542,7 @@ def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: boo
     )
 
 
-def _plain(value: msgspec.Struct) -> "dict[str, JsonValue]":
+def _plain(value: msgspec.Struct) -> dict[str, JsonValue]:
     """Convert a struct to plain JSON: lists for tuples, and strings for numeric keys."""
     made: dict[str, JsonValue] = msgspec.json.decode(msgspec.json.encode(value))
     return made
@@ -637,8 +588,6 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
     Keys and signatures are real. The folder also holds the secret of the first author and the
     follow graph.
     """
-    import msgspec  # noqa: PLC0415 (slow, and not for --help)
-
     from lichen.lab.corpus import generate_corpus  # noqa: PLC0415 (imported to be run)
 
     try:
@@ -651,23 +600,24 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
         ) from error
     except OSError as error:
         raise cannot_write(out, error) from error
-    session.out.value(
-        {"folder": str(out), **msgspec.to_builtins(summary)},
-        _("{count} messages of {authors} people written to {path}").format(
-            count=WORDS.number(messages),
-            authors=WORDS.number(authors),
-            path=out / "corpus.jsonl.gz",
-        ),
+    path, counts = out / "corpus.jsonl.gz", {"count": messages, "authors": authors}
+    text = with_counts(
+        _("{count} messages of {authors} people written to {path}"), {**counts}, path=path
     )
-    session.out.info(_("Next: lichen import {path}").format(path=out / "corpus.jsonl.gz"))
+    session.out.value({"folder": str(out), **msgspec.to_builtins(summary)}, text)
+    session.out.info(_("Next: lichen import {path}").format(path=path))
 
 
 lab_command = command_group(
     "lab",
     _("Experiments, published tables, test data."),
     list_command,
-    run_section,
-    sweep_section,
+    command_group("run", _("Run an experiment once."), *map(_run_command, EXPERIMENTS.values())),
+    command_group(
+        "sweep",
+        _("Run an experiment over seeds and parameters."),
+        *map(_sweep_command, EXPERIMENTS.values()),
+    ),
     reproduce_command,
     replay_command,
     corpus_command,

@@ -52,39 +52,26 @@ _PLACES = {
 }
 
 
-class Meter:
-    """Shows progress with rate and time left, or records with ``--json``."""
-
-    def __init__(self, out: Output) -> None:
-        self._out = out
-        out.is_progress_due()  # a short job shows none
-        self._stage = ""
-        self._started_at = 0.0
-
-    async def watch(self, records: AsyncIterator[JsonValue]) -> JsonValue:
-        """Show each record as it arrives, and return the last."""
-        last: JsonValue = None
-        async for record in records:
-            last = record
-            if self._out.is_json:
-                self._out.line_of_json(record)
-                self._out.flush()
-            elif text_member(record, "stage") == ASIDE:
-                self._out.info(_("Damage found. The peer pauses while it is repaired."))
-            elif not member(record, "done"):
-                self._show(record)
-        self._out.end_progress()
-        return last
-
-    def _show(self, record: JsonValue) -> None:
-        now = time.monotonic()
-        stage = text_member(record, "stage")
-        if stage != self._stage:
-            self._stage, self._started_at = stage, now
-        if not stage or not self._out.is_progress_due():
-            return
-        done, total = int(number_member(record, "count")), int(number_member(record, "total"))
-        self._out.progress(format_progress(stage, done, total, now - self._started_at))
+async def _watch(out: Output, records: AsyncIterator[JsonValue]) -> JsonValue:
+    """Show the progress of a job, or its records with ``--json``, and return the last record."""
+    out.is_progress_due()  # a short job shows none
+    record: JsonValue = None
+    current, started_at = "", 0.0
+    async for record in records:
+        stage, now = text_member(record, "stage"), time.monotonic()
+        if out.is_json:
+            out.line_of_json(record)
+            out.flush()
+        elif stage == ASIDE:
+            out.info(_("Damage found. The peer pauses while it is repaired."))
+        elif not member(record, "done"):
+            if stage != current:
+                current, started_at = stage, now
+            if stage and out.is_progress_due():
+                done, total = (int(number_member(record, name)) for name in ("count", "total"))
+                out.progress(format_progress(stage, done, total, now - started_at))
+    out.end_progress()
+    return record
 
 
 def format_progress(stage: str, done: int, total: int, elapsed_s: float) -> str:
@@ -144,7 +131,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     if blobs is not None:
         options["blobs"] = blobs
     async with session.maintenance_client(heals=heal) as client:
-        last = await Meter(session.out).watch(client.source("lichen.fsck", options))
+        last = await _watch(session.out, client.source("lichen.fsck", options))
     report, healed = member(last, "report"), member(last, "healed")
     if not session.out.is_json:
         _show_report(session.out, report)
@@ -193,11 +180,8 @@ def _damage_words(damage: JsonValue) -> str:
 
 def _show_healed(out: Output, healed: JsonValue) -> None:
     for cut in list_member(healed, "cuts")[:SHOWN_MAX]:
-        out.text(
-            _("{feed} now ends before message {sequence}; peers send the rest again.").format(
-                feed=text_member(cut, "feed"), sequence=int(number_member(cut, "sequence"))
-            )
-        )
+        words = _("{feed} now ends before message {sequence}; peers send the rest again.")
+        out.text(words.format(feed=member(cut, "feed"), sequence=member(cut, "sequence")))
     if member(healed, "is_log_new"):
         words = _("{kept} messages kept, {aside} set aside, {unread} could not be read.")
         out.text(with_counts(words, healed, kept=count_member(healed, "messages")))
@@ -261,7 +245,7 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     """
     options: dict[str, JsonValue] = {"path": absolute_path(dest), "withSecret": with_secret}
     async with session.maintenance_client() as client:
-        last = await Meter(session.out).watch(client.source("lichen.backup", options))
+        last = await _watch(session.out, client.source("lichen.backup", options))
     out = session.out
     if out.is_json:
         return
@@ -272,11 +256,8 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     if with_secret:
         out.info(_("Your secret key is in it: whoever can read this backup can write as you."))
     else:
-        out.info(
-            _("Your secret key is not in it. Keep a copy elsewhere: {path}").format(
-                path=session.home.secret
-            )
-        )
+        words = _("Your secret key is not in it. Keep a copy elsewhere: {path}")
+        out.info(words.format(path=session.home.secret))
 
 
 @command(
@@ -299,39 +280,33 @@ async def restore_command(session: Session, src: Path) -> int:
     """
     from lichen.api.maintenance import restore  # noqa: PLC0415 (slow, and not for --help)
 
-    last = await Meter(session.out).watch(restore(Path(absolute_path(src)), session.home))
+    last = await _watch(session.out, restore(Path(absolute_path(src)), session.home))
     out, damaged = session.out, int(number_member(last, "blobsDamaged"))
     missing = int(number_member(last, "blobsMissing"))
     if not out.is_json:
         words = _("Restored to {path}: messages {messages}, feeds {feeds}")
         out.text(with_counts(words, member(last, "manifest"), path=text_member(last, "directory")))
         if damaged:
-            out.warning(
-                ngettext(
-                    "{n} damaged picture was left out; it will be fetched again.",
-                    "{n} damaged pictures were left out; they will be fetched again.",
-                    damaged,
-                ).format(n=WORDS.number(damaged))
+            words = ngettext(
+                "{n} damaged picture was left out; it will be fetched again.",
+                "{n} damaged pictures were left out; they will be fetched again.",
+                damaged,
             )
+            out.warning(words.format(n=WORDS.number(damaged)))
         if missing:
-            out.warning(
-                ngettext(
-                    "{n} picture is missing from the backup; it will be fetched again.",
-                    "{n} pictures are missing from the backup; they will be fetched again.",
-                    missing,
-                ).format(n=WORDS.number(missing))
+            words = ngettext(
+                "{n} picture is missing from the backup; it will be fetched again.",
+                "{n} pictures are missing from the backup; they will be fetched again.",
+                missing,
             )
-            out.warning(
-                _(
-                    "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
-                ).format(path=src / "blobs")
+            out.warning(words.format(n=WORDS.number(missing)))
+            words = _(
+                "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
             )
+            out.warning(words.format(path=src / "blobs"))
         if not member(last, "manifest", "has_secret"):
-            out.warning(
-                _("Your secret key was not in it. Put your copy here: {path}").format(
-                    path=text_member(last, "secret")
-                )
-            )
+            words = _("Your secret key was not in it. Put your copy here: {path}")
+            out.warning(words.format(path=text_member(last, "secret")))
         out.warning(
             _("Publishing waits until two peers have been asked for newer messages of yours.")
         )

@@ -21,6 +21,7 @@ from lichen.cli.command import (
     usage_error,
 )
 from lichen.cli.exits import Exit
+from lichen.cli.files import raise_file_limit
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.since import Since, since_option
 from lichen.cli.stderr import NonBlockingStderr
@@ -40,7 +41,7 @@ EXITS = (Exit.NOT_FOUND, Exit.REFUSED, Exit.LIMIT, Exit.NO_IDENTITY, Exit.DAMAGE
 _Row = TypeVar("_Row", bound=msgspec.Struct)
 
 
-def server_section(
+def _server_group(
     kind: str, words: str, commands: Sequence[LichenCommand], without: Collection[str]
 ) -> CommandGroup:
     """Return the command group for one kind of server, omitting the options in ``without``."""
@@ -79,14 +80,14 @@ def show_rows(
     session: Session,
     rows: Sequence[_Row],
     header: Sequence[str],
-    cells: Callable[[_Row], Sequence[str]],
+    cells: Callable[[_Row], Sequence[object]],
 ) -> None:
     """Print a table, or one JSON object per line."""
     if session.out.is_json:
         for row in rows:
             session.out.line_of_json(msgspec.to_builtins(row))
     elif rows:
-        session.out.table(header, [cells(row) for row in rows])
+        session.out.table(header, [list(map(str, cells(row))) for row in rows])
     else:
         session.out.info(_("This list is empty."))
 
@@ -150,6 +151,7 @@ def start_command(
     """
     from lichen.rooms.runner import Options, run_server  # noqa: PLC0415 (slow, and not for --help)
 
+    raise_file_limit(limits.FILES_MAX)
     with redirect_stderr(NonBlockingStderr(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
         run_server(
@@ -264,9 +266,6 @@ def admin_command(session: Session, member: str | None) -> None:
     session.out.value({"url": url, "seconds": limits.SIGN_IN_S_MAX}, url)
 
 
-SERVER_COMMANDS = (start_command, status_command, set_command, notice_command, admin_command)
-
-
 _feed = click.argument("feed", metavar="ID")
 
 
@@ -313,17 +312,12 @@ def invites_command(session: Session, revoke: int | None) -> None:
     with open_server_database(session) as db:
         if revoke is not None:
             db.invites.revoke(revoke)
+        header = ("#", _("Uses left"), _("Valid until"), _("Made by"), _("Note for moderators"))
         show_rows(
             session,
             db.invites.all(),
-            ("#", _("Uses left"), _("Valid until"), _("Made by"), _("Note for moderators")),
-            lambda row: (
-                str(row.number),
-                str(row.uses),
-                WORDS.moment(row.expires),
-                row.maker[:9],
-                row.note,
-            ),
+            header,
+            lambda row: (row.number, row.uses, WORDS.moment(row.expires), row.maker[:9], row.note),
         )
 
 
@@ -401,29 +395,17 @@ def aliases_command(session: Session, revoke: str | None) -> None:
         show_rows(session, db.aliases.all(), header, lambda row: (row.owner, row.name))
 
 
-MEMBER_COMMANDS = (
-    invite_command,
-    invites_command,
-    members_command,
-    add_command,
-    remove_command,
-    ban_command,
-    unban_command,
-    bans_command,
+_COMMANDS = (
+    *(start_command, status_command, set_command, notice_command, admin_command),
+    *(invite_command, invites_command, members_command, add_command, remove_command),
+    *(ban_command, unban_command, bans_command),
 )
-
-
-pub_command = server_section(
-    "pub",
-    _("Run a pub, which stores its members' messages."),
-    [*SERVER_COMMANDS, *MEMBER_COMMANDS],
-    without=ROOM_QUOTAS,
+pub_command = _server_group(
+    "pub", _("Run a pub, which stores its members' messages."), _COMMANDS, without=ROOM_QUOTAS
 )
-
-
-room_command = server_section(
+room_command = _server_group(
     "room",
     _("Run a room, through which peers meet."),
-    [*SERVER_COMMANDS, *MEMBER_COMMANDS, aliases_command],
+    [*_COMMANDS, aliases_command],
     without=("hops", "verify", "hmac_key"),
 )

@@ -24,12 +24,14 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.node.errors import ApiError
+from lichen.node.net.failures import explain_failure
+from lichen.words.words import DAY_S
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
 
-TIMEOUT_S_MAX = 86_400
-"""One day. To stay connected for longer, start a peer."""
+TIMEOUT_S_MAX = DAY_S
+"""To stay connected for longer, start a peer."""
 _STATES = {
     "has-all": _("has all your messages"),
     "behind": _("has not confirmed your newest message"),
@@ -145,7 +147,6 @@ def _show_peers(out: Output, report: JsonValue, names: Names) -> None:
 
 
 def _unreached(reason: str) -> str:
-    from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (slow, and not for --help)
 
     if reason == "no-address":
         return _("not reached: no address is known")

@@ -18,6 +18,7 @@ from lichen.rooms.database.settings import Settings
 from lichen.rooms.database.sqlite import Database
 from lichen.rooms.policy import moderates, parse_line
 from lichen.words import N_
+from lichen.words.words import DAY_S
 
 _match_code = re.compile(r"[0-9a-fA-F]{64}").fullmatch
 _ASK_AGAIN = N_("Ask for a new invite.")
@@ -85,7 +86,7 @@ class Invites:
                 maker,
                 parse_line(note),
                 uses,
-                int(time.time()) + days * limits.DAY_S,
+                int(time.time()) + days * DAY_S,
             )
         return code
 

@@ -5,20 +5,21 @@ batch is never reported. A non-member gets an empty list, and the real one on be
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import orjson
 
 from lichen.feed.message import FeedId
 from lichen.rooms import limits
 from lichen.rooms.relay.visitor import Visitor
-from lichen.wire.events import EndCall
+from lichen.wire.events import CallReceived, EndCall
 
 
 class Subscribers:
     """The subscribers to one kind of stream. A peer has at most one stream of each kind."""
 
-    def __init__(self) -> None:
+    def __init__(self, state_for: Callable[[Visitor], object]) -> None:
+        self._state_for = state_for
         self.calls: dict[Visitor, int] = {}
         self.has_news = asyncio.Event()
 
@@ -27,6 +28,11 @@ class Subscribers:
         if visitor in self.calls:
             visitor.perform(EndCall(self.calls[visitor]))
         self.calls[visitor] = call
+
+    def send_state(self, visitor: Visitor) -> None:
+        """Send the full state to a peer, if it has a stream."""
+        if call := self.calls.get(visitor):
+            visitor.send_json(call, [orjson.dumps(self._state_for(visitor))])
 
     async def send(self, items: Sequence[bytes]) -> None:
         """Send items to all subscribers that are members."""
@@ -43,8 +49,8 @@ class Attendants:
     def __init__(self) -> None:
         self.present: set[FeedId] = set()
         self._reported: set[FeedId] = set()
-        self._notices = Subscribers()
-        self._lists = Subscribers()
+        self._notices = Subscribers(self._state_for)
+        self._lists = Subscribers(lambda visitor: [*self.present] if visitor.is_member else [])
 
     def update(self, visitor: Visitor) -> None:
         """Add a peer to the list or remove it, according to its state."""
@@ -59,34 +65,22 @@ class Attendants:
         visitor.is_announced, visitor.has_left = is_here, not is_here
         self.update(visitor)
 
-    def send_notices(self, visitor: Visitor, call: int) -> None:
-        """Serve ``room.attendants``."""
-        self._notices.add(visitor, call)
+    def subscribe(self, visitor: Visitor, event: CallReceived) -> None:
+        """Serve ``room.attendants`` or ``tunnel.endpoints``."""
+        subscribers = self._notices if event.name[-1] == "attendants" else self._lists
+        subscribers.add(visitor, event.call)
         self.announce(visitor)
-        visitor.send_json(call, [self._state_for(visitor)])
-
-    def send_lists(self, visitor: Visitor, call: int) -> None:
-        """Serve ``tunnel.endpoints``."""
-        self._lists.add(visitor, call)
-        self.announce(visitor)
-        visitor.send_json(call, [self._list_for(visitor)])
+        subscribers.send_state(visitor)
 
     def membership_changed(self, visitor: Visitor) -> None:
         """Send a peer the full state again on its streams."""
         self.update(visitor)
-        if call := self._notices.calls.get(visitor):
-            visitor.send_json(call, [self._state_for(visitor)])
-        if call := self._lists.calls.get(visitor):
-            visitor.send_json(call, [self._list_for(visitor)])
+        self._notices.send_state(visitor)
+        self._lists.send_state(visitor)
 
-    def _state_for(self, visitor: Visitor) -> bytes:
+    def _state_for(self, visitor: Visitor) -> object:
         # The state as of the last batch, so that the next batch applies to every subscriber.
-        return orjson.dumps(
-            {"type": "state", "ids": [*self._reported] if visitor.is_member else []}
-        )
-
-    def _list_for(self, visitor: Visitor) -> bytes:
-        return orjson.dumps([*self.present] if visitor.is_member else [])
+        return {"type": "state", "ids": [*self._reported] if visitor.is_member else []}
 
     def stream_ended(self, visitor: Visitor, call: int) -> None:
         """Unsubscribe a call."""
@@ -109,13 +103,8 @@ class Attendants:
                 "joined": self.present - self._reported,
             }
             self._reported = set(self.present)
-            await self._notices.send(
-                [
-                    orjson.dumps({"type": kind, "id": feed})
-                    for kind, feeds in changes.items()
-                    for feed in feeds
-                ]
-            )
+            items = ({"type": kind, "id": feed} for kind in changes for feed in changes[kind])
+            await self._notices.send([orjson.dumps(item) for item in items])
             await asyncio.sleep(limits.NOTICES_S)
 
     async def send_lists_forever(self) -> None:

@@ -86,12 +86,8 @@ def _announce(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     return True
 
 
-def _attendants(room: "Room", visitor: Visitor, event: CallReceived) -> None:
-    room.attendants.send_notices(visitor, event.call)
-
-
-def _endpoints(room: "Room", visitor: Visitor, event: CallReceived) -> None:
-    room.attendants.send_lists(visitor, event.call)
+def _subscribe(room: "Room", visitor: Visitor, event: CallReceived) -> None:
+    room.attendants.subscribe(visitor, event)
 
 
 def _connect(room: "Room", visitor: Visitor, event: CallReceived) -> None:
@@ -152,10 +148,10 @@ METHODS: dict[tuple[str, ...], Method] = {
     ("tunnel", "ping"): Method("sync", lambda *_call: now_ms()),
     ("tunnel", "announce"): Method("sync", _announce, is_costly=True),
     ("tunnel", "leave"): Method("sync", _announce),
-    ("tunnel", "endpoints"): Method("source", _endpoints, is_costly=True),
+    ("tunnel", "endpoints"): Method("source", _subscribe, is_costly=True),
     ("tunnel", "connect"): Method("duplex", _connect, is_costly=True),
     ("room", "metadata"): Method("async", _metadata, is_costly=True),
-    ("room", "attendants"): Method("source", _attendants, is_costly=True),
+    ("room", "attendants"): Method("source", _subscribe, is_costly=True),
     ("room", "registerAlias"): Method("async", _register_alias, is_costly=True),
     ("room", "revokeAlias"): Method("async", _revoke_alias, is_costly=True),
     ("room", "listAliases"): Method("async", _list_aliases, is_costly=True),

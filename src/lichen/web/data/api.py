@@ -120,7 +120,7 @@ class _Answer(Response):
         self._visit = visit
         self._is_valid = is_valid
         self._is_stream = is_stream
-        self._has_begun = False
+        self._has_started = False
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         work, left = asyncio.create_task(self._send_items(send)), asyncio.ensure_future(receive())
@@ -137,7 +137,7 @@ class _Answer(Response):
             work.cancel()
         with suppress(asyncio.CancelledError):
             refusal = await work
-        if refusal is not None and not self._has_begun:
+        if refusal is not None and not self._has_started:
             await refusal(scope, receive, send)
         else:
             await self._begin(send)
@@ -164,8 +164,8 @@ class _Answer(Response):
         return None
 
     async def _begin(self, send: Send, first: Item = None) -> None:
-        if not self._has_begun:
-            self._has_begun = True
+        if not self._has_started:
+            self._has_started = True
             text = b"application/x-ndjson" if self._is_stream else b"application/json"
             kind = b"application/octet-stream" if isinstance(first, Binary) else text
             headers = [(b"content-type", kind), (b"cache-control", b"no-store")]

@@ -24,12 +24,8 @@ BACKUP = "web_backup"
 """The name of the lock while a backup is made, and of the setting that describes the last one."""
 
 
-async def show_data(visit: OwnVisit) -> Answer:
+async def show_data(visit: OwnVisit, error: ApiError | None = None, token: str = "") -> Answer:
     """Show the forms, the downloads and the tokens."""
-    return _show(visit)
-
-
-def _show(visit: OwnVisit, error: ApiError | None = None, token: str = "") -> Shown:
     local, log = visit.service.store.local, visit.peer.log
     last = local.setting(BACKUP)
     folder = str(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
@@ -56,7 +52,7 @@ async def act_on_data(visit: OwnVisit) -> Answer:
         if act == "create":
             scope = tokens.READ_PRIVATE if form.get("private") else tokens.READ
             token, _ = await tokens.create_token(local, form.get("name", ""), visit.now, [scope])
-            return _show(visit, token=token)
+            return await show_data(visit, token=token)
         if act == "backup":
             await _back_up(visit)
         elif act == "feeds":
@@ -66,7 +62,7 @@ async def act_on_data(visit: OwnVisit) -> Answer:
         else:
             return Moved(PATH)
     except ApiError as error:
-        return _show(visit, error)
+        return await show_data(visit, error)
     return Moved(f"{PATH}?done={act}#{act}")
 
 

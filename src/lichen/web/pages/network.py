@@ -33,6 +33,9 @@ REASON_CHARACTERS_MAX = 200
 """The length limit for a reason. Lichen's own are one sentence."""
 
 
+_WAYS = {"lan": "wifi", "room": "room", "invite": "invite", "pub": "pub"}
+
+
 class LinkRow(msgspec.Struct, frozen=True):
     """An open connection. ``way`` is how the peers met, as in the map's colours."""
 
@@ -72,11 +75,8 @@ async def show_network(visit: OwnVisit) -> Answer:
     service = visit.service
     links, attempts, nearby = rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
-    staged, given, joined = (
-        _staged(visit),
-        _given(visit),
-        joined_in(visit.query, dict(visit.peer.status().rooms)),
-    )
+    staged, given = _staged(visit), _given(visit)
+    joined = joined_in(visit.query, dict(visit.peer.status().rooms))
     choices = _choices(visit)
     chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
     brought = {each.peer: each.brought for each in choices.links}
@@ -181,18 +181,19 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Near
     """Return the rows for connections, addresses and nearby peers."""
     status = visit.service.shell.core.snapshot()
     loop_now = asyncio.get_running_loop().time()
+    sources = ((peer, "room" if room_of(peer.address) else peer.source) for peer in status.peers)
     links = [
         LinkRow(
             peer=peer.peer,
-            way=_way(_source(peer.source, peer.address)),
-            met=_met(_source(peer.source, peer.address), visit.words),
+            way=_WAYS.get(source, "friend"),
+            met=_met(source, visit.words),
             address=peer.address,
             since_s=visit.now - (loop_now - peer.since_s),
             received=peer.messages_received,
             sent=peer.messages_sent,
             fault=describe_failure(peer.last_error, visit.words),
         )
-        for peer in status.peers
+        for peer, source in sources
         if peer.peer not in visit.service.rooms.joined
     ]
     connected = {peer.peer for peer in status.peers}
@@ -224,14 +225,6 @@ def describe_failure(reason: str | None, words: Words) -> str:
         return ""
     # An unknown reason may be untrusted text from the peer.
     return clean_line(words.translate(FAILURES.get(reason, reason)), REASON_CHARACTERS_MAX)
-
-
-def _source(source: str, address: str) -> str:
-    return "room" if room_of(address) else source
-
-
-def _way(source: str) -> str:
-    return {"lan": "wifi", "room": "room", "invite": "invite", "pub": "pub"}.get(source, "friend")
 
 
 def _ways(words: Words) -> list[tuple[str, str]]:
@@ -296,18 +289,6 @@ async def watch_sync(visit: OwnVisit) -> JsonValue:
             rate=words.number(round(progress.rate)), left=words.duration(progress.left_s)
         )
     return {"text": text, "value": progress.have, "max": progress.have + progress.behind}
-
-
-async def disconnect_peer(visit: OwnVisit) -> Answer:
-    """Disconnect from a peer."""
-    await OfflineClient(visit.service).call("conn.disconnect", visit.form.get("peer", ""))
-    return Moved("/network")
-
-
-async def forget_address(visit: OwnVisit) -> Answer:
-    """Remove an address from the address book."""
-    await OfflineClient(visit.service).call("conn.forget", visit.form.get("address", ""))
-    return Moved("/network")
 
 
 async def allow_lan(visit: OwnVisit) -> Answer:

@@ -19,15 +19,11 @@ QUOTAS_OFFERED = tuple(gb * 10**9 for gb in (1, 2, 5, 10, 20, 50, 100))
 QUOTA_DIGITS_MAX = 16
 
 
-async def show_settings(visit: OwnVisit) -> Answer:
+async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
     """Show all settings with their values."""
-    return await _show(visit)
-
-
-async def _show(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
     service, local = visit.service, visit.service.store.local
     sessions = local.setting(SESSIONS_SETTING)
-    room = await OfflineClient(service).call("blobs.room")
+    usage = await OfflineClient(service).call("blobs.room")
     proxy = service.route.proxy
     problem = None if proxy is None else await find_problem(proxy)
     return Shown(
@@ -47,7 +43,7 @@ async def _show(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
             and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
             "proxy_fault": proxy_error,
             "proxy_typed": visit.form["proxy"] if proxy_error else "",
-            "room": room,
+            "room": usage,
             "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service.context)}),
             "session_count": len(sessions) if isinstance(sessions, dict) else 0,
             "is_saved": "saved" in visit.query,
@@ -79,7 +75,7 @@ async def save_settings(visit: OwnVisit) -> Answer:
         try:
             await set_proxy(service.context, form["proxy"])
         except ApiError as error:
-            return await _show(visit, error)
+            return await show_settings(visit, error)
         return Moved("/settings?saved#proxy")
     return Moved("/settings?saved")
 

@@ -54,12 +54,6 @@ async def show_status(visit: OwnVisit) -> Answer:
     )
 
 
-async def trust_peer(visit: OwnVisit) -> Answer:
-    """Trust a distrusted peer again."""
-    await OfflineClient(visit.service).call("lichen.trust", visit.form.get("peer", ""))
-    return Moved("/status")
-
-
 async def watch_views(visit: OwnVisit) -> JsonValue:
     """Return a version that changes as the views progress."""
     progress = visit.service.store.views.progress()
@@ -75,12 +69,8 @@ OVERRIDE_WORDS = SENTENCES["guard"]
 """The sentence that the user must type, as for ``lichen allow-publishing``."""
 
 
-async def show_publishing(visit: OwnVisit) -> Answer:
+async def show_publishing(visit: OwnVisit, typed: str = "") -> Answer:
     """Show why publishing is blocked, and how to override it."""
-    return _show(visit)
-
-
-def _show(visit: OwnVisit, typed: str = "") -> Shown:
     pause = visit.service.store.pause
     data = {
         "pause": pause and {"reason": pause.reason, "words": visit.words.translate(pause.message)},
@@ -97,6 +87,6 @@ async def allow_publishing(visit: OwnVisit) -> Answer:
     typed = visit.form.get("words", "")
     method = method_for(typed, visit.words)
     if method is None:
-        return _show(visit, typed or " ")
+        return await show_publishing(visit, typed or " ")
     await OfflineClient(visit.service).call(method, typed)
     return Moved("/publishing")

@@ -157,20 +157,18 @@ def _rewrite_links(state: StateCore) -> None:
 
 
 def _rewritten(tokens: Sequence[Token], links: Links, pictures: Iterator[int]) -> list[Token]:
-    led: list[Token] = []
+    rewritten: list[Token] = []
     depth = 0
     for token in tokens:
         if token.type == "link_open":
             depth += 1
-            led.append(_link_open(str(token.attrGet("href") or ""), links))
-        elif token.type == "link_close":
-            depth -= 1
-            led.append(token)
+            rewritten.append(_link_open(str(token.attrGet("href") or ""), links))
         elif token.type == "image":
-            led += _image(token, links, pictures, is_in_link=depth > 0)
+            rewritten += _image(token, links, pictures, is_in_link=depth > 0)
         else:
-            led.append(token)
-    return led
+            depth -= token.type == "link_close"
+            rewritten.append(token)
+    return rewritten
 
 
 def _link_open(href: str, links: Links) -> Token:
@@ -186,9 +184,7 @@ def _link_open(href: str, links: Links) -> Token:
 def _image(token: Token, links: Links, pictures: Iterator[int], *, is_in_link: bool) -> list[Token]:
     source = str(token.attrGet("src") or "")
     target = parse_target(source)
-    is_picture = target is not None and target.kind == "blob"
-    if is_picture and next(pictures, None) is not None:
-        assert target is not None, "just looked"
+    if target is not None and target.kind == "blob" and next(pictures, None) is not None:
         token.attrs = {"src": target.path(links), "alt": "", "loading": "lazy"}
         return [token]
     words = token.content.strip() or (target.short() if target is not None else source)

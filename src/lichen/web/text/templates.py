@@ -1,7 +1,7 @@
 """A Jinja2 environment with less overhead per call and value. A page has a thousand of each."""
 
 from collections.abc import Callable
-from functools import lru_cache
+from functools import lru_cache, partial
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any
 
@@ -22,10 +22,7 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
         translated = words.gettext(text)
         return Markup(translated) % values if values else _filled(translated)  # noqa: S704 (our own catalogue)
 
-    def counted(one: str, many: str, n: int, /, **values: object) -> Markup:
-        return ngettext(words, one, many, n, **values)
-
-    return {"_": gettext, "ngettext": counted}
+    return {"_": gettext, "ngettext": partial(ngettext, words)}
 
 
 def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> Markup:

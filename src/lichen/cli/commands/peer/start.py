@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager, nullcontext, redirect_stderr, suppre
 from typing import TYPE_CHECKING, cast
 
 import click
+import msgspec
 
 from lichen.cli import settings
 from lichen.cli.command import command
@@ -20,6 +21,7 @@ from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.node.values import pause_json
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -49,8 +51,6 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     Creates a data directory and an identity if there are none. Other lichen commands talk to the
     running peer. Ctrl-C or SIGTERM stops it cleanly (exit code 0).
     """
-    import msgspec  # noqa: PLC0415 (slow, and not for --help)
-
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
     from lichen.daemon import run_service  # noqa: PLC0415
     from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
@@ -142,7 +142,6 @@ async def _write_line(out: Output, line: bytes) -> None:
 
 
 async def _introduce(out: Output, service: "Service") -> None:
-    from lichen.node.values import pause_json  # noqa: PLC0415 (slow, and not for --help)
 
     if service.predecessors.known or service.settings.ssb_folder:
         from lichen.cli.commands.migration import warn_at_start  # noqa: PLC0415 (slow)

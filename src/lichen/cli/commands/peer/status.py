@@ -10,7 +10,7 @@ from lichen.cli.command import command
 from lichen.cli.commands.storage import limited_words
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
-from lichen.cli.notices import format_indexing, pause_words
+from lichen.cli.notices import format_indexing, pause_words, phrase_member
 from lichen.cli.output import Output
 from lichen.cli.session import (
     Session,
@@ -26,7 +26,7 @@ from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.words import parse_phrase, phrase_of
+from lichen.words import phrase_of
 
 NAME_CELLS_MIN = 10
 """The minimum width of the label column of ``status``."""
@@ -109,16 +109,12 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
     if limited := limited_words(answer):
         rows.append((_("disk"), limited))
     if forked := list_member(answer, "forkedFeeds"):
-        rows.append(
-            (
-                _("forked"),
-                ngettext(
-                    "{n} feed; new messages in it are not accepted",
-                    "{n} feeds; new messages in them are not accepted",
-                    len(forked),
-                ).format(n=WORDS.number(len(forked))),
-            )
+        words = ngettext(
+            "{n} feed; new messages in it are not accepted",
+            "{n} feeds; new messages in them are not accepted",
+            len(forked),
         )
+        rows.append((_("forked"), words.format(n=WORDS.number(len(forked)))))
     return rows
 
 
@@ -174,12 +170,8 @@ def _translate(finding: JsonValue) -> JsonValue:
         "check": text_member(finding, "check"),
         "verdict": text_member(finding, "verdict"),
         **({"feeds": member(finding, "feeds")} if member(finding, "feeds") else {}),
-        **{
-            name: WORDS.translate(
-                parse_phrase(member(finding, "phrases", name)) or text_member(finding, name)
-            )
-            for name in ("words", "remedy")
-        },
+        "words": phrase_member(finding, "words"),
+        "remedy": phrase_member(finding, "remedy"),
     }
 
 
