@@ -3,7 +3,6 @@
 import contextlib
 import gzip
 import os
-import resource
 from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO, cast
@@ -48,6 +47,8 @@ def refuse_existing(path: Path, hint: str) -> None:
 
 def raise_file_limit(wanted: int) -> None:
     """Allow this process ``wanted`` open files and sockets, or as many as the system permits."""
+    import resource  # noqa: PLC0415 (not for --help)
+
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     allowed = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
     if 0 <= soft < allowed:

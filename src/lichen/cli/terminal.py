@@ -10,8 +10,6 @@ instead.
 import json
 import re
 
-from lichen.text.columns import cell_width
-
 KEY_FRAGMENT_CHARS = 6
 ELLIPSIS = "…"
 
@@ -51,6 +49,8 @@ def escape_controls(text: str) -> str:
 
 def cut(line: str, cells_max: int) -> str:
     """Truncate a line to ``cells_max`` columns, ending with an ellipsis if it was longer."""
+    from lichen.text.columns import cell_width  # noqa: PLC0415 (not for --help)
+
     used = 0
     kept = 0
     for place, char in enumerate(line):
@@ -64,7 +64,11 @@ def cut(line: str, cells_max: int) -> str:
 
 def text_width(text: str) -> int:
     """Return how many columns a line takes."""
-    return len(text) if text.isascii() else sum(map(cell_width, text))
+    if text.isascii():
+        return len(text)
+    from lichen.text.columns import cell_width  # noqa: PLC0415 (not for --help)
+
+    return sum(map(cell_width, text))
 
 
 def short_id(ref: str) -> str:

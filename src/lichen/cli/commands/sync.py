@@ -24,7 +24,6 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.node.errors import ApiError
-from lichen.node.net.failures import explain_failure
 from lichen.words.words import DAY_S
 
 if TYPE_CHECKING:
@@ -147,6 +146,8 @@ def _show_peers(out: Output, report: JsonValue, names: Names) -> None:
 
 
 def _unreached(reason: str) -> str:
+
+    from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (slow, and not for --help)
 
     if reason == "no-address":
         return _("not reached: no address is known")

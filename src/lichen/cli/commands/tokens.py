@@ -3,9 +3,7 @@
 import click
 
 from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
-from lichen.cli.ids import Names
 from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
@@ -58,17 +56,18 @@ async def create_command(
 @since_option
 async def list_command(session: Session, since: Since) -> None:
     """List the tokens with their scopes."""
-    await list_rows(
-        session,
-        "lichen.tokens",
-        header=(_("Name"), _("Scopes"), _("Valid until")),
-        row=_row,
-        empty=since.if_empty(_("No tokens. Create one: lichen token create NAME")),
-        is_shown=lambda token: since.includes(1000 * number_member(token, "createdAt")),
-    )
+    found = list_member(await session.call("lichen.tokens"))
+    tokens = [each for each in found if since.includes(number_member(each, "createdAt") * 1000)]
+    if session.out.is_json:
+        for token in tokens:
+            session.out.line_of_json(token)
+    elif tokens:
+        session.out.table((_("Name"), _("Scopes"), _("Valid until")), [*map(_row, tokens)])
+    else:
+        session.out.info(since.if_empty(_("No tokens. Create one: lichen token create NAME")))
 
 
-def _row(token: JsonValue, _names: Names) -> tuple[str, str, str]:
+def _row(token: JsonValue) -> tuple[str, str, str]:
     expires_s = number_member(token, "expiresAt")
     until = WORDS.moment(expires_s) if expires_s else "-"
     scopes = ", ".join(map(str, list_member(token, "scopes")))

@@ -14,7 +14,6 @@ import click
 from lichen.cli.command import command
 from lichen.cli.commands.peer.browser import open_file
 from lichen.cli.exits import Exit
-from lichen.cli.files import raise_file_limit
 from lichen.cli.output import Output
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import _
@@ -42,6 +41,7 @@ async def demo_command(session: Session, folder: Path | None, is_opened: bool) -
 
     They have their own folder and network key. Your own data and the real network are not touched.
     """
+    from lichen.cli.files import raise_file_limit  # noqa: PLC0415 (not for --help)
     from lichen.demo.neighbourhood import FILES_MIN, open_neighbourhood  # noqa: PLC0415 (slow)
 
     raise_file_limit(FILES_MIN)
