@@ -35,26 +35,6 @@ WARNINGS = {
 """The topics that are printed even with ``--quiet``."""
 
 
-_LINES = {
-    "connected": _("connected to {name}"),
-    "introduced": _("introduced as {name}"),
-    "disconnected": _("disconnected from {name}: {reason}"),
-    "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
-    "nearby-gone": _("{name} is no longer nearby"),
-    "lan-failed": "{reason}",
-    "paused": "{reason}",
-    "refused": _("rejected message {sequence} of {name}: {reason}"),
-    "fork": _("the feed of {name} is forked at message {sequence}; new messages are not accepted"),
-    "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
-    "limited": _("the feed of {name} has reached the limit per feed; see: lichen storage"),
-    "store-failed": _("messages could not be written: {reason}"),
-    "store-works": _("messages can be written again"),
-    "blob": _("fetched {blob}"),
-    "aside": _("pausing while the data is repaired; this peer resumes afterwards"),
-    "damaged": _("damaged: {reason}. Repair it with: lichen fsck --heal"),
-}
-
-
 class EventPrinter:
     """Queues the peer's notices and prints them as fast as the terminal accepts them."""
 
@@ -174,7 +154,7 @@ def format_notice(notice: JsonValue, names: Names) -> str:
     """Return the line for one notice."""
     topic, detail = text_member(notice, "topic"), text_member(notice, "detail")
     peer, feed = (ref and names.name(ref) for ref in _named_in(notice))
-    line = _LINES.get(topic)
+    line = _line_of(topic)
     if line is None:
         return "  ".join(filter(None, (topic, peer or feed, safe_line(detail, 100))))
     if topic == "taken-back" and not peer:
@@ -214,3 +194,26 @@ def _reason(notice: JsonValue, topic: str) -> str:
     if topic == "refused":
         return _(detail)
     return WORDS.translate(parse_phrase(member(notice, "phrase")) or detail)
+
+
+def _line_of(topic: str) -> str | None:
+    return {
+        "connected": _("connected to {name}"),
+        "introduced": _("introduced as {name}"),
+        "disconnected": _("disconnected from {name}: {reason}"),
+        "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
+        "nearby-gone": _("{name} is no longer nearby"),
+        "lan-failed": "{reason}",
+        "paused": "{reason}",
+        "refused": _("rejected message {sequence} of {name}: {reason}"),
+        "fork": _(
+            "the feed of {name} is forked at message {sequence}; new messages are not accepted"
+        ),
+        "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
+        "limited": _("the feed of {name} has reached the limit per feed; see: lichen storage"),
+        "store-failed": _("messages could not be written: {reason}"),
+        "store-works": _("messages can be written again"),
+        "blob": _("fetched {blob}"),
+        "aside": _("pausing while the data is repaired; this peer resumes afterwards"),
+        "damaged": _("damaged: {reason}. Repair it with: lichen fsck --heal"),
+    }.get(topic)
