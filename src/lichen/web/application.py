@@ -145,7 +145,7 @@ class Application:
                 await writes.done(with_drafts=False)
             except StoreError as error:
                 visit = self._frames.visit(request)
-                return await self._show(_error_page(from_store_error(error), visit), visit, request)
+                return await self._show(_error_page(error, visit), visit, request)
             return RedirectResponse("/settings", HTTPStatus.SEE_OTHER)
         self._access.end_session(cookie)
         response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
@@ -384,7 +384,8 @@ def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     return from_store_error(error)
 
 
-def _error_page(error: ApiError, visit: OwnVisit) -> Shown:
+def _error_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
+    error = from_store_error(error) if isinstance(error, StoreError) else error
     message, hint = error.translate(visit.words)
     data = {"message": message, "hint": hint, "typed": dict(visit.form)}
     return Shown("web/fault.html", data, STATUSES.get(error.slug, 500))

@@ -52,12 +52,15 @@ class _Ring(msgspec.Struct, frozen=True):
     turn: float
     stride: int
 
+    def place(self, number: int) -> Point:
+        return self.at(self.turn + number * math.tau / self.places)
+
     def take_place(self, wanted: int, free: set[int]) -> Point:
         number = wanted % self.places
         while number not in free:
             number = (number + self.stride) % self.places
         free.remove(number)
-        return self.at(self.turn + number * math.tau / self.places)
+        return self.place(number)
 
     def at(self, angle: float) -> Point:
         return _on_ellipse(self.width, self.height, angle)

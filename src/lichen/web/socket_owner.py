@@ -43,12 +43,16 @@ def find_owner(client: End, server: End, tables: Path) -> int | None:
             _encode(socket.inet_pton(family, prefix + host), port)
             for host, port in (client, server)
         ]
-        for line in (tables / name).read_text(encoding="ascii").splitlines():
+        for line in _read_lines(tables / name):
             columns = line.split()
             # A closed socket with unsent data has no inode, and appears to belong to root.
             if columns[1:3] == ends and columns[9] != "0":
                 return int(columns[7])
     return None
+
+
+def _read_lines(table: Path) -> list[str]:
+    return table.read_text(encoding="ascii").splitlines()
 
 
 def _encode(address: bytes, port: int) -> str:
