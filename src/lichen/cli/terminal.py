@@ -9,7 +9,6 @@ instead.
 
 import json
 import re
-import unicodedata
 
 KEY_FRAGMENT_CHARS = 6
 ELLIPSIS = "…"
@@ -50,6 +49,8 @@ def escape_controls(text: str) -> str:
 
 def cut(line: str, cells_max: int) -> str:
     """Truncate a line to ``cells_max`` columns, ending with an ellipsis if it was longer."""
+    from lichen.text.columns import cell_width  # noqa: PLC0415 (not for --help)
+
     used = 0
     kept = 0
     for place, char in enumerate(line):
@@ -61,16 +62,13 @@ def cut(line: str, cells_max: int) -> str:
     return line
 
 
-def cell_width(char: str) -> int:
-    """Return how many columns one character takes."""
-    if unicodedata.combining(char) or unicodedata.category(char) in {"Mn", "Me", "Cf"}:
-        return 0
-    return 2 if unicodedata.east_asian_width(char) in {"W", "F"} else 1
-
-
 def text_width(text: str) -> int:
     """Return how many columns a line takes."""
-    return len(text) if text.isascii() else sum(map(cell_width, text))
+    if text.isascii():
+        return len(text)
+    from lichen.text.columns import cell_width  # noqa: PLC0415 (not for --help)
+
+    return sum(map(cell_width, text))
 
 
 def short_id(ref: str) -> str:

@@ -1,28 +1,33 @@
-"""One-time login links, and the session cookies that they are exchanged for.
+"""One-time login links, the session cookies that they are exchanged for, and tokens of feeds.
 
 A program of the same user (``lichen open``) requests a link, which works once, for a minute. The
 link is written to a file that only this user can read and that redirects the browser, so the
 process list shows a file name and no secret. The file is placed where a browser installed as a snap
 can read it. The cookie's name contains the peer's short id, since cookies ignore ports and several
 peers may run on one machine. Only a digest of the cookie is stored.
+
+The token in the URL of an Atom feed is derived from its path and one secret, so a leaked URL
+exposes only that feed. Replacing the secret revokes all URLs.
 """
 
+import asyncio
 import hashlib
+import hmac
 import html
 import os
 import secrets
 import time
 from collections.abc import Callable
 from pathlib import Path
+from urllib.parse import unquote
 
 import msgspec
 
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.store.local import Local
 from lichen.web import limits
+from lichen.words.words import DAY_S
 
-DAY_S = 86_400
 SESSIONS_SETTING = "web_sessions"
 
 
@@ -46,7 +51,9 @@ class Access:
         self._directory = directory
         self._clock_s = clock_s
         self._links: dict[bytes, tuple[float, Path]] = {}
-        self._sessions = _parse_sessions(local.setting(SESSIONS_SETTING))
+        saved = local.setting(SESSIONS_SETTING)
+        days = saved.items() if isinstance(saved, dict) else ()
+        self._sessions = {session: day for session, day in days if isinstance(day, int)}
         self._remove_files()
 
     def make_link(self, origin: str) -> Link:
@@ -64,7 +71,7 @@ class Access:
     def use_link(self, token: str) -> str | None:
         """Consume a link and return a session cookie, or None if the link is not valid."""
         self.drop_old_links()
-        if self._drop_link(_digest(token)) is None:
+        if not self._drop_link(_digest(token)):
             return None
         value = secrets.token_urlsafe(32)
         while len(self._sessions) >= limits.SESSIONS_MAX:
@@ -101,10 +108,6 @@ class Access:
         self._save()
         return len(ended)
 
-    def session_count(self) -> int:
-        """Return the number of sessions."""
-        return len(self._sessions)
-
     def close(self) -> None:
         """Delete the unused links and their files."""
         self._links.clear()
@@ -124,12 +127,11 @@ class Access:
         self._sessions = {each: used for each, used in self._sessions.items() if used >= oldest}
         self._local.set_setting(SESSIONS_SETTING, dict(self._sessions))
 
-    def _drop_link(self, digest: bytes) -> Path | None:
+    def _drop_link(self, digest: bytes) -> bool:
         link = self._links.pop(digest, None)
-        if link is None:
-            return None
-        link[1].unlink(missing_ok=True)
-        return link[1]
+        if link is not None:
+            link[1].unlink(missing_ok=True)
+        return link is not None
 
     def _remove_files(self) -> None:
         # Several peers may share the folder.
@@ -158,12 +160,6 @@ def _digest(secret: str) -> bytes:
     return hashlib.sha256(secret.encode("utf-8", "replace")).digest()
 
 
-def _parse_sessions(value: JsonValue) -> dict[str, int]:
-    if not isinstance(value, dict):
-        return {}
-    return {session: day for session, day in value.items() if isinstance(day, int)}
-
-
 def _write_private(file: Path, text: str) -> None:
     descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     with os.fdopen(descriptor, "w", encoding="utf-8") as opened:
@@ -176,3 +172,34 @@ def _redirect_page(url: str) -> str:
         '<!doctype html><meta charset="utf-8"><title>Lichen</title>'
         f'<meta http-equiv="refresh" content="0;url={quoted}"><a href="{quoted}">Lichen</a>\n'
     )
+
+
+FEEDS_SETTING = "web_feed_secret"
+
+
+def feed_url(local: Local, origin: str, path: str) -> str:
+    """Return the absolute address of a feed with its token. ``path`` is written as in a link."""
+    secret = local.setting(FEEDS_SETTING)
+    if not isinstance(secret, str):
+        secret = secrets.token_urlsafe(32)
+        local.set_setting(FEEDS_SETTING, secret, is_durable=True)
+    bare, has_query, _ = path.partition("?")
+    return f"{origin}{path}{'&' if has_query else '?'}token={_feed_token(secret, unquote(bare))}"
+
+
+def opens_feed(local: Local, path: str, token: str) -> bool:
+    """Return whether a token is valid for the feed at a decoded path."""
+    secret = local.setting(FEEDS_SETTING)
+    if not isinstance(secret, str) or not token.isascii():
+        return False
+    return hmac.compare_digest(token, _feed_token(secret, path))
+
+
+async def revoke_feeds(local: Local) -> None:
+    """Revoke all feed URLs, durably."""
+    secret = secrets.token_urlsafe(32)
+    await asyncio.wrap_future(local.set_setting(FEEDS_SETTING, secret, is_durable=True))
+
+
+def _feed_token(secret: str, path: str) -> str:
+    return hmac.digest(secret.encode(), path.encode("utf-8", "replace"), "sha256")[:16].hex()

@@ -1,23 +1,22 @@
-"""The ground truth: every message of every author, in each branch of a feed."""
+"""What the checkers record: every message of every author, and how often each check has run."""
 
-from typing import Final
+from collections import Counter
+from collections.abc import Iterable
 
 from lichen.feed.message import ChainedMessage, FeedId, RawMessage
 from lichen.lab.world.formats import LabFormat
 from lichen.lab.world.peers import LabPeer
 
-ONE_VERSION: Final = 1
-
 
 class Ledger:
-    """Records messages as they are published."""
+    """The ground truth: messages as they are published, in each branch of a feed."""
 
     __slots__ = ("_format", "_known", "versions")
 
     def __init__(self, feed_format: LabFormat) -> None:
         self._format = feed_format
         self.versions: dict[FeedId, list[list[bytes]]] = {}
-        self._known: dict[bytes, None] = {}
+        self._known: set[bytes] = set()
 
     def write(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> bool:
         """Record a message; return False if the author wrote another with that sequence."""
@@ -25,7 +24,7 @@ class Ledger:
         while len(versions) <= branch:
             versions.append([])
         version = versions[branch]
-        self._known[data] = None
+        self._known.add(data)
         if sequence == len(version) + 1:
             version.append(data)
         return version[sequence - 1 : sequence] == [data]
@@ -51,7 +50,7 @@ class Ledger:
 
     def is_forked(self, feed: FeedId) -> bool:
         """Return whether a feed was written in more than one version."""
-        return len(self.versions.get(feed, ())) > ONE_VERSION
+        return len(self.versions.get(feed, ())) > 1
 
     def length(self, feed: FeedId) -> int:
         """Return how many messages an author has written."""
@@ -72,3 +71,41 @@ class Ledger:
                 return False
             previous = chained.key
         return True
+
+
+class InvariantError(Exception):
+    """An invariant was violated. ``check`` names the checker that found it."""
+
+    def __init__(self, check: str, message: str) -> None:
+        super().__init__(f"{check}: {message}")
+        self.check = check
+
+
+class Tally:
+    """How often each check has run. One that never had anything to check proves nothing."""
+
+    __slots__ = ("counts",)
+
+    def __init__(self) -> None:
+        self.counts: Counter[str] = Counter()
+
+    def hold(self, check: str, claim: bool, message: str) -> None:
+        """Count a check, and raise ``InvariantError`` unless the claim holds."""
+        self.counts[check] += 1
+        if not claim:
+            raise InvariantError(check, message)
+
+    def add(self, other: "Tally") -> None:
+        """Add the counts of another run."""
+        self.counts.update(other.counts)
+
+    def idle(self, checks: Iterable[str]) -> list[str]:
+        """Return the checks that have never run."""
+        return [check for check in checks if not self.counts[check]]
+
+    def fault(self, checks: Iterable[str]) -> str | None:
+        """Return a sentence that lists the checks that never ran, or None."""
+        idle = self.idle(checks)
+        if not idle:
+            return None
+        return f"These checkers never had anything to check, so the run proves nothing: {idle}."

@@ -1,6 +1,6 @@
 """Simple against complex leader election, and what each method costs.
 
-Four ways to the same end (no two leaders adjacent, everybody else beside one):
+Four methods find a maximal independent set (no adjacent leaders, every other peer next to one):
 
 - beeps with feedback: one bit, no names, randomised (``arrays/beeps.py``);
 - beeps by a fixed schedule: the same without feedback;
@@ -18,9 +18,8 @@ import numpy as np
 
 from lichen.research.arrays.beeps import Schedule, conflicts, elect, uncovered
 from lichen.research.experiments.experiment import ResultRow, Values
-from lichen.research.graphs.deterministic import ring
+from lichen.research.graphs.generators import random_graph, ring
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.random import random_graph
 from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 NAME_BITS = 256

@@ -16,7 +16,7 @@ from lichen.gossip.events import Address, Event, Ingested
 from lichen.lab.faults.byzantine import TwoFaced, make_behaviour
 from lichen.lab.faults.plan import ROLES
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.latency import Latency, Lognormal, Square, Steady, Uniform
+from lichen.lab.world.links import Latency, Lognormal, Square, Steady, Uniform
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.tuning import no_collections, rare_collections
@@ -127,22 +127,18 @@ class Gossip:
         copies = -world.message_count
         self._disturb(ends_at)
         pause_s = 3600.0 / (float(values["rate"]) * int(values["feeds"]))
-        at, number = SETTLE_S, 0
+        at = SETTLE_S
         while at < ends_at:
             world.run(at)
-            self._write(world.peers[number % int(values["feeds"])])
+            world.peers[self.messages % int(values["feeds"])].publish()
             at += self.rng.exponential(pause_s)
-            number += 1
+            self.messages += 1
         world.run(ends_at)
         for peer in world.peers:
             if not peer.is_up:
                 peer.start()
         world.run(ends_at + SETTLE_S)
         return self._row(copies + world.message_count)
-
-    def _write(self, peer: LabPeer) -> None:
-        peer.publish()
-        self.messages += 1
 
     # Faults
 

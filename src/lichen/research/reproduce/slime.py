@@ -1,25 +1,19 @@
 """Slime mould: the network between cities, and the shortest path."""
 
 from collections.abc import Callable
+from functools import partial
 
 import numpy as np
 
-from lichen.research.arrays.shortest import maze, solve
-from lichen.research.arrays.slime import Mesh, Mould, grow, one_in_each_cell, strewn
+from lichen.research.arrays.slime import Mesh, Mould, grow, maze, one_in_each_cell, solve, strewn
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, within
 from lichen.research.rng import ArrayRng, Floats
 from lichen.words import N_
 
 CITIES = 36
 SEEDS = 8
-
-
-def _strewn(rng: ArrayRng) -> Floats:
-    return strewn(500, rng)
-
-
-def _even(rng: ArrayRng) -> Floats:
-    return one_in_each_cell(22, 23, rng)
+_strewn = partial(strewn, 500)
+_even = partial(one_in_each_cell, 22, 23)
 
 
 def _moulds(

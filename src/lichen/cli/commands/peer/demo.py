@@ -41,8 +41,10 @@ async def demo_command(session: Session, folder: Path | None, is_opened: bool) -
 
     They have their own folder and network key. Your own data and the real network are not touched.
     """
-    from lichen.demo.neighbourhood import open_neighbourhood  # noqa: PLC0415 (not for --help)
+    from lichen.cli.files import raise_file_limit  # noqa: PLC0415 (not for --help)
+    from lichen.demo.neighbourhood import FILES_MIN, open_neighbourhood  # noqa: PLC0415 (slow)
 
+    raise_file_limit(FILES_MIN)
     log_to_stderr("warning", is_json=session.out.is_json)
     ended = asyncio.Event()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
