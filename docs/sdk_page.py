@@ -45,6 +45,8 @@ RELEASED = {
     "answer(alone=)": "answer(lock=)",
     "Peer.alone": "Peer.lock",
     "Peer.standing": "Peer.status",
+    "Peer.is_kept": "Peer.replicates",
+    "Peer.ids_beginning": "Peer.ids_with_prefix",
     "Peer.desk": "Peer.drafts, Peer.read_to, Peer.mark_read",
     "Peer.further": "Peer.replication",
     "Further.keep_feeds": "Replication.fetch_feeds",
@@ -64,6 +66,13 @@ INTERNAL = {
     "ApiError": "details words",
     "App": "is_private",
     "BaseRequest": "parse to_args",
+    "Entry": "feed",
+    "Exit": "words",
+    "FormState": "fault said was word",
+    "Since": "fill keep",
+    "SocialNetwork": "blocks_listed blocks_marked choices follows_listed follows_marked"
+    " follows_marks mine_marked mine_marks muted_marks word_for",
+    "Storage": "cut refuse_wanted",
     "FactsView": "schema title",
     "Groups": "memberships seal",
     "Log": "audited close cuts damage earlier_ms file_bytes is_audited is_checked run_texts"
@@ -71,9 +80,10 @@ INTERNAL = {
     "Output": "end_quiet",
     "Page": "retry_invite",
     "Peer": "introductions_version key_guard known_facts own",
-    "PeerBlobs": "close earlier is_opened mark on_received perform report set_mark set_opened",
+    "PeerBlobs": "beginning close earlier is_opened mark on_received perform report set_mark"
+    " set_opened",
     "Session": "configured given maintenance_client reconfigure save_to_config settings_in",
-    "Views": "set_aside",
+    "Views": "if_shown set_aside shows",
     "Words": "add for_pages",
 }
 """Members that only Lichen itself uses."""
@@ -87,13 +97,6 @@ CONSTRUCTED = frozenset(
 DESCRIPTIONS = {
     "Connection": "The SQLite connection that a fold writes to: ``apsw.Connection``.",
     "log": 'The peer\'s log, with a method for each level: ``log.warning("event", count=2)``.',
-    "Answer": "What the function of a page returns.",
-    "BLOCKS": "The result of ``Peer.relation`` for a feed that the owner blocks.",
-    "FOLLOWS": "The result of ``Peer.relation`` for a feed that the owner follows.",
-    "attach_option": "Adds ``--attach`` to a command, as ``files`` for ``attach_files``.",
-    "describe_option": "Adds ``--describe`` to a command, which receives ``descriptions``.",
-    "dry_run_option": "Adds ``--dry-run`` to a command, which receives ``is_dry_run``.",
-    "encoding_option": "Adds ``--encoding`` to a command, as ``encoding`` for ``read_stdin``.",
 }
 """Texts for the names that have no docstring in Lichen's source."""
 

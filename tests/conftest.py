@@ -178,7 +178,7 @@ class Writer(SignedFeed):
         return fresh
 
 
-class House:
+class Site:
     """A peer without a network, its web app in this process, and a browser that is logged in."""
 
     def __init__(self, service: Any, server: Any, browser: Any) -> None:
@@ -225,11 +225,11 @@ class House:
         ]
 
 
-Scene = Callable[[House], Awaitable[None]]
+Scene = Callable[[Site], Awaitable[None]]
 
 
 @asynccontextmanager
-async def open_house(directory: Path) -> AsyncIterator[House]:
+async def open_site(directory: Path) -> AsyncIterator[Site]:
     service = Service(Home(directory), Settings(port=0, host="127.0.0.1"), all_apps(), LOCAL_API)
     await service.open()
     try:
@@ -241,7 +241,7 @@ async def open_house(directory: Path) -> AsyncIterator[House]:
             async with httpx.AsyncClient(transport=transport, base_url=server.origin) as browser:
                 came_in = await browser.get(server.access.make_link(server.origin).url)
                 assert came_in.status_code == 200
-                yield House(service, server, browser)
+                yield Site(service, server, browser)
             server.close()
         finally:
             listener.close()
@@ -254,8 +254,8 @@ def visit(tmp_path: Path) -> Iterator[Callable[[Scene], None]]:
     """Return a function that runs a scenario with a new peer."""
 
     async def play(scene: Scene) -> None:
-        async with open_house(tmp_path / "house") as house:
-            await scene(house)
+        async with open_site(tmp_path / "site") as site:
+            await scene(site)
 
     umask = os.umask(0o077)
     yield lambda scene: asyncio.run(play(scene))

@@ -89,7 +89,7 @@ def test_a_log_that_was_deleted_under_its_peer(open_peer: OpenPeer, tmp_path: Pa
             ):
                 with pytest.raises(ApiError, match="was deleted") as caught:
                     async with open_maintenance(
-                        Home(home), Settings(), heals="heal" in options
+                        Home(home), Settings(), repairs="heal" in options
                     ) as keeper:
                         [_ async for _ in keeper.source(name, options)]
                 assert (caught.value.slug, "lichen export" in caught.value.hint) == (

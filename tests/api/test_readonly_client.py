@@ -89,7 +89,7 @@ def test_a_search_of_private_messages_waits_for_the_holder(
         lock = DirectoryLock(tmp_path / "peer")
         async with open_client(Home(tmp_path / "peer"), Settings(), all_apps()) as client:
             assert isinstance(client, readonly_client.ReadOnlyClient)
-            client.tell = lambda _words: lock.release()
+            client.on_wait = lambda _words: lock.release()
             answer: Any = await client.call("social.search", {"query": "is:private rye"})
             assert len(answer["found"]) == 1
 
@@ -107,7 +107,7 @@ def test_waiting_ends_and_says_for_whom(
         await write(open_calls, "one")
         with held(tmp_path / "peer"):
             async with open_calls() as calls:
-                calls.tell = notices.append
+                calls.on_wait = notices.append
                 with pytest.raises(ApiError, match="in use by") as caught:
                     await calls.call("publish", post("two"))
         assert caught.value.slug == "locked"

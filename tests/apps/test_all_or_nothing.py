@@ -18,12 +18,12 @@ def test_one_transaction_has_all_messages(
         sizes.append(len(texts))
         return await publish(service, texts)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         post = anna.write(type="post", text="Bread")
-        await house.receive(anna)
+        await site.receive(anna)
         monkeypatch.setattr(Service, "publish_sealed", counting)
-        await house.call(
+        await site.call(
             *{
                 "group": ("groups.create", {"name": "Kin", "people": [anna.id]}),
                 "gathering": ("gatherings.create", {"title": "Swap", "start": "tomorrow 6pm"}),
@@ -36,11 +36,11 @@ def test_one_transaction_has_all_messages(
 
 
 def test_an_invitation_that_is_too_long_begins_no_group(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         with pytest.raises(ApiError):
-            await house.call(
+            await site.call(
                 "groups.create", {"name": "Kin", "people": [writer(1).id], "text": "x" * 9000}
             )
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)

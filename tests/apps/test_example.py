@@ -22,19 +22,19 @@ def test_its_package_is_listed_after_ours(example: Path) -> None:
 
 
 def test_page_method_place_and_number(example: Path, visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        assert await house.call("seeds.list") == []
-        assert 'data-watch="seeds.count" hidden>0<' in (await house.get("/settings")).text
-        answer = await house.post("/seeds", {"name": "Marigold & Sons"})
+    async def scene(site: Any) -> None:
+        assert await site.call("seeds.list") == []
+        assert 'data-watch="seeds.count" hidden>0<' in (await site.get("/settings")).text
+        answer = await site.post("/seeds", {"name": "Marigold & Sons"})
         assert answer.headers["location"] == "/seeds"
-        page = (await house.get("/seeds")).text
+        page = (await site.get("/seeds")).text
         assert "Marigold &amp; Sons</a>" in page
         assert re.search(r'<a href="/seeds" aria-current="page">.*<span>Seeds</span>', page)
         assert 'data-watch="seeds.count">1<' in page
-        (offer,) = await house.call("seeds.list")
+        (offer,) = await site.call("seeds.list")
         assert offer["name"] == "Marigold & Sons"
-        assert (await house.post("/seeds", {"name": " "})).status_code == 400
-        german = (await house.get("/seeds", GERMAN)).text
+        assert (await site.post("/seeds", {"name": " "})).status_code == 400
+        german = (await site.get("/seeds", GERMAN)).text
         assert "<h1>Samen</h1>" in german
         assert "<span>Samen</span>" in german
         assert "<span>Einstellungen</span>" in german
@@ -43,25 +43,25 @@ def test_page_method_place_and_number(example: Path, visit: Visit) -> None:
 
 
 def test_its_files_are_served(example: Path, visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        page = (await house.get("/settings")).text
+    async def scene(site: Any) -> None:
+        page = (await site.get("/settings")).text
         (styles,) = re.findall(r'href="(/static/\w+/seeds/styles.css)"', page)
         (icons,) = set(re.findall(r'href="(/static/\w+/seeds/icons.svg)#i-packet"', page))
-        assert ".seeds-offer" in (await house.get(styles)).text
-        assert 'id="i-packet"' in (await house.get(icons)).text
-        house.browser.cookies.clear()
-        assert (await house.get(styles)).status_code == 401, "it says which apps there are"
-        assert (await house.get(styles.replace("seeds/styles", "tokens"))).status_code == 200
+        assert ".seeds-offer" in (await site.get(styles)).text
+        assert 'id="i-packet"' in (await site.get(icons)).text
+        site.browser.cookies.clear()
+        assert (await site.get(styles)).status_code == 401, "it says which apps there are"
+        assert (await site.get(styles.replace("seeds/styles", "tokens"))).status_code == 200
 
     visit(scene)
 
 
 def test_nothing_else_is_served(example: Path, visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        page = (await house.get("/settings")).text
+    async def scene(site: Any) -> None:
+        page = (await site.get("/settings")).text
         (styles,) = re.findall(r'href="(/static/\w+/seeds/styles.css)"', page)
         for file in ("seeds/../app.py", "seeds/app.py", "seeds/", "other/styles.css"):
-            assert (await house.get(styles.replace("seeds/styles.css", file))).status_code == 404
+            assert (await site.get(styles.replace("seeds/styles.css", file))).status_code == 404
 
     visit(scene)
 
@@ -69,16 +69,16 @@ def test_nothing_else_is_served(example: Path, visit: Visit) -> None:
 def test_its_messages_wherever_messages_are(
     example: Path, visit: Visit, writer: Callable[[int], Any], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="What grows with you?")
         offer = anna.write(type="seeds-offer", name="Purple <b>carrots", root=root, branch=root)
         broken = anna.write(type="seeds-offer", title="nameless", root=root, branch=root)
         anna.write(type="unheard-of", root=root, branch=root)
-        await house.receive(anna)
+        await site.receive(anna)
         own_page = f"/seeds/{segment_of(offer)}"
 
-        thread = (await house.get(f"/thread/{segment_of(root)}")).text
+        thread = (await site.get(f"/thread/{segment_of(root)}")).text
         assert '<p class="seeds-offer">' in thread
         assert "Purple &lt;b&gt;carrots" in thread
         assert f'<a class="time" href="{own_page}">' in thread
@@ -87,26 +87,26 @@ def test_its_messages_wherever_messages_are(
         )
         assert "kind-failed" in capsys.readouterr().out
 
-        found = (await house.get("/search?q=carrots")).text
+        found = (await site.get("/search?q=carrots")).text
         assert "Seeds to give away" in found
         assert own_page in found
-        assert "<h1>Purple &lt;b&gt;carrots</h1>" in (await house.get(own_page)).text
-        signed = (await house.get(f"/message/{segment_of(offer)}")).text
+        assert "<h1>Purple &lt;b&gt;carrots</h1>" in (await site.get(own_page)).text
+        signed = (await site.get(f"/message/{segment_of(offer)}")).text
         assert f'href="{own_page}"' in signed
         assert "Seeds to give away" in signed
-        assert (await house.get(f"/message/{segment_of(broken)}")).status_code == 200
+        assert (await site.get(f"/message/{segment_of(broken)}")).status_code == 200
 
     visit(scene)
 
 
 def test_its_work_begins_and_ends_with_the_peer(example: Path, visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        file = house.service.home.directory / "apps" / "seeds" / "offers.txt"
-        await house.post("/seeds", {"name": "Beans"})
-        await house.get("/seeds")
-        async with run_app_work(house.service):
+    async def scene(site: Any) -> None:
+        file = site.service.home.directory / "apps" / "seeds" / "offers.txt"
+        await site.post("/seeds", {"name": "Beans"})
+        await site.get("/seeds")
+        async with run_app_work(site.service):
             while not (file.exists() and file.read_text() == "Beans\n"):
-                await house.get("/seeds")
+                await site.get("/seeds")
         assert not file.exists()
 
     visit(scene)
@@ -127,13 +127,34 @@ def test_a_broken_package_is_left_out(
     write_package(tmp_path, "broken_app", "import no_such_library")
     use_packages(tmp_path)
 
-    async def scene(house: Any) -> None:
-        assert [app.package for app in house.service.apps] == [*PACKAGES, "lichen_seeds"]
-        (left_out,) = left_out_of(house.service)
+    async def scene(site: Any) -> None:
+        assert [app.package for app in site.service.apps] == [*PACKAGES, "lichen_seeds"]
+        (left_out,) = left_out_of(site.service)
         assert "broken_app" in left_out.words
         assert "no_such_library" in left_out.words
         assert "lichen-broken-app" in left_out.remedy
-        assert (await house.get("/seeds")).status_code == 200
+        assert (await site.get("/seeds")).status_code == 200
+
+    visit(scene)
+
+
+def test_an_app_with_wrong_sql_is_left_out(
+    tmp_path: Path, use_packages: Callable[[Path], None], visit: Visit
+) -> None:
+    program = """
+from lichen.sdk import App
+
+class Broken:
+    name, version, schema = "typo_rows", 1, "CREATE TABEL typo_rows(name)"
+
+APP = App("typo", "typo_app", views=(Broken(),))
+"""
+    write_package(tmp_path, "typo_app", program)
+    use_packages(tmp_path)
+
+    async def scene(site: Any) -> None:
+        (left_out,) = left_out_of(site.service)
+        assert re.search("typo_app.*the view typo_rows.*TABEL", left_out.words)
 
     visit(scene)
 

@@ -22,17 +22,17 @@ def broken_fold(_view: object, _db: object, rows: Sequence[FoldRow]) -> None:
         raise KeyError(rows[0].content) from error
 
 
-async def findings(house: Any) -> list[Any]:
-    await house.receive()  # waits for all views
-    return [each for each in await house.call("lichen.doctor") if each["check"] == "views"]
+async def findings(site: Any) -> list[Any]:
+    await site.receive()  # waits for all views
+    return [each for each in await site.call("lichen.doctor") if each["check"] == "views"]
 
 
 @pytest.mark.parametrize("view", [SearchView, PrivateSearchView])
 def test_a_failing_fold_is_logged_and_reported_until_it_is_rebuilt(
     view: type[SearchView], visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
-        peer, store = house.service.peer_for(""), house.service.store
+    async def scene(site: Any) -> None:
+        peer, store = site.service.peer_for(""), site.service.store
         post = {"type": "post", "text": TEXT}
         if view is PrivateSearchView:
             post["recps"] = [peer.id]
@@ -45,13 +45,13 @@ def test_a_failing_fold_is_logged_and_reported_until_it_is_rebuilt(
         assert entry.index("\nValueError\n") < entry.index("\nKeyError")
         assert "spare" not in str(told)
 
-        (finding,) = await findings(house)
+        (finding,) = await findings(site)
         assert finding["verdict"] == "warn"
         assert f"{view.name} of social failed on 2 messages (KeyError)" in finding["words"]
         assert f"lichen rebuild {view.name}" in finding["remedy"]
 
         await asyncio.wrap_future(store.rebuild([view.name]))
         await peer.folded(view.name)
-        assert [each["verdict"] for each in await findings(house)] == ["ok"]
+        assert [each["verdict"] for each in await findings(site)] == ["ok"]
 
     visit(scene)

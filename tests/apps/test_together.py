@@ -85,9 +85,9 @@ def test_work_that_fails_stops_nothing(visit: Visit, capsys: pytest.CaptureFixtu
         yield
         seen.append("ended")
 
-    async def scene(house: Any) -> None:
-        house.service.apps = (App("a", "a", work=breaks), App("b", "b", work=works))
-        async with run_app_work(house.service):
+    async def scene(site: Any) -> None:
+        site.service.apps = (App("a", "a", work=breaks), App("b", "b", work=works))
+        async with run_app_work(site.service):
             await is_broken.wait()
             assert seen == ["begun"]
         assert seen == ["begun", "ended"]

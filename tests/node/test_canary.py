@@ -277,20 +277,20 @@ def test_private_text_is_revealed_to_nobody_else(tmp_path: Path) -> None:
 
 
 def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        key, _text = await write_some(house.service)
-        local = house.service.store.local
-        (group,) = house.service.groups.all()
-        refs = [*map(segment_of, (house.own, FRIEND.id, key, group.root))]
-        declared = [route.path for route in house.server.application.starlette.routes]
+    async def scene(site: Any) -> None:
+        key, _text = await write_some(site.service)
+        local = site.service.store.local
+        (group,) = site.service.groups.all()
+        refs = [*map(segment_of, (site.own, FRIEND.id, key, group.root))]
+        declared = [route.path for route in site.server.application.starlette.routes]
         paths = {re.sub(r"\{.*?\}", ref, path) for path in declared for ref in refs}
         twins = {path for path in paths if path.endswith(".json")}
         twins |= {"/people.json?kind=blocked", "/search.json?q=is:private+xylophone"}
-        house.browser.cookies.clear()
+        site.browser.cookies.clear()
 
         async def read(addresses: set[str], token: str = "") -> str:
             headers = {"authorization": f"Bearer {token}"}
-            answers = [await house.get(address, headers) for address in addresses]
+            answers = [await site.get(address, headers) for address in addresses]
             assert [each.url for each in answers if each.is_server_error] == []
             return "".join(each.text for each in answers)
 
@@ -315,13 +315,13 @@ def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
 def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -> None:
     hidden = [CANARY, ENEMY, ".box", "recps", "groupKey"]
 
-    async def scene(house: Any) -> None:
-        hidden.extend(await write_some(house.service))
-        house.service.store.local.drafts.save("new", CANARY, 0)
+    async def scene(site: Any) -> None:
+        hidden.extend(await write_some(site.service))
+        site.service.store.local.drafts.save("new", CANARY, 0)
 
     visit(scene)
     file = tmp_path / "public.db"
-    assert run(["export", "--home", str(tmp_path / "house"), "--sqlite", str(file)]) == 0
+    assert run(["export", "--home", str(tmp_path / "site"), "--sqlite", str(file)]) == 0
     data = file.read_bytes()
     assert LOUD.encode() in data
     assert [each for each in hidden if each.encode() in data] == []

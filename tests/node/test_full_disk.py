@@ -25,7 +25,7 @@ from pathlib import Path
 
 disk = Path(sys.argv[1])
 sys.path.insert(0, sys.argv[2])
-from conftest import Writer, open_house
+from conftest import Writer, open_site
 from lichen.node import service as peers
 from lichen.node.errors import ApiError
 from lichen.store.errors import StoreWriteFailed
@@ -46,16 +46,16 @@ def make_room():
         path.unlink()
 
 async def live():
-    async with open_house(disk / "peer") as house:
+    async with open_site(disk / "peer") as site:
         notices = []
-        house.service.hub.listen(lambda notice: notices.append(notice.topic))
-        await house.call("social.post", {"text": "before"})
-        await house.receive()  # every view is written, the private ones too
+        site.service.hub.listen(lambda notice: notices.append(notice.topic))
+        await site.call("social.post", {"text": "before"})
+        await site.receive()  # every view is written, the private ones too
         fill()
         # Each failed attempt shows the error and its remedy; the notice is sent once.
         said = "x" * 3000
         for _ in range(3):
-            answer = await house.post("/write", {"text": said, "act": "publish"})
+            answer = await site.post("/write", {"text": said, "act": "publish"})
             assert answer.status_code == 400, answer.status_code
             assert "disk full" in answer.text and "Free up" in answer.text
             assert "then publish it again" in answer.text, "it does not wait for room by itself"
@@ -66,22 +66,22 @@ async def live():
             ada.write(type="post", text="y" * 3000)
         for _ in range(3):
             try:
-                await house.receive(ada)
+                await site.receive(ada)
             except StoreWriteFailed:
                 ada._sent = 0
             else:
                 raise AssertionError("it fitted")
-        assert house.service.store.log.received(ada.id) == 0
+        assert site.service.store.log.received(ada.id) == 0
         # Reading goes on, and the pages say what is the matter.
         for path in ("/", "/status", "/network", "/write", "/settings"):
-            page = await house.get(path)
+            page = await site.get(path)
             assert page.status_code == 200, path
             assert "Cannot write to disk" in page.text, path
-        assert "before" in (await house.get("/")).text
-        assert said in (await house.get("/write")).text, "the draft is kept"
-        [finding] = [f for f in await house.call("lichen.doctor") if f["check"] == "disk"]
+        assert "before" in (await site.get("/")).text
+        assert said in (await site.get("/write")).text, "the draft is kept"
+        [finding] = [f for f in await site.call("lichen.doctor") if f["check"] == "disk"]
         assert finding["verdict"] == "fail" and "Free up" in finding["remedy"]
-        status = await house.call("status")
+        status = await site.call("status")
         assert status["writeTrouble"]["count"] > 3
         await asyncio.sleep(0.5)
         assert notices.count("store-failed") == 1, notices
@@ -89,24 +89,24 @@ async def live():
         make_room()
         for _ in range(600):
             await asyncio.sleep(0.05)
-            if house.service.store.trouble is None and "store-works" in notices:
+            if site.service.store.trouble is None and "store-works" in notices:
                 break
-        assert house.service.store.trouble is None
+        assert site.service.store.trouble is None
         assert notices.count("store-works") == 1, notices
-        assert not house.service.store.local.has_unsaved
-        assert (await house.call("status"))["writeTrouble"] is None
-        await house.receive(ada)
-        assert house.service.store.log.received(ada.id) == 40
-    async with open_house(disk / "peer") as house:
-        assert said in (await house.get("/write")).text, "the draft is on the disk"
-        answer = await house.post("/write", {"text": said, "act": "publish"})
+        assert not site.service.store.local.has_unsaved
+        assert (await site.call("status"))["writeTrouble"] is None
+        await site.receive(ada)
+        assert site.service.store.log.received(ada.id) == 40
+    async with open_site(disk / "peer") as site:
+        assert said in (await site.get("/write")).text, "the draft is on the disk"
+        answer = await site.post("/write", {"text": said, "act": "publish"})
         assert answer.status_code == 303
-        assert len(house.own_messages()) == 2
-        assert house.service.store.log.damage() == ""
+        assert len(site.own_messages()) == 2
+        assert site.service.store.log.damage() == ""
 
 async def begin(words):
     try:
-        async with open_house(disk / "peer"):
+        async with open_site(disk / "peer"):
             raise AssertionError("it opened")
     except ApiError as error:
         assert words in error.words, error.words

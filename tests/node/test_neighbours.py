@@ -76,21 +76,21 @@ def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> No
 
 
 def test_page_and_switch(visit: Any, open_peer: Any, until: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async with open_peer() as friend:
             await friend.publish([{"type": "post", "text": "hello"}] * 3)
-            await house.service.publish([encode_follow(friend.keyring.id)])
-            shell = house.service.shell
+            await site.service.publish([encode_follow(friend.keyring.id)])
+            shell = site.service.shell
             address = events.Address(friend.listeners.addresses()[0], friend.keyring.id)
             shell.deliver(events.AddressAdded(address))
             await until(lambda: [each.brought for each in shell.core.choices(0).links] == [3])
-            page = (await house.get("/network")).text
+            page = (await site.get("/network")).text
             assert "You asked for this connection." in page
             assert 'data-word="New messages">3<' in page
             assert "Outgoing connections: 1. Lichen chooses up to 8." in page
             for sent, most in (("on", 4), ("nonsense", 4), ("off", 8)):
-                await house.post("/network/neighbours", {"metered": sent})
-                assert f"chooses up to {most}." in (await house.get("/network")).text
+                await site.post("/network/neighbours", {"metered": sent})
+                assert f"chooses up to {most}." in (await site.get("/network")).text
 
     visit(scene)
 

@@ -26,9 +26,9 @@ def full_disk() -> Iterator[None]:
 
 
 def test_a_change_that_waits_for_disk_space_says_so(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        anna, facts = writer(1).id, house.service.store.local
-        await house.call("lichen.createToken", {"name": "old"})
+    async def scene(site: Any) -> None:
+        anna, facts = writer(1).id, site.service.store.local
+        await site.call("lichen.createToken", {"name": "old"})
         calls = [
             *[("mirror.add", {"ids": [anna]})] * 2,
             ("mirror.quota", {"feeds": 7}),
@@ -44,39 +44,39 @@ def test_a_change_that_waits_for_disk_space_says_so(visit: Any, writer: Any) -> 
         with full_disk():
             for name, options in calls:
                 with pytest.raises(ApiError, match=NOT_SAVED) as caught:
-                    await house.call(name, options)
+                    await site.call(name, options)
                 assert caught.value.slug == "limit"
             for path, fields in forms.items():
-                answer = await house.post(path, fields)
+                answer = await site.post(path, fields)
                 assert (answer.is_error, NOT_SAVED in answer.text) == (True, True), path
-            assert (await house.call("mirror.quota"))["quota"]["feeds"] == 7, "reading goes on"
+            assert (await site.call("mirror.quota"))["quota"]["feeds"] == 7, "reading goes on"
         await asyncio.wrap_future(facts.save_again())
         assert facts._db.execute("SELECT value FROM settings WHERE name = 'hops'").get == "1"
-        assert await house.call("lichen.tokens") == []
+        assert await site.call("lichen.tokens") == []
 
     visit(scene)
 
 
 def test_what_was_published_is_no_failure(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         with full_disk():
-            answer = await house.post("/write", {"text": "Hello", "act": "publish"})
-        assert (answer.status_code, len(house.own_messages())) == (303, 1)
+            answer = await site.post("/write", {"text": "Hello", "act": "publish"})
+        assert (answer.status_code, len(site.own_messages())) == (303, 1)
 
     visit(scene)
 
 
 def test_a_secret_that_nobody_got_does_not_appear_later(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        links = house.service.friend_links
+    async def scene(site: Any) -> None:
+        links = site.service.friend_links
         with full_disk():
             with pytest.raises(ApiError, match="Nothing was written") as caught:
-                await house.call("lichen.createToken", {"name": "reader"})
+                await site.call("lichen.createToken", {"name": "reader"})
             with pytest.raises(ApiError, match="Nothing was written"):
                 await links.add(bytes(32), "a link", "", 1)
-        await asyncio.wrap_future(house.service.store.local.save_again())
+        await asyncio.wrap_future(site.service.store.local.save_again())
         assert caught.value.hint == "Free up disk space, then try again."
-        assert (await house.call("lichen.tokens"), links.given) == ([], {})
+        assert (await site.call("lichen.tokens"), links.given) == ([], {})
 
     visit(scene)
 

@@ -14,7 +14,7 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 SAVED = Path(__file__).with_name("public.txt").read_text("utf-8")
 LAZY_MODULES = ("lichen.sdk", "lichen.sdk.web", "lichen.sdk.cli")
-EXCEPTIONS_MAX = 118
+EXCEPTIONS_MAX = 95
 """Imports of built-in apps that bypass the SDK. Lower it when you remove one; never raise it."""
 
 

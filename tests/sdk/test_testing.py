@@ -142,7 +142,7 @@ def test_a_fold_that_raises_fails_the_test() -> None:
 def test_a_failed_start_names_its_cause(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     view = NamesView()
     view.schema = "CREATE TABEL trial_names(name)"
-    with pytest.raises(ValueError, match=r"schema of trial_names.*TABEL"):
+    with pytest.raises(ValueError, match=r"schema of the view trial_names.*TABEL"):
         peers(apps=[App("trial", "lichen.sdk", views=(view,))]).__enter__()
     with pytest.raises(ApiError, match="Both have this app: social"):
         peers(apps=[App("social", "lichen.sdk")]).__enter__()

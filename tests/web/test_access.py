@@ -137,9 +137,7 @@ def test_without_a_home_of_ones_own_the_file_is_with_the_data(
 
 
 def test_files_of_others_in_the_same_folder_stay(logins: Logins) -> None:
-    others = [
-        logins.directory / name for name in ("open-house.html", "lichen-AAAAAAAA-open-1.html")
-    ]
+    others = [logins.directory / name for name in ("open-site.html", "lichen-AAAAAAAA-open-1.html")]
     for other in others:
         other.touch()
     logins.token()
@@ -216,21 +214,21 @@ def test_rubbish_is_no_session(value: str | None, logins: Logins) -> None:
 
 
 def test_the_cookie_is_the_peers_own_and_out_of_reach(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        link = house.server.access.make_link(house.server.origin)
-        house.browser.cookies.clear()
-        assert (await house.browser.head(link.url)).status_code == 200, "looking ahead"
-        answer = await house.browser.get(link.url)
+    async def scene(site: Any) -> None:
+        link = site.server.access.make_link(site.server.origin)
+        site.browser.cookies.clear()
+        assert (await site.browser.head(link.url)).status_code == 200, "looking ahead"
+        answer = await site.browser.get(link.url)
         name, _, rest = answer.headers["set-cookie"].partition("=")
-        assert name == f"lichen-{house.own[1:9].replace('+', '-').replace('/', '_')}"
+        assert name == f"lichen-{site.own[1:9].replace('+', '-').replace('/', '_')}"
         attributes = {part.strip().lower() for part in rest.split(";")[1:]}
         assert attributes == {"httponly", "samesite=strict", "path=/", "max-age=2592000"}
-        assert house.own not in answer.text
-        assert (await house.get("/people")).status_code == 200
+        assert site.own not in answer.text
+        assert (await site.get("/people")).status_code == 200
         assert not link.file.exists()
-        assert (await house.get(link.url)).status_code == 200, "a reload leads home"
-        house.browser.cookies.clear()
-        stale = await house.get(link.url)
+        assert (await site.get(link.url)).status_code == 200, "a reload leads home"
+        site.browser.cookies.clear()
+        stale = await site.get(link.url)
         assert stale.status_code == 403
         assert "This link has already been used" in stale.text
 
@@ -238,41 +236,41 @@ def test_the_cookie_is_the_peers_own_and_out_of_reach(visit: Visit) -> None:
 
 
 def test_whoever_comes_back_every_day_stays_signed_in(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        name = house.server.access.cookie
-        value = house.browser.cookies[name]
+    async def scene(site: Any) -> None:
+        name = site.server.access.cookie
+        value = site.browser.cookies[name]
         for path in ("/people", "/settings"):
-            answer = await house.get(path)
+            answer = await site.get(path)
             assert f"{name}={value}; " in answer.headers["set-cookie"]
             assert "max-age=2592000" in answer.headers["set-cookie"].lower()
-        picture = await house.get(f"/face/{segment_of(house.own)}.svg")
+        picture = await site.get(f"/face/{segment_of(site.own)}.svg")
         assert "set-cookie" not in picture.headers, "it may be kept for ever"
-        house.browser.cookies.clear()
-        assert "set-cookie" not in (await house.get("/people")).headers
+        site.browser.cookies.clear()
+        assert "set-cookie" not in (await site.get("/people")).headers
 
     visit(scene)
 
 
 def test_leaving_and_letting_no_other_in(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        name = house.server.access.cookie
-        mine = house.browser.cookies[name]
-        await house.browser.get(house.server.access.make_link(house.server.origin).url)
-        other = house.browser.cookies[name]
+    async def scene(site: Any) -> None:
+        name = site.server.access.cookie
+        mine = site.browser.cookies[name]
+        await site.browser.get(site.server.access.make_link(site.server.origin).url)
+        other = site.browser.cookies[name]
         assert mine != other
-        answer = await house.post("/leave", {"others": "1"})
+        answer = await site.post("/leave", {"others": "1"})
         assert answer.headers["location"] == "/settings"
-        assert (await house.get("/people")).status_code == 200
-        house.browser.cookies.set(name, mine, domain="127.0.0.1", path="/")
-        house.browser.cookies.clear()
-        house.browser.cookies.set(name, mine)
-        assert (await house.get("/people")).status_code == 401
-        house.browser.cookies.clear()
-        house.browser.cookies.set(name, other)
-        answer = await house.post("/leave", {})
+        assert (await site.get("/people")).status_code == 200
+        site.browser.cookies.set(name, mine, domain="127.0.0.1", path="/")
+        site.browser.cookies.clear()
+        site.browser.cookies.set(name, mine)
+        assert (await site.get("/people")).status_code == 401
+        site.browser.cookies.clear()
+        site.browser.cookies.set(name, other)
+        answer = await site.post("/leave", {})
         assert answer.headers["location"] == "/"
         assert f'{name}=""; ' in answer.headers["set-cookie"]
-        house.browser.cookies.set(name, other)
-        assert (await house.get("/people")).status_code == 401
+        site.browser.cookies.set(name, other)
+        assert (await site.get("/people")).status_code == 401
 
     visit(scene)

@@ -55,8 +55,8 @@ def test_status_has_boxes_for_errors_only(
     found = [Finding(check, verdict, "words") for check, verdict in verdicts.items()]
     monkeypatch.setattr("lichen.api.doctor.CHECKS", [lambda _service: found])
 
-    async def scene(house: Any) -> None:
-        page = (await house.get("/status")).text
+    async def scene(site: Any) -> None:
+        page = (await site.get("/status")).text
         assert page.count('class="notice') == 2
         assert "2 checks passed" in page
         assert 'href="/settings#lan"' in page

@@ -110,46 +110,46 @@ async def test_a_bounded_number_is_remembered(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_a_post_sent_five_times_is_published_once(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        answers = await asyncio.gather(*(house.post("/write", FORM) for _ in range(5)))
-        again = await house.post("/write", FORM)
+    async def scene(site: Any) -> None:
+        answers = await asyncio.gather(*(site.post("/write", FORM) for _ in range(5)))
+        again = await site.post("/write", FORM)
         assert {each.headers["location"] for each in (*answers, again)} == {
             answers[0].headers["location"]
         }
-        assert [each["text"] for each in house.own_messages()] == ["hello"]
-        await house.post("/write", {**FORM, "text": "something else"})
-        assert len(house.own_messages()) == 2
+        assert [each["text"] for each in site.own_messages()] == ["hello"]
+        await site.post("/write", {**FORM, "text": "something else"})
+        assert len(site.own_messages()) == 2
 
     visit(scene)
 
 
 def test_followed_by_a_double_click_is_followed_once(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         segment = anna.id[1:44].replace("+", "-").replace("/", "_")
         path = f"/people/{segment}/relate"
-        await asyncio.gather(*(house.post(path, {"act": "follow"}) for _ in range(3)))
-        assert [each["type"] for each in house.own_messages()] == ["contact"]
+        await asyncio.gather(*(site.post(path, {"act": "follow"}) for _ in range(3)))
+        assert [each["type"] for each in site.own_messages()] == ["contact"]
 
     visit(scene)
 
 
 def test_what_was_written_after_the_session_ended_comes_back(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         text = 'dear <all> &\n"friends"'
-        await house.post("/leave", {})
-        house.browser.cookies.clear()
-        answer = await house.post("/write", {**FORM, "text": text, "channel": "garden"})
+        await site.post("/leave", {})
+        site.browser.cookies.clear()
+        answer = await site.post("/write", {**FORM, "text": text, "channel": "garden"})
         assert answer.status_code == 401
         assert "dear &lt;all&gt; &amp;\n&#34;friends&#34;</textarea>" in answer.text
         assert 'name="channel" value="garden"' in answer.text
         assert 'method="post" action="/write"' in answer.text
-        assert house.own not in answer.text
-        assert house.own_messages() == []
-        await house.browser.get(house.server.access.make_link(house.server.origin).url)
-        sent = await house.post("/write", {**FORM, "text": text, "channel": "garden"})
+        assert site.own not in answer.text
+        assert site.own_messages() == []
+        await site.browser.get(site.server.access.make_link(site.server.origin).url)
+        sent = await site.post("/write", {**FORM, "text": text, "channel": "garden"})
         assert sent.status_code == 303
-        assert [each["text"] for each in house.own_messages()] == [text]
+        assert [each["text"] for each in site.own_messages()] == [text]
 
     visit(scene)
 
@@ -164,19 +164,19 @@ def test_what_was_written_after_the_session_ended_comes_back(visit: Visit) -> No
 def test_what_cannot_be_published_is_still_there(
     fault: Exception, visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async def publish(_contents: Any) -> Any:
             raise fault
 
         with monkeypatch.context() as patched:
-            patched.setattr(house.service, "publish", publish)
-            answer = await house.post("/write", FORM)
+            patched.setattr(site.service, "publish", publish)
+            answer = await site.post("/write", FORM)
         assert answer.status_code == 400
         assert ">\nhello</textarea>" in answer.text
         assert 'role="alert"' in answer.text
-        assert house.service.store.local.drafts.get("new").text == "hello"
-        assert (await house.post("/write", FORM)).status_code == 303
-        assert house.service.store.local.drafts.get("new") is None
+        assert site.service.store.local.drafts.get("new").text == "hello"
+        assert (await site.post("/write", FORM)).status_code == 303
+        assert site.service.store.local.drafts.get("new") is None
 
     visit(scene)
 
@@ -184,33 +184,33 @@ def test_what_cannot_be_published_is_still_there(
 def test_a_full_disk_loses_no_word_of_a_draft(
     visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         def save_draft(*_arguments: Any) -> Any:
             raise StoreWriteFailed(DISK_FULL)
 
-        monkeypatch.setattr(house.service.store.local.drafts.__class__, "save", save_draft)
-        answer = await house.post("/write", {**FORM, "act": "preview"})
+        monkeypatch.setattr(site.service.store.local.drafts.__class__, "save", save_draft)
+        answer = await site.post("/write", {**FORM, "act": "preview"})
         assert ">\nhello</textarea>" in answer.text
-        assert (await house.post("/write", FORM)).status_code == 303, "publishing needs no draft"
+        assert (await site.post("/write", FORM)).status_code == 303, "publishing needs no draft"
 
     visit(scene)
 
 
 def test_a_text_too_long_comes_back_whole(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for length in (9_000, 70_000, 300_000):
             text = "x" * length
-            answer = await house.post("/write", {**FORM, "text": text})
+            answer = await site.post("/write", {**FORM, "text": text})
             assert answer.status_code == 400, length
             assert f">\n{text}</textarea>" in answer.text
             assert "too long" in answer.text
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)
 
 
-def edit_path(house: Any) -> str:
-    return f"/people/{house.own[1:44].replace('+', '-').replace('/', '_')}/edit"
+def edit_path(site: Any) -> str:
+    return f"/people/{site.own[1:44].replace('+', '-').replace('/', '_')}/edit"
 
 
 @pytest.mark.parametrize("size", [limits.FORM_BYTES_MAX + 10, limits.TYPED_BYTES_MAX + 10])
@@ -221,15 +221,15 @@ def test_more_than_a_form_can_carry_is_explained(
     monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", limits.FORM_BYTES_MAX)
     monkeypatch.setattr(limits, "BODY_BYTES_MAX", limits.TYPED_BYTES_MAX * 2)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         fields = {**FORM, "text": "x" * size}
         if kind == "file":
             files = {"picture": ("a.png", b"x" * size)}
-            answer = await house.post(edit_path(house), {"name": "a"}, files=files)
+            answer = await site.post(edit_path(site), {"name": "a"}, files=files)
         elif kind == "field":
-            answer = await house.post("/write", fields, files={"picture": ("", b"")})
+            answer = await site.post("/write", fields, files={"picture": ("", b"")})
         elif kind == "typed":
-            answer = await house.post("/write", fields)
+            answer = await site.post("/write", fields)
         else:
 
             async def come() -> AsyncIterator[bytes]:
@@ -238,14 +238,14 @@ def test_more_than_a_form_can_carry_is_explained(
                     yield b"x" * 1000
 
             headers = {
-                "origin": house.server.origin,
+                "origin": site.server.origin,
                 "content-type": "application/x-www-form-urlencoded",
             }
-            answer = await house.browser.post("/write", content=come(), headers=headers)
+            answer = await site.browser.post("/write", content=come(), headers=headers)
         assert answer.status_code == 413
         assert "form contains too much data" in answer.text
         assert answer.headers["content-type"].startswith("text/html")
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)
 
@@ -257,12 +257,12 @@ def test_a_photograph_of_a_telephone_becomes_a_face(visit: Visit) -> None:
     image.save(taken, "JPEG", quality=90)
     assert taken.tell() > 9_000_000
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         files = {"picture": ("IMG_0001.JPG", taken.getvalue())}
-        answer = await house.post(edit_path(house), {}, files=files)
+        answer = await site.post(edit_path(site), {}, files=files)
         assert answer.status_code == 303
-        (about,) = house.own_messages()
-        assert house.service.blobs.size(about["image"]) < 300_000
+        (about,) = site.own_messages()
+        assert site.service.blobs.size(about["image"]) < 300_000
 
     visit(scene)
 
@@ -270,12 +270,12 @@ def test_a_photograph_of_a_telephone_becomes_a_face(visit: Visit) -> None:
 def test_files_that_fill_the_disk_while_they_come_in_are_no_internal_error(
     visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async def fail(_file: Any, _data: bytes) -> None:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
         monkeypatch.setattr(UploadFile, "write", fail)
-        answer = await house.post(edit_path(house), {}, files={"picture": ("a.png", b"x")})
+        answer = await site.post(edit_path(site), {}, files={"picture": ("a.png", b"x")})
         assert answer.status_code == 507
 
     visit(scene)
@@ -296,12 +296,12 @@ def test_files_that_fill_the_disk_while_they_come_in_are_no_internal_error(
     ],
 )
 def test_what_is_no_form_is_no_internal_error(body: bytes, kind: str, visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        headers = {"origin": house.server.origin, "content-type": kind}
+    async def scene(site: Any) -> None:
+        headers = {"origin": site.server.origin, "content-type": kind}
         for path in ("/write", "/draft", "/welcome/name", "/network/connect", "/settings"):
-            answer = await house.browser.post(path, content=body, headers=headers)
+            answer = await site.browser.post(path, content=body, headers=headers)
             assert answer.status_code in {200, 303, 400}, path
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)
 
@@ -311,11 +311,11 @@ def test_what_is_no_form_is_no_internal_error(body: bytes, kind: str, visit: Vis
 def test_who_hangs_up_in_the_middle_of_a_form_leaves_no_trace(
     is_let_in: bool, kind: str, visit: Visit
 ) -> None:
-    async def scene(house: Any) -> None:
-        cookie = "; ".join(f"{name}={value}" for name, value in house.browser.cookies.items())
+    async def scene(site: Any) -> None:
+        cookie = "; ".join(f"{name}={value}" for name, value in site.browser.cookies.items())
         headers = {
-            "host": house.server.origin.removeprefix("http://"),
-            "origin": house.server.origin,
+            "host": site.server.origin.removeprefix("http://"),
+            "origin": site.server.origin,
             "content-type": f"{kind}; boundary=x",
             "cookie": cookie if is_let_in else "",
         }
@@ -344,8 +344,8 @@ def test_who_hangs_up_in_the_middle_of_a_form_leaves_no_trace(
             sent.append(message)
 
         # What is raised here, uvicorn writes to the terminal as a traceback.
-        await house.server.application.asgi(scope, receive, send)
+        await site.server.application.asgi(scope, receive, send)
         assert sent[0]["status"] == 400
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)

@@ -24,27 +24,27 @@ CHECKS = {"/-/health", "/-/ready"}
 SECRET_NAME, SECRET_TEXT = "Zephyrine", "cinnabar lighthouse"
 
 
-def routes_of(house: Any) -> Iterator[tuple[str, str, str]]:
+def routes_of(site: Any) -> Iterator[tuple[str, str, str]]:
     """Yield method, path to ask for, and path as declared, of everything there is."""
     segment = "A" * 43
-    for route in house.server.application.starlette.routes:
+    for route in site.server.application.starlette.routes:
         assert isinstance(route, Route), "nothing but routes: the test would not see through it"
         path = re.sub(r"\{[^}]*\}", segment, route.path)
         for method in sorted(route.methods or ()):
             yield method, path, route.path
 
 
-def foreign_headers(house: Any, method: str) -> Iterator[Mapping[str, str]]:
-    origin, port = house.server.origin, house.server.port
+def foreign_headers(site: Any, method: str) -> Iterator[Mapping[str, str]]:
+    origin, port = site.server.origin, site.server.port
     for host in ("evil.example", f"evil.example:{port}", "127.0.0.1", f"127.0.0.1:{port + 1}", ""):
         yield {"host": host, "origin": origin}
     for other in ("http://evil.example", "null", f"http://127.0.0.1:{port + 1}", "file://", ""):
         yield {"origin": other}
         yield {"origin": other, "sec-fetch-site": "same-origin"}
     yield {"origin": f"https://127.0.0.1:{port}"}
-    for site in ("cross-site", "same-site"):
+    for relation in ("cross-site", "same-site"):
         for destination in ("iframe", "image", "script", "empty", "object", "embed", "style"):
-            yield {"sec-fetch-site": site, "sec-fetch-dest": destination}
+            yield {"sec-fetch-site": relation, "sec-fetch-dest": destination}
             yield {
                 "sec-fetch-site": site,
                 "sec-fetch-dest": destination,
@@ -62,15 +62,15 @@ def foreign_headers(house: Any, method: str) -> Iterator[Mapping[str, str]]:
         yield {"sec-fetch-site": "cross-site", "origin": origin}
 
 
-async def make_known(house: Any) -> None:
+async def make_known(site: Any) -> None:
     """Give the peer a name and a post, which no stranger may see."""
-    await house.call("social.setName", {"id": house.own, "name": SECRET_NAME})
-    await house.call("social.post", {"text": SECRET_TEXT})
+    await site.call("social.setName", {"id": site.own, "name": SECRET_NAME})
+    await site.call("social.post", {"text": SECRET_TEXT})
 
 
-def assert_tells_nothing(house: Any, answer: Any) -> None:
+def assert_tells_nothing(site: Any, answer: Any) -> None:
     told = answer.text + repr(answer.headers)
-    for secret in (house.own, house.own[1:10], SECRET_NAME, SECRET_TEXT):
+    for secret in (site.own, site.own[1:10], SECRET_NAME, SECRET_TEXT):
         assert secret not in told, answer.url
 
 
@@ -105,30 +105,30 @@ def watch_pages(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def test_nothing_foreign_reaches_a_route(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
-        await make_known(house)
-        count = len(house.own_messages())
+    async def scene(site: Any) -> None:
+        await make_known(site)
+        count = len(site.own_messages())
         reached = watch_handlers(monkeypatch)
-        link = house.server.access.make_link(house.server.origin).url
+        link = site.server.access.make_link(site.server.origin).url
         tried = 0
         parts = 11  # every route and every header; at full size, every pair of them
         turns: Counter[str] = Counter()
-        for method, path, _declared in routes_of(house):
+        for method, path, _declared in routes_of(site):
             turns[method] += 1
-            for headers in sliced([*foreign_headers(house, method)], parts, turns[method]):
-                answer = await house.browser.request(method, path, headers=headers)
+            for headers in sliced([*foreign_headers(site, method)], parts, turns[method]):
+                answer = await site.browser.request(method, path, headers=headers)
                 assert answer.status_code == 403, (method, path, headers)
-                assert_tells_nothing(house, answer)
+                assert_tells_nothing(site, answer)
                 assert HEADERS.items() <= dict(answer.headers).items()
                 tried += 1
         assert tried > 1000 / sized(parts, 1)
         assert min(turns["GET"], turns["POST"]) >= parts
         assert reached == []
-        assert (await house.browser.get(link, headers={"sec-fetch-site": "cross-site"})
+        assert (await site.browser.get(link, headers={"sec-fetch-site": "cross-site"})
                 ).status_code == 403  # fmt: skip
-        assert (await house.get(link)).status_code == 200, "and it is not used up by that"
+        assert (await site.get(link)).status_code == 200, "and it is not used up by that"
         assert reached == ["/enter/{token}"]
-        assert len(house.own_messages()) == count
+        assert len(site.own_messages()) == count
 
     visit(scene)
 
@@ -137,11 +137,11 @@ def test_nothing_foreign_reaches_a_route(visit: Visit, monkeypatch: pytest.Monke
 def test_nobody_without_a_session_reaches_a_page(
     who: str, visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
-        await make_known(house)
-        count = len(house.own_messages())
-        name = house.server.access.cookie
-        value = house.browser.cookies[name]
+    async def scene(site: Any) -> None:
+        await make_known(site)
+        count = len(site.own_messages())
+        name = site.server.access.cookie
+        value = site.browser.cookies[name]
         cookies = {
             "nobody": {},
             "another peer's": {"lichen-AAAAAAAA": value},
@@ -151,29 +151,29 @@ def test_nobody_without_a_session_reaches_a_page(
             "long": {name: "x" * 4000},
         }[who]
         if who == "ended":
-            await house.post("/leave", {})
-        house.browser.cookies.clear()
-        house.browser.cookies.update(cookies)
+            await site.post("/leave", {})
+        site.browser.cookies.clear()
+        site.browser.cookies.update(cookies)
         reached = watch_pages(monkeypatch)
-        for method, path, declared in routes_of(house):
-            headers = {} if method in {"GET", "HEAD"} else {"origin": house.server.origin}
-            answer = await house.browser.request(method, path, headers=headers)
+        for method, path, declared in routes_of(site):
+            headers = {} if method in {"GET", "HEAD"} else {"origin": site.server.origin}
+            answer = await site.browser.request(method, path, headers=headers)
             status = {"GET": 403, "HEAD": 200}[method] if declared == "/enter/{token}" else 401
             assert answer.status_code == (200 if path in CHECKS else status), (method, path)
-            assert_tells_nothing(house, answer)
+            assert_tells_nothing(site, answer)
             assert HEADERS.items() <= dict(answer.headers).items()
         for path in ("/nowhere", "/people/", "/channel", "/settings/"):
-            assert (await house.get(path)).status_code == 401, "as if it were there, or not"
+            assert (await site.get(path)).status_code == 401, "as if it were there, or not"
         assert reached == []
-        assert len(house.own_messages()) == count
-        assert not house.service.store.local.drafts.all()
+        assert len(site.own_messages()) == count
+        assert not site.service.store.local.drafts.all()
 
     visit(scene)
 
 
 def test_every_page_is_a_route(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        declared = {(path, method) for method, _asked, path in routes_of(house)}
+    async def scene(site: Any) -> None:
+        declared = {(path, method) for method, _asked, path in routes_of(site)}
         pages = [*PAGES, *(page for app in all_apps() for page in app.pages)]
         assert {(page.path, page.method) for page in pages} <= declared
         assert {path for path, _method in declared} >= OPEN
@@ -182,8 +182,8 @@ def test_every_page_is_a_route(visit: Visit) -> None:
 
 
 def test_headers_are_on_every_answer(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
-        segment = house.own[1:44].replace("+", "-").replace("/", "_")
+    async def scene(site: Any) -> None:
+        segment = site.own[1:44].replace("+", "-").replace("/", "_")
         expected = {
             "/": 200, "/nowhere": 404, "/people/x": 404, f"/thread/{segment}": 404,
             "/leave": 405, f"/face/{segment}.svg": 200, "/static/x/y": 404,
@@ -191,19 +191,19 @@ def test_headers_are_on_every_answer(visit: Visit, monkeypatch: pytest.MonkeyPat
             "/static/..%2f..%2fserver.py/x": 404, "/enter/": 404,
             "/%ff%fe": 404, "/enter/%00": 200,
         }  # fmt: skip
-        await house.post("/welcome", {})
-        answers = {path: await house.get(path) for path in expected}
+        await site.post("/welcome", {})
+        answers = {path: await site.get(path) for path in expected}
         assert {path: answer.status_code for path, answer in answers.items()} == expected
-        answers["POST"] = await house.post("/people", {})
-        answers["PUT"] = await house.browser.put("/", headers={"origin": house.server.origin})
-        answers["413"] = await house.post("/write", {"text": "x" * (8 << 20)})
+        answers["POST"] = await site.post("/people", {})
+        answers["PUT"] = await site.browser.put("/", headers={"origin": site.server.origin})
+        answers["413"] = await site.post("/write", {"text": "x" * (8 << 20)})
         assert [answers[name].status_code for name in ("POST", "PUT", "413")] == [405, 405, 413]
 
         def fail(*_arguments: Any) -> Any:
             raise StoreReadFailed("bad page")
 
-        monkeypatch.setattr(house.service.store.views.__class__, "read", fail)
-        answers["500"] = await house.get("/")
+        monkeypatch.setattr(site.service.store.views.__class__, "read", fail)
+        answers["500"] = await site.get("/")
         assert answers["500"].status_code == 500
         assert "cannot be read: bad page" in answers["500"].text
         for name, answer in answers.items():
@@ -222,42 +222,42 @@ def test_headers_are_on_every_answer(visit: Visit, monkeypatch: pytest.MonkeyPat
 
 
 def test_a_internal_error_reveals_nothing(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
-        await make_known(house)
+    async def scene(site: Any) -> None:
+        await make_known(site)
 
         def fail(*_arguments: Any) -> Any:
             raise ZeroDivisionError(SECRET_TEXT)
 
         monkeypatch.setattr("lichen.web.access.Access.use_link", fail)
         monkeypatch.setattr("lichen.web.live.Live.questions", fail)
-        own = await house.get("/live")
+        own = await site.get("/live")
         assert own.status_code == 500
         assert "bug in Lichen" in own.text
         assert SECRET_TEXT not in own.text
-        house.browser.cookies.clear()
-        answer = await house.get("/enter/x")
+        site.browser.cookies.clear()
+        answer = await site.get("/enter/x")
         assert answer.status_code == 500
-        assert_tells_nothing(house, answer)
+        assert_tells_nothing(site, answer)
         assert HEADERS.items() <= dict(answer.headers).items()
 
     visit(scene)
 
 
 def test_what_may_be_kept_and_what_may_not(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        page = await house.get("/welcome")
+    async def scene(site: Any) -> None:
+        page = await site.get("/welcome")
         static = re.findall(r'"(/static/[^"#]+)"', page.text)
         assert len(static) >= 4
         for path in static:
-            kept = await house.get(path)
+            kept = await site.get(path)
             assert kept.status_code == 200
             assert kept.headers["cache-control"] == "public, max-age=31536000, immutable"
             stale = path.split("/")
             stale[2] = "0" * 12
-            assert (await house.get("/".join(stale))).status_code == 404
+            assert (await site.get("/".join(stale))).status_code == 404
         face = re.search(r'/face/[^"]+', page.text)
         assert face is not None
-        kept = await house.get(face[0])
+        kept = await site.get(face[0])
         assert kept.headers["cache-control"] == "private, max-age=31536000, immutable"
         assert kept.headers["content-type"] == "image/svg+xml"
         assert page.headers["cache-control"] == "private, no-cache"
@@ -293,8 +293,8 @@ def test_own_pages_links_and_forms_pass(method: str, headers: Mapping[str, str])
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "localhost", "127.0.0.1:80"])
 def test_browsers_leave_the_usual_port_out(host: str) -> None:
-    site = host.removesuffix(":80")
-    for method, headers in (("GET", {}), ("POST", {"origin": f"http://{site}"})):
+    name = host.removesuffix(":80")
+    for method, headers in (("GET", {}), ("POST", {"origin": f"http://{name}"})):
         sent = Headers({"host": host, "sec-fetch-site": "same-origin", **headers})
         assert find_objection(method, sent, hosts_of(80)) == ""
         assert find_objection(method, sent, hosts_of(8080)) != ""

@@ -65,7 +65,7 @@ def english_in(html: str) -> Iterator[str]:
             yield text
 
 
-async def furnish(house: Any, writer: Any) -> list[str]:
+async def furnish(site: Any, writer: Any) -> list[str]:
     """Fill a peer with a bit of everything, and return the paths of its pages.
 
     People write no letters that English has.
@@ -74,7 +74,7 @@ async def furnish(house: Any, writer: Any) -> list[str]:
     missing = msg_id_from_bytes(b"\x11" * 32)
     anna.write(type="about", about=anna.id, name="Ж1", description="Ж2")
     bert.write(type="about", about=bert.id, name="Ж1")
-    anna.write(type="contact", contact=house.own, following=True)
+    anna.write(type="contact", contact=site.own, following=True)
     anna.write(type="contact", contact=bert.id, blocking=True)
     anna.write(type="contact", contact=carl.id, following=True)
     bert.write(type="about", about=anna.id, name="Ж3")
@@ -91,22 +91,22 @@ async def furnish(house: Any, writer: Any) -> list[str]:
         carl.write(type="post", text="Ж3", root=root, branch=reply)
     offer = anna.write(type="market/offer", side="have", way="lend", title="Ж9", expires=4e12)
     listing = anna.write(type="mirror", feeds={bert.id: 0, carl.id: 1, writer(9).id: 0})
-    await house.receive(anna, bert, carl)
-    await house.call("mirror.add", {"ids": [anna.id], "list": True})
-    await house.call("social.follow", {"id": anna.id})
-    await house.call("social.follow", {"id": carl.id})
-    await house.call("social.block", {"id": bert.id})
-    await house.call("social.setName", {"id": carl.id, "name": "Ж2"})
-    await house.call("social.post", {"text": "Ж1"})
-    house.service.store.local.drafts.save("new", "Ж1 [Ж2](" + anna.id + ")", 1.7e12)
-    own = (await house.call("social.post", {"text": "Ж4"}))["message"]["key"]
-    await house.call("social.edit", {"id": own, "text": "Ж5"})
-    await house.call("tags.set", {"id": own, "tag": "Ж6"})
-    await house.call("bookmarks.set", {"id": own})
-    article = (await house.call("articles.publish", {"title": "Ж7", "text": "Ж8"}))["id"]
-    need = (await house.call("market.add", {"side": "need", "title": "Ж9", "days": 1}))["id"]
+    await site.receive(anna, bert, carl)
+    await site.call("mirror.add", {"ids": [anna.id], "list": True})
+    await site.call("social.follow", {"id": anna.id})
+    await site.call("social.follow", {"id": carl.id})
+    await site.call("social.block", {"id": bert.id})
+    await site.call("social.setName", {"id": carl.id, "name": "Ж2"})
+    await site.call("social.post", {"text": "Ж1"})
+    site.service.store.local.drafts.save("new", "Ж1 [Ж2](" + anna.id + ")", 1.7e12)
+    own = (await site.call("social.post", {"text": "Ж4"}))["message"]["key"]
+    await site.call("social.edit", {"id": own, "text": "Ж5"})
+    await site.call("tags.set", {"id": own, "tag": "Ж6"})
+    await site.call("bookmarks.set", {"id": own})
+    article = (await site.call("articles.publish", {"title": "Ж7", "text": "Ж8"}))["id"]
+    need = (await site.call("market.add", {"side": "need", "title": "Ж9", "days": 1}))["id"]
     threads = [root, reply, side, strange, sealed, careful, empty, lost, missing]
-    people = [house.own, anna.id, bert.id, carl.id, writer(9).id]
+    people = [site.own, anna.id, bert.id, carl.id, writer(9).id]
     return [
         "/", "/?before=3", "/welcome", "/write", "/network", "/settings", "/settings?saved",
         "/status", "/search", "/search?q=zz", "/search?q=" + quote(anna.id[:6]), "/nowhere",
@@ -150,19 +150,19 @@ FAULTY_FORMS = (
 # Arabic differs most; tests/words proves that all catalogues have the same placeholders.
 @pytest.mark.parametrize("language", ["ar", "pseudo"])
 def test_every_page_in_every_language(language: str, visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        paths = await furnish(house, writer)
-        house.service.store.local.set_setting("language", language)
-        answers = [await house.get(path) for path in paths]
-        answers += [await house.post(path, fields) for path, fields in FAULTY_FORMS]
+    async def scene(site: Any) -> None:
+        paths = await furnish(site, writer)
+        site.service.store.local.set_setting("language", language)
+        answers = [await site.get(path) for path in paths]
+        answers += [await site.post(path, fields) for path, fields in FAULTY_FORMS]
         for answer in answers:
             assert answer.status_code in {200, 303, 400, 404, 502}, (answer.url, answer.text)
             if language == "pseudo":
-                ours = answer.text.replace(str(house.service.home.directory), "")
+                ours = answer.text.replace(str(site.service.home.directory), "")
                 assert list(english_in(ours)) == [], answer.url
-        house.browser.cookies.clear()
+        site.browser.cookies.clear()
         for path in ("/", "/enter/x", "/nowhere"):
-            closed = await house.get(path)
+            closed = await site.get(path)
             assert closed.status_code in {401, 403}
             if language == "pseudo":
                 assert list(english_in(closed.text)) == []
@@ -177,9 +177,9 @@ def test_numbers_have_the_marks_of_the_language(
     counted = ngettext(words_for(language), "%(num)s b", "%(num)s <b>%(name)s", 20_008, name="<i>")
     assert counted == f"{shown} <b>&lt;i&gt;"
 
-    async def scene(house: Any) -> None:
-        monkeypatch.setattr(type(house.service.store.log), "count", lambda _log: 20_008)
-        page = (await house.get("/status", {"accept-language": language})).text
+    async def scene(site: Any) -> None:
+        monkeypatch.setattr(type(site.service.store.log), "count", lambda _log: 20_008)
+        page = (await site.get("/status", {"accept-language": language})).text
         assert page.count(shown) == 2
         assert "20008" not in page
 
@@ -193,16 +193,16 @@ def test_english_is_found_out() -> None:
 
 
 def test_empty_pages_in_every_language(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        await house.post("/welcome", {})
+    async def scene(site: Any) -> None:
+        await site.post("/welcome", {})
         for language in LANGUAGES:
-            house.service.store.local.set_setting("language", language)
+            site.service.store.local.set_setting("language", language)
             paths = ("/", "/welcome", "/guide", "/people", "/network", "/write", "/search")
             for path in (*paths, "/status"):
-                answer = await house.get(path)
+                answer = await site.get(path)
                 assert answer.status_code == 200, path
                 if language == "pseudo":
-                    ours = answer.text.replace(str(house.service.home.directory), "")
+                    ours = answer.text.replace(str(site.service.home.directory), "")
                     assert list(english_in(ours)) == [], path
 
     visit(scene)

@@ -26,9 +26,9 @@ CALM_S = 0.3
 class EventStream:
     """One event stream of a page."""
 
-    def __init__(self, lines: Live, house: Any, *asked: str) -> None:
-        peer = house.service.peer_for("")
-        visit = OwnVisit(peer, words_for("en"), 0.0, service=house.service)
+    def __init__(self, lines: Live, site: Any, *asked: str) -> None:
+        peer = site.service.peer_for("")
+        visit = OwnVisit(peer, words_for("en"), 0.0, service=site.service)
         self.is_let_in = True
         self.questions = lines.questions(asked, visit)
         self.events: AsyncIterator[bytes] = lines.events(self.questions, lambda: self.is_let_in)
@@ -80,9 +80,9 @@ class Counter:
         return self.count if self.answer is None else self.answer
 
 
-def lines_of(house: Any, **watches: Ask) -> Live:
+def lines_of(site: Any, **watches: Ask) -> Live:
     return Live(
-        house.service,
+        site.service,
         [App("test", "", watches=tuple(Watch(name, watch) for name, watch in watches.items()))],
     )
 
@@ -90,29 +90,29 @@ def lines_of(house: Any, **watches: Ask) -> Live:
 def test_what_followed_people_write_is_reported_and_what_others_do_is_not(
     visit: Play, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         root = anna.write(type="post", text="first")
-        await house.receive(anna)
-        await house.call("social.follow", {"id": anna.id})
-        after = house.service.store.log.last_no
+        await site.receive(anna)
+        await site.call("social.follow", {"id": anna.id})
+        after = site.service.store.log.last_no
         fresh = f"social.fresh?after={after}"
         replies = f"social.replies?thread={quote(root)}&after={after}"
-        line = EventStream(house.server._live, house, fresh, replies, "social.nothing", "web.state")
+        line = EventStream(site.server._live, site, fresh, replies, "social.nothing", "web.state")
         assert list(line.questions) == [fresh, replies, "web.state"]
         heard = dict([await line.receive() for _ in range(3)])
         assert heard[fresh] is heard[replies] is None
         assert heard["web.state"] == {"text": "Not connected", "mood": "off"}
         bert.write(type="post", text="noise")
-        await house.receive(bert)
+        await site.receive(bert)
         assert await line.is_silent()
         anna.write(type="post", text="second")
-        await house.receive(anna)
+        await site.receive(anna)
         assert await line.receive() == (fresh, {"text": "1 new"})
         bert.write(type="post", text="reply", root=root, branch=root)
-        await house.receive(bert)
+        await site.receive(bert)
         assert await line.receive() == (replies, {"text": "1 new"})
-        await house.call("social.post", {"text": "my own"})
+        await site.call("social.post", {"text": "my own"})
         assert await line.is_silent()
         await line.close()
 
@@ -122,11 +122,11 @@ def test_what_followed_people_write_is_reported_and_what_others_do_is_not(
 def test_nothing_is_asked_of_views_that_are_behind(
     visit: Play, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         folded: Future[None] = Future()
-        monkeypatch.setattr(house.service.store.__class__, "wait_newest", lambda _store: folded)
+        monkeypatch.setattr(site.service.store.__class__, "wait_newest", lambda _store: folded)
         counter = Counter()
-        line = EventStream(lines_of(house, count=counter), house, "count")
+        line = EventStream(lines_of(site, count=counter), site, "count")
         assert await line.is_silent()
         assert counter.count == 0
         folded.set_result(None)
@@ -139,10 +139,10 @@ def test_nothing_is_asked_of_views_that_are_behind(
 def test_views_that_do_not_come_after_are_not_waited_for_for_ever(
     visit: Play, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         monkeypatch.setattr(limits, "LIVE_FOLD_S_MAX", 0.01)
-        monkeypatch.setattr(house.service.store.__class__, "wait_newest", lambda _store: Future())
-        line = EventStream(lines_of(house, count=Counter()), house, "count")
+        monkeypatch.setattr(site.service.store.__class__, "wait_newest", lambda _store: Future())
+        line = EventStream(lines_of(site, count=Counter()), site, "count")
         assert await line.receive() == ("count", 1)
         await line.close()
 
@@ -150,7 +150,7 @@ def test_views_that_do_not_come_after_are_not_waited_for_for_ever(
 
 
 def test_a_flood_is_reported_in_big_steps(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         pauses: list[float] = []
         go_on = asyncio.Event()
 
@@ -159,15 +159,15 @@ def test_a_flood_is_reported_in_big_steps(visit: Play, monkeypatch: pytest.Monke
             await go_on.wait()
 
         counter = Counter()
-        line = EventStream(lines_of(house, count=counter), house, "count")
+        line = EventStream(lines_of(site, count=counter), site, "count")
         assert await line.receive() == ("count", 1)
         waiting = asyncio.ensure_future(line.receive())
         await asyncio.sleep(0.01)
         monkeypatch.setattr(live.asyncio, "sleep", sleep)  # type: ignore[attr-defined]
-        house.service.hub.notify("message")
-        house.service.hub.notify("messages", count=300)
+        site.service.hub.notify("message")
+        site.service.hub.notify("messages", count=300)
         for _ in range(50):
-            house.service.hub.notify("messages", count=300)
+            site.service.hub.notify("messages", count=300)
         while not pauses:
             await asyncio.wait([waiting], timeout=0.001)
         assert counter.count == 1
@@ -180,14 +180,14 @@ def test_a_flood_is_reported_in_big_steps(visit: Play, monkeypatch: pytest.Monke
 
 
 def test_only_another_answer_is_reported(visit: Play) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         counter, same = Counter(), Counter({"text": "same"})
-        line = EventStream(lines_of(house, count=counter, same=same), house, "same", "count")
+        line = EventStream(lines_of(site, count=counter, same=same), site, "same", "count")
         assert [await line.receive(), await line.receive()] == [
             ("same", {"text": "same"}),
             ("count", 1),
         ]
-        house.service.hub.notify("connected")
+        site.service.hub.notify("connected")
         assert await line.receive() == ("count", 2)
         assert same.count == 2
         await line.close()
@@ -198,15 +198,15 @@ def test_only_another_answer_is_reported(visit: Play) -> None:
 def test_what_the_audit_settles_is_reported_although_nothing_happens(
     visit: Play, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         monkeypatch.setattr(limits, "LIVE_FLOOD_S_MIN", 0.05)
-        log, waiting = house.service.store.log, [2]
+        log, waiting = site.service.store.log, [2]
         monkeypatch.setattr(log.__class__, "unaudited_count", lambda _log: waiting[0])
 
         async def ask(_visit: Visit) -> Any:
             return log.unaudited_count()
 
-        line = EventStream(lines_of(house, waiting=ask), house, "waiting")
+        line = EventStream(lines_of(site, waiting=ask), site, "waiting")
         assert await line.receive() == ("waiting", 2)
         assert await line.is_silent()
         for count in (1, 0):
@@ -218,12 +218,12 @@ def test_what_the_audit_settles_is_reported_although_nothing_happens(
 
 
 def test_a_watch_that_fails_is_left_out(visit: Play) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         bad, good = Counter(ApiError("failed", "No.")), Counter()
-        line = EventStream(lines_of(house, bad=bad, good=good), house, "bad", "good")
+        line = EventStream(lines_of(site, bad=bad, good=good), site, "bad", "good")
         assert await line.receive() == ("good", 1)
         bad.answer = "mended"
-        house.service.hub.notify("connected")
+        site.service.hub.notify("connected")
         assert [await line.receive(), await line.receive()] == [("bad", "mended"), ("good", 2)]
         await line.close()
 
@@ -231,21 +231,21 @@ def test_a_watch_that_fails_is_left_out(visit: Play) -> None:
 
 
 def test_a_stream_ends_with_its_session(visit: Play) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         counter = Counter()
-        line = EventStream(lines_of(house, count=counter), house, "count")
+        line = EventStream(lines_of(site, count=counter), site, "count")
         assert await line.receive() == ("count", 1)
         line.is_let_in = False
-        house.service.hub.notify("connected")
+        site.service.hub.notify("connected")
         assert await line.is_over()
 
     visit(scene)
 
 
 def test_a_silent_stream_is_shown_to_be_alive(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         monkeypatch.setattr(limits, "PING_S", 0.01)
-        line = EventStream(lines_of(house, count=Counter()), house, "count")
+        line = EventStream(lines_of(site, count=Counter()), site, "count")
         await line.receive()
         assert await line._wait(SOON_S) == await line._wait(SOON_S) == PING
         line.is_let_in = False
@@ -255,29 +255,29 @@ def test_a_silent_stream_is_shown_to_be_alive(visit: Play, monkeypatch: pytest.M
 
 
 def test_all_streams_end_at_the_stop(visit: Play) -> None:
-    async def scene(house: Any) -> None:
-        lines = lines_of(house, count=Counter())
-        opened = [EventStream(lines, house, "count") for _ in range(5)]
+    async def scene(site: Any) -> None:
+        lines = lines_of(site, count=Counter())
+        opened = [EventStream(lines, site, "count") for _ in range(5)]
         for line in opened:
             await line.receive()
         lines.close()
         assert all([await line.is_over() for line in opened])
         assert lines._open_count == 0
-        assert await EventStream(lines, house, "count").is_over()
+        assert await EventStream(lines, site, "count").is_over()
 
     visit(scene)
 
 
 def test_streams_are_limited(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         monkeypatch.setattr(limits, "PAGES_LIVE_MAX", 1)
-        line = EventStream(house.server._live, house, "web.state")
+        line = EventStream(site.server._live, site, "web.state")
         await line.receive()
-        answer = await house.get("/live?watch=web.state")
+        answer = await site.get("/live?watch=web.state")
         assert answer.status_code == 503
         await line.close()
-        assert not house.server._live.is_full
-        assert (await house.browser.head("/live")).status_code == 200
+        assert not site.server._live.is_full
+        assert (await site.browser.head("/live")).status_code == 200
 
     visit(scene)
 
@@ -297,17 +297,17 @@ def test_streams_are_limited(visit: Play, monkeypatch: pytest.MonkeyPatch) -> No
     ],
 )
 def test_unknown_watches_are_left_out(asked: str, visit: Play) -> None:
-    async def scene(house: Any) -> None:
-        line = EventStream(house.server._live, house, asked, "web.state")
+    async def scene(site: Any) -> None:
+        line = EventStream(site.server._live, site, asked, "web.state")
         assert list(line.questions) == ["web.state"]
 
     visit(scene)
 
 
 def test_watches_are_limited(visit: Play) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         asked = [f"web.state?{number}" for number in range(50)]
-        line = EventStream(house.server._live, house, *asked)
+        line = EventStream(site.server._live, site, *asked)
         assert list(line.questions) == asked[: limits.WATCHES_PER_PAGE_MAX]
 
     visit(scene)
@@ -318,11 +318,11 @@ def test_watches_are_limited(visit: Play) -> None:
     ["", "after=x", "after=-1", "after=" + "9" * 18, "after=" + "9" * 400, "thread=%", "kind=%ff"],
 )
 def test_every_watch_takes_any_arguments(arguments: str, visit: Play) -> None:
-    async def scene(house: Any) -> None:
-        names = list(house.server._live._watches)
+    async def scene(site: Any) -> None:
+        names = list(site.server._live._watches)
         assert len(names) > 5
         for name in names:
-            line = EventStream(house.server._live, house, f"{name}?{arguments}")
+            line = EventStream(site.server._live, site, f"{name}?{arguments}")
             assert (await line.receive())[0] == f"{name}?{arguments}"
             await line.close()
 
@@ -332,9 +332,9 @@ def test_every_watch_takes_any_arguments(arguments: str, visit: Play) -> None:
 def test_a_polled_watch_is_asked_without_news(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "LIVE_FLOOD_S_MIN", 0.01)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         app = App("test", "lichen.web", watches=(Watch("count", Counter(), is_polled=True),))
-        line = EventStream(Live(house.service, [app]), house, "count")
+        line = EventStream(Live(site.service, [app]), site, "count")
         assert [await line.receive(), await line.receive()] == [("count", 1), ("count", 2)]
         await line.close()
 

@@ -48,8 +48,8 @@ def test_other_contents_pass(value: Any) -> None:
 
 
 def test_every_method_refuses_until_the_user_confirms_once(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        first = await house.call("publish", {"type": "post", "text": "harmless"})
+    async def scene(site: Any) -> None:
+        first = await site.call("publish", {"type": "post", "text": "harmless"})
         for method, argument in [
             ("publish", POST),
             ("lichen.publishMany", [{"type": "post", "text": "harmless"}, POST]),
@@ -58,54 +58,54 @@ def test_every_method_refuses_until_the_user_confirms_once(visit: Visit) -> None
             ("articles.publish", {"title": "A", "summary": "B", "text": f"`{LINK}`"}),
             ("gatherings.create", {"title": "A", "start": "2040-01-01 10:00", "description": TEXT}),
         ]:
-            before = house.own_messages()
+            before = site.own_messages()
             with pytest.raises(KeyRefused) as caught:
-                await house.call(method, argument)
+                await site.call(method, argument)
             assert KEY not in caught.value.words
-            assert house.own_messages() == before
-            assert await house.call("lichen.allowPrivateLink", True) is True
-            await house.call(method, argument)
-            assert house.own_messages() != before
-            assert await house.call("lichen.allowPrivateLink") is False
+            assert site.own_messages() == before
+            assert await site.call("lichen.allowPrivateLink", True) is True
+            await site.call(method, argument)
+            assert site.own_messages() != before
+            assert await site.call("lichen.allowPrivateLink") is False
         with pytest.raises(KeyRefused):
-            await house.call("social.post", {"text": TEXT, "dryRun": True})
-        await house.call("publish", {**POST, "recps": [house.own]})
+            await site.call("social.post", {"text": TEXT, "dryRun": True})
+        await site.call("publish", {**POST, "recps": [site.own]})
 
     visit(scene)
 
 
 def test_the_permission_runs_out(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
-        await house.call("lichen.allowPrivateLink", True)
+    async def scene(site: Any) -> None:
+        await site.call("lichen.allowPrivateLink", True)
         monkeypatch.setattr(key_guard, "ALLOWED_S", -1)
         with pytest.raises(KeyRefused):
-            await house.call("publish", POST)
+            await site.call("publish", POST)
 
     visit(scene)
 
 
 def test_a_form_asks_and_loses_nothing(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         form = {"text": TEXT, "act": "publish", "once": "a"}
-        asked = await house.post("/write", form)
+        asked = await site.post("/write", form)
         assert (asked.status_code, "Publish with the link" in asked.text) == (403, True)
         held = re.findall(r'type="hidden" name="([^"]*)" value="([^"]*)"', asked.text)
         assert {name: unescape(value) for name, value in held} == form
-        again = await house.post("/write", {**form, "private-link": "change"})
+        again = await site.post("/write", {**form, "private-link": "change"})
         assert f"{TEXT}</textarea>" in unescape(again.text)
-        assert house.own_messages() == []
-        await house.post("/write", {**form, "private-link": "publish"})
-        assert [each["text"] for each in house.own_messages()] == [TEXT]
+        assert site.own_messages() == []
+        await site.post("/write", {**form, "private-link": "publish"})
+        assert [each["text"] for each in site.own_messages()] == [TEXT]
 
     visit(scene)
 
 
 def test_settings_choose_what_strangers_are_reported(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for value, expected in (("on", True), ("off", False)):
-            await house.post("/settings", {"strangers": value})
-            assert await house.call("lichen.tellStrangers") is expected
-            page = await house.get("/settings")
+            await site.post("/settings", {"strangers": value})
+            assert await site.call("lichen.tellStrangers") is expected
+            page = await site.get("/settings")
             assert re.search(f'name="strangers" value="{value}"[^>]* checked', page.text)
 
     visit(scene)

@@ -5,17 +5,17 @@ from typing import Any
 
 
 def test_the_proxy_is_set_tested_and_turned_off(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         with socket.socket() as deaf:
             deaf.bind(("127.0.0.1", 0))
             address = f"127.0.0.1:{deaf.getsockname()[1]}"
-            await house.post("/settings", {"proxy": f"ada:hidden-word@{address}"})
-            refused = await house.post("/settings", {"proxy": "<b>x"})
+            await site.post("/settings", {"proxy": f"ada:hidden-word@{address}"})
+            refused = await site.post("/settings", {"proxy": "<b>x"})
         assert refused.status_code == 400
         for words in ('value="&lt;b&gt;x"', "not the address of a", address, "does not answer"):
             assert words in refused.text
         assert "hidden-word" not in refused.text
-        await house.post("/settings", {"proxy": "off"})
-        assert "No proxy is set" in (await house.get("/settings")).text
+        await site.post("/settings", {"proxy": "off"})
+        assert "No proxy is set" in (await site.get("/settings")).text
 
     visit(scene)

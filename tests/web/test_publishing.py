@@ -17,18 +17,18 @@ Visit = Callable[[Any], None]
 
 
 def test_it_is_reported_wherever_one_publishes(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
-        await house.receive(anna)
+        await site.receive(anna)
         person = f"/people/{segment_of(anna.id)}"
         paths = ("/write", f"/thread/{segment_of(root)}", "/people", person, f"{person}/edit",
-                 f"/people/{segment_of(house.own)}/edit", "/welcome", "/")  # fmt: skip
-        await house.post("/welcome", {})
+                 f"/people/{segment_of(site.own)}/edit", "/welcome", "/")  # fmt: skip
+        await site.post("/welcome", {})
         for is_guarded in (False, True):
-            house.service.shell.is_guarded = is_guarded
+            site.service.shell.is_guarded = is_guarded
             for path in paths:
-                page = (await house.get(path)).text
+                page = (await site.get(path)).text
                 assert ("Publishing is paused" in page) is is_guarded, path
                 assert ('href="/publishing"' in page) is is_guarded, path
                 assert ("No connected peer can be asked yet." in page) is is_guarded, path
@@ -39,23 +39,23 @@ def test_it_is_reported_wherever_one_publishes(visit: Visit, writer: Any) -> Non
 def test_the_override_takes_the_words_of_the_terminal(visit: Visit) -> None:
     assert OVERRIDE_WORDS == identity.OVERRIDE_WORDS
 
-    async def scene(house: Any) -> None:
-        assert "You can publish" in (await house.get("/publishing")).text
-        house.service.shell.core._state.own_feed.raise_guard(0.0)
-        house.service.shell.is_guarded = True
-        page = (await house.get("/publishing")).text
+    async def scene(site: Any) -> None:
+        assert "You can publish" in (await site.get("/publishing")).text
+        site.service.shell.core._state.own_feed.raise_guard(0.0)
+        site.service.shell.is_guarded = True
+        page = (await site.get("/publishing")).text
         assert OVERRIDE_WORDS in page
         assert "splits your feed for good" in page
         for wrong in ("", "yes", OVERRIDE_WORDS[:-1]):
-            refused = await house.post("/publishing", {"words": wrong})
+            refused = await site.post("/publishing", {"words": wrong})
             assert refused.status_code == 400
             assert "nothing has changed" in refused.text
             assert f'value="{wrong}"' in refused.text
-            assert house.service.shell.is_guarded
-        answer = await house.post("/publishing", {"words": f" {OVERRIDE_WORDS.upper()}. "})
+            assert site.service.shell.is_guarded
+        answer = await site.post("/publishing", {"words": f" {OVERRIDE_WORDS.upper()}. "})
         assert answer.headers["location"] == "/publishing"
-        assert "You can publish" in (await house.get("/publishing")).text
-        assert (await house.post("/write", {"text": "hello"})).status_code == 303
+        assert "You can publish" in (await site.get("/publishing")).text
+        assert (await site.post("/write", {"text": "hello"})).status_code == 303
 
     visit(scene)
 
@@ -67,30 +67,30 @@ def test_pages_count_as_the_core_does() -> None:
 def test_a_copy_and_a_fork_are_reported_on_every_page_until_the_owner_decides(
     visit: Any, tmp_path: Path
 ) -> None:
-    async def original(house: Any) -> None:
-        await house.service.publish([{"type": "post", "text": "shared"}])
+    async def original(site: Any) -> None:
+        await site.service.publish([{"type": "post", "text": "shared"}])
 
-    async def copied(house: Any) -> None:
-        await decide(house, "this data folder is a copy", "This is the only copy")
-        store = house.service.store
-        (mine,) = await house.service.publish([{"type": "post", "text": "mine"}])
-        rival = house.service.format.create(
-            b'{"type":"post"}', house.service.keyring.identity, FeedState(1, mine.previous), 1.0
+    async def copied(site: Any) -> None:
+        await decide(site, "this data folder is a copy", "This is the only copy")
+        store = site.service.store
+        (mine,) = await site.service.publish([{"type": "post", "text": "mine"}])
+        rival = site.service.format.create(
+            b'{"type":"post"}', site.service.keyring.identity, FeedState(1, mine.previous), 1.0
         )
         await asyncio.wrap_future(store.ingest([rival]))
-        await decide(house, "your feed is forked", "continue this branch")
-        assert (await house.service.publish([{"type": "post", "text": "mine"}]))[
+        await decide(site, "your feed is forked", "continue this branch")
+        assert (await site.service.publish([{"type": "post", "text": "mine"}]))[
             0
         ].previous == mine.key
 
-    async def decide(house: Any, told: str, sentence: str) -> None:
+    async def decide(site: Any, told: str, sentence: str) -> None:
         for path in ("/people", "/settings", "/publishing"):
-            assert told in (await house.get(path)).text
-        assert (await house.get("/-/health")).json() == {"status": "paused"}
-        assert (await house.post("/publishing", {"words": "yes"})).status_code == 400
-        await house.post("/publishing", {"words": sentence})
-        assert told not in (await house.get("/settings")).text
+            assert told in (await site.get(path)).text
+        assert (await site.get("/-/health")).json() == {"status": "paused"}
+        assert (await site.post("/publishing", {"words": "yes"})).status_code == 400
+        await site.post("/publishing", {"words": sentence})
+        assert told not in (await site.get("/settings")).text
 
     visit(original)
-    shutil.copytree((tmp_path / "house").rename(tmp_path / "old"), tmp_path / "house")
+    shutil.copytree((tmp_path / "site").rename(tmp_path / "old"), tmp_path / "site")
     visit(copied)

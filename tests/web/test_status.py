@@ -37,9 +37,9 @@ def findings(page: str) -> list[str]:
 
 
 def test_views_have_plain_names(visit: Play) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for language, titles in TITLES.items():
-            page = (await house.get("/status", {"accept-language": language})).text
+            page = (await site.get("/status", {"accept-language": language})).text
             shown = page.partition('id="views"')[2].partition("</section>")[0]
             assert set(re.findall("<dt>(.*?)</dt>", shown)) == titles, language
 
@@ -49,29 +49,29 @@ def test_views_have_plain_names(visit: Play) -> None:
 def test_a_peer_that_passed_on_what_was_not_signed_is_reported_until_it_is_blocked(
     visit: Play, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         crook, victim = writer(1), writer(2)
         crook.write(type="about", about=crook.id, name="Crooked Carl")
-        await house.receive(crook)
-        assert "Trust" not in (await house.get("/status")).text
-        house.service.shell.deliver(events.AuditFailed(victim.id, 7, crook.id))
-        page = (await house.get("/status")).text
+        await site.receive(crook)
+        assert "Trust" not in (await site.get("/status")).text
+        site.service.shell.deliver(events.AuditFailed(victim.id, 7, crook.id))
+        page = (await site.get("/status")).text
         assert ("warn", "Trust") in findings(page)
         assert "1 peer once sent messages with invalid signatures." in page
         assert "They may have a faulty disk or program" in page
         assert f'<a class="name" href="/people/{segment_of(crook.id)}"><bdi>Crooked Carl' in page
-        assert (await house.call("status"))["distrustedPeers"] == [crook.id]
-        (found,) = (each for each in await house.call("lichen.doctor") if each["check"] == "trust")
+        assert (await site.call("status"))["distrustedPeers"] == [crook.id]
+        (found,) = (each for each in await site.call("lichen.doctor") if each["check"] == "trust")
         assert found["feeds"] == [crook.id]
-        assert (await house.post("/status/trust", {"peer": crook.id})).status_code == 303
-        assert "Trust" not in (await house.get("/status")).text
-        refused = await house.post("/status/trust", {"peer": crook.id})
+        assert (await site.post("/status/trust", {"peer": crook.id})).status_code == 303
+        assert "Trust" not in (await site.get("/status")).text
+        refused = await site.post("/status/trust", {"peer": crook.id})
         assert "is not distrusted" in refused.text
-        house.service.shell.deliver(events.AuditFailed(victim.id, 7, crook.id))
-        assert ("warn", "Trust") in findings((await house.get("/status")).text)
-        await house.call("social.block", {"id": crook.id})
-        assert "Trust" not in (await house.get("/status")).text
-        assert (await house.call("status"))["distrustedPeers"] == []
+        site.service.shell.deliver(events.AuditFailed(victim.id, 7, crook.id))
+        assert ("warn", "Trust") in findings((await site.get("/status")).text)
+        await site.call("social.block", {"id": crook.id})
+        assert "Trust" not in (await site.get("/status")).text
+        assert (await site.call("status"))["distrustedPeers"] == []
 
     visit(scene)
 
@@ -79,25 +79,25 @@ def test_a_peer_that_passed_on_what_was_not_signed_is_reported_until_it_is_block
 def test_damage_that_was_met_is_reported_with_what_repairs_it(
     visit: Play, writer: Any, monkeypatch: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         key = anna.write(type="post", text="hello")
-        await house.receive(anna)
-        assert "lichen fsck" not in (await house.get("/status")).text
+        await site.receive(anna)
+        assert "lichen fsck" not in (await site.get("/status")).text
 
         def fail(*_: Any) -> None:
             raise StoreReadFailed(DAMAGED)
 
         with monkeypatch.context() as patch:
-            patch.setattr(house.service.store.log.__class__, "get", fail)
-            page = await house.get(f"/message/{segment_of(key)}")
+            patch.setattr(site.service.store.log.__class__, "get", fail)
+            page = await site.get(f"/message/{segment_of(key)}")
         assert page.status_code == 500
         assert "lichen fsck --heal" in page.text
-        page = (await house.get("/status")).text
+        page = (await site.get("/status")).text
         assert ("bad", "Log") in findings(page)
         assert "lichen fsck --heal" in page
         assert '<a class="bar-state" href="/status"' in page
-        assert "Data on disk is damaged" in (await house.get("/people")).text
-        assert (await house.call("status"))["damage"] == DAMAGED
+        assert "Data on disk is damaged" in (await site.get("/people")).text
+        assert (await site.call("status"))["damage"] == DAMAGED
 
     visit(scene)

@@ -154,12 +154,12 @@ class ReadOnlyClient:
     """A client of a data directory that could not be locked, for the reason ``error``.
 
     Read-only methods answer at once, without disturbing the holder. Other methods wait until the
-    directory is free; ``tell`` is called with the reason for a long wait.
+    directory is free; ``on_wait`` is called with the reason for a long wait.
     """
 
     def __init__(self, opener: Opener, error: ApiError) -> None:
         self.is_live = False
-        self.tell: Callable[[str], None] | None = None
+        self.on_wait: Callable[[str], None] | None = None
         self._opener = opener
         self._error = error
         self._is_held = isinstance(error.__cause__, DataDirLocked)
@@ -224,7 +224,7 @@ class ReadOnlyClient:
         """Open the directory once it is free, or connect to a peer that has started on it."""
         if not self._is_held:
             raise self._error
-        return await when_free(self._opener.open, HOLDER_S_MAX, self.tell)
+        return await when_free(self._opener.open, HOLDER_S_MAX, self.on_wait)
 
 
 async def when_free(

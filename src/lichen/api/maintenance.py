@@ -144,15 +144,15 @@ async def check(
     formats: Mapping[str, FeedFormat],
     options: Mapping[str, JsonValue],
     *,
-    heals: bool = False,
+    repairs: bool = False,
     saves_audit: bool = False,
     is_throttled: bool = False,
 ) -> Records:
-    """Check a directory with the options ``{depth, blobs}``; with ``heals`` also repair it.
+    """Check a directory with the options ``{depth, blobs}``; with ``repairs`` also repair it.
 
     ``saves_audit`` records in the log which signatures were checked; the caller must hold its lock.
     """
-    depth = Depth.FULL if heals else _depth(options.get("depth", "chain"))
+    depth = Depth.FULL if repairs else _depth(options.get("depth", "chain"))
     blobs = options.get("blobs")
     threads = await asyncio.to_thread(SignatureThreads, 1 if is_throttled else None)
     try:
@@ -169,7 +169,7 @@ async def check(
         if saves_audit:
             await asyncio.to_thread(settle_audit, directory, work.report)
         healed: JsonValue = None
-        if heals and not work.report.is_whole:
+        if repairs and not work.report.is_whole:
             heal = Repair(directory, formats, threads)
             async for record in _run_steps(heal.run(work.report.damages)):
                 yield record

@@ -36,21 +36,21 @@ class OfflineMaintenance:
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Run a task and yield its records. Raises ApiError."""
         options = args[0] if args and isinstance(args[0], dict) else {}
-        directory, heals = self._home.directory, bool(options.get("heal"))
+        directory, repairs = self._home.directory, bool(options.get("heal"))
         with store_errors(), ExitStack() as held:
             is_held = True
             try:
                 held.enter_context(DirectoryLock(directory))
             except (NotWritable, DataDirLocked):
                 # A check or backup can still read a locked or read-only directory.
-                if heals:
+                if repairs:
                     raise
                 is_held = False
             if name == "lichen.backup":
                 work = back_up(directory, options)
             else:
                 formats = formats_of(directory, self._settings)
-                work = check(directory, formats, options, heals=heals, saves_audit=is_held)
+                work = check(directory, formats, options, repairs=repairs, saves_audit=is_held)
             async with aclosing(work) as records:
                 async for record in records:
                     yield record
@@ -124,15 +124,15 @@ MaintenanceClient = SocketClient | OfflineMaintenance | RepairClient
 
 @asynccontextmanager
 async def open_maintenance(
-    home: Home, settings: Settings, *, heals: bool = False
+    home: Home, settings: Settings, *, repairs: bool = False
 ) -> AsyncIterator[MaintenanceClient]:
     """Yield a maintenance client: the running peer, or one that works on the directory itself.
 
-    With ``heals`` a running peer closes its directory for the repair.
+    With ``repairs`` a running peer closes its directory for the repair.
     """
     async with running_peer(home) as client:
         if client is not None:
-            yield RepairClient(home, settings, client) if heals else client
+            yield RepairClient(home, settings, client) if repairs else client
             return
     with store_errors():
         refuse_unfinished_restore(home.directory)

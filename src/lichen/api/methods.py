@@ -133,7 +133,7 @@ async def resolve(call: OwnCall) -> JsonValue:
     kind = call.args[1] if len(call.args) > 1 else "any"
     if not isinstance(prefix, str) or not prefix:
         raise ApiError("usage", N_("Specify an id or the beginning of one."))
-    return [*await call.peer.ids_beginning(_with_sigil(prefix), str(kind))]
+    return [*await call.peer.ids_with_prefix(_with_sigil(prefix), str(kind))]
 
 
 async def is_following(call: OwnCall) -> JsonValue:

@@ -234,12 +234,12 @@ async def links(call: OwnCall) -> AsyncIterator[Item]:
     ):
         for link in found:
             stored = link.source
-            if (source not in {None, "@", stored.feed}) or rel not in {None, link.rel}:
+            if (source not in {None, "@", stored.author}) or rel not in {None, link.rel}:
                 continue
             if left == 0:
                 return
             left -= 1
-            item: dict[str, JsonValue] = {"source": stored.feed, "rel": link.rel, "dest": target}
+            item: dict[str, JsonValue] = {"source": stored.author, "rel": link.rel, "dest": target}
             item["key"] = stored.key
             if options.get("values"):
                 item["value"] = msgspec.json.decode(stored.data)

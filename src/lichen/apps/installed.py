@@ -45,12 +45,13 @@ def folder_of(package: str) -> Path:
 
 def load(packages: Sequence[str]) -> "Apps":
     """Import the apps of these packages and the installed ones. Raises ApiError."""
-    from lichen.node.apps import Apps, LeftOut, check_names  # noqa: PLC0415
+    from lichen.node.apps import Apps, LeftOut, check_names, check_schemas  # noqa: PLC0415
 
     apps, left_out = [_import_app(package) for package in packages], []
     for package, distribution in installed_packages().items():
         try:
             app = _import_app(package)
+            check_schemas(app)
             add_locale(folder_of(package) / "locale")
         except Exception as error:
             log.info("app-left-out", package=package, exc_info=True)

@@ -70,11 +70,11 @@ class CommandGroup(click.Group):
         super().format_help(ctx, formatter)
 
 
-def command_group(name: str, words: str, *commands: click.Command) -> CommandGroup:
-    """Return the command ``lichen NAME`` with these subcommands; ``words`` is its help."""
+def command_group(name: str, summary: str, *commands: click.Command) -> CommandGroup:
+    """Return the command ``lichen NAME`` with these subcommands; ``summary`` is its help."""
     return CommandGroup(
         name,
-        help=words,
+        help=summary,
         commands=list(commands),
         no_args_is_help=False,
         context_settings=dict(CONTEXT),

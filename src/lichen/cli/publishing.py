@@ -29,12 +29,14 @@ dry_run_option = click.option(
     is_flag=True,
     help=_("Show the exact message and its size; publish nothing."),
 )
+"""Adds ``--dry-run`` to a command, which receives ``is_dry_run``."""
 
 encoding_option = click.option(
     "--encoding",
     metavar="NAME",
     help=_("Encoding of standard input, if not UTF-8 or UTF-16; for example windows-1252."),
 )
+"""Adds ``--encoding`` to a command, which receives ``encoding`` for ``read_stdin``."""
 
 attach_option = click.option(
     "--attach",
@@ -44,6 +46,7 @@ attach_option = click.option(
     multiple=True,
     help=_("Attach a picture or another file; repeat it for several."),
 )
+"""Adds ``--attach`` to a command, which receives ``files`` for ``attach_files``."""
 
 describe_option = click.option(
     "--describe",
@@ -52,6 +55,7 @@ describe_option = click.option(
     multiple=True,
     help=_("What the attached picture shows; the first is for the first --attach, and so on."),
 )
+"""Adds ``--describe`` to a command, which receives ``descriptions``."""
 
 
 def check_files(files: Sequence[Path], descriptions: Sequence[str]) -> None:

@@ -105,7 +105,7 @@ class Session:
 
         async with connect(self.home, self.settings) as client:
             if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
-                client.tell = lambda phrase: self.out.info(WORDS.translate(phrase))
+                client.on_wait = lambda phrase: self.out.info(WORDS.translate(phrase))
             yield client
 
     async def call(self, method: str, *args: JsonValue) -> JsonValue:
@@ -114,13 +114,13 @@ class Session:
             return await client.call(method, *args)
 
     def maintenance_client(
-        self, *, heals: bool = False
+        self, *, repairs: bool = False
     ) -> AbstractAsyncContextManager["MaintenanceClient"]:
         """Return a client for maintenance methods, which work without opening the stores."""
         from lichen.api.maintenance_client import open_maintenance  # noqa: PLC0415 (not for --help)
 
         log_to_stderr("warning")
-        return open_maintenance(self.home, self.settings, heals=heals)
+        return open_maintenance(self.home, self.settings, repairs=repairs)
 
 
 @asynccontextmanager

@@ -49,7 +49,7 @@ def escape_controls(text: str) -> str:
 
 def cut(line: str, cells_max: int) -> str:
     """Truncate a line to ``cells_max`` columns, ending with an ellipsis if it was longer."""
-    from lichen.text.columns import cell_width  # noqa: PLC0415 (not for --help)
+    from lichen.text.lines import cell_width  # noqa: PLC0415 (not for --help)
 
     used = 0
     kept = 0
@@ -66,7 +66,7 @@ def text_width(text: str) -> int:
     """Return how many columns a line takes."""
     if text.isascii():
         return len(text)
-    from lichen.text.columns import cell_width  # noqa: PLC0415 (not for --help)
+    from lichen.text.lines import cell_width  # noqa: PLC0415 (not for --help)
 
     return sum(map(cell_width, text))
 

@@ -101,7 +101,7 @@ class ScriptPlayer:
             elif opened is not None:
                 await self._deal(name, stored.key, opened.content)
         elif content.get("contact") == peer.id and content.get("following"):
-            await self._call(name, "social.follow", {"id": stored.feed})
+            await self._call(name, "social.follow", {"id": stored.author})
         elif content.get("type") == "post" and name == script.HOST:
             await self._call(name, "social.vote", {"id": stored.key})
             await self._call(name, "social.post", {"text": text, "root": stored.key})

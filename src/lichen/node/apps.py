@@ -3,9 +3,10 @@
 import asyncio
 import re
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING, Self
 
+import apsw
 import msgspec
 
 from lichen.node.app import App, Method, Work, private_views_of, views_of
@@ -105,6 +106,17 @@ def check_names(
         group = (what, path.rpartition(".")[0])
         if what == METHOD and group in owners:
             raise _clash(group, owners[group], owner)
+
+
+def check_schemas(app: App) -> None:
+    """Create the app's tables in memory. Raises ValueError, naming a view whose SQL is wrong."""
+    for views in views_of([app]), private_views_of([app]):
+        with closing(apsw.Connection(":memory:")) as db:
+            for view in views:
+                try:
+                    db.execute(view.schema).fetchall()
+                except apsw.SQLError as error:
+                    raise ValueError(f"the schema of the view {view.name}: {error}") from error
 
 
 def _names_of(app: App) -> Iterator[Name]:

@@ -141,7 +141,7 @@ def _notify_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked
     hub.notify(
         "message",
         peer=peer,
-        feed=stored.feed,
+        feed=stored.author,
         key=stored.key,
         sequence=stored.sequence,
         type=type_name if isinstance(type_name, str) else "private",

@@ -93,6 +93,7 @@ class Download(msgspec.Struct, frozen=True):
 
 
 Answer = Shown | Moved | Sent | Download
+"""What the function of a page returns."""
 
 
 class Page(msgspec.Struct, frozen=True):

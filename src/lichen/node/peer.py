@@ -15,6 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.node import limits
 from lichen.node.key_guard import KeyGuard
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.private.facts import Facts
@@ -134,10 +135,12 @@ class Peer:
         """
         await self._service.context.folded(*views)
 
-    async def folded_all(self, timeout_s: float = 0, *, patience_s: float = 0) -> None:
+    async def folded_all(
+        self, timeout_s: float = limits.FOLD_S_MAX, *, patience_s: float = 0
+    ) -> None:
         """Wait until all public views have the whole log, for at most ``timeout_s``."""
         everything = asyncio.wrap_future(self._service.store.wait_folded())
-        await wait_at_most(timeout_s or patience_s, everything)  # the latter is its released name
+        await wait_at_most(patience_s or timeout_s, everything)  # the latter is its released name
 
     # Publishing
 
@@ -185,7 +188,7 @@ class Peer:
         """Return ``relation``, with private blocks even for a public token; never show it."""
         return Peer.relation(self, feed)
 
-    def is_kept(self, feed: FeedId) -> bool:
+    def replicates(self, feed: FeedId) -> bool:
         """Return whether this peer replicates a feed.
 
         It replicates its own, those within the set number of hops, and members of the owner's
@@ -224,7 +227,7 @@ class Peer:
         found = await asyncio.to_thread(faces, self, self.id, {self.id, *feeds})
         for feed, face in found.items():
             if face.image is not None and self.blobs.size(face.image) is None:
-                if self.is_kept(feed):
+                if self.replicates(feed):
                     self.blobs.want(face.image)
                 found[feed] = msgspec.structs.replace(face, image=None)
         return found
@@ -302,15 +305,15 @@ class Peer:
             rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),
         )
 
-    async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:
+    async def ids_with_prefix(self, prefix: str, kind: str = "any") -> list[str]:
         """Return up to 20 ids with a prefix. ``kind`` is ``feed``, ``msg`` or ``any``."""
-        if is_feed_id(beginning) or is_msg_id(beginning):
-            return [beginning]
+        if is_feed_id(prefix) or is_msg_id(prefix):
+            return [prefix]
         found: list[str] = []
-        if kind in {"feed", "any"} and not beginning.startswith("%"):
-            found += await self._feeds_beginning(f"@{beginning.removeprefix('@')}")
-        if kind in {"msg", "any"} and not beginning.startswith("@"):
-            found += self.log.ids_with_prefix(beginning, CANDIDATES_MAX)
+        if kind in {"feed", "any"} and not prefix.startswith("%"):
+            found += await self._feeds_beginning(f"@{prefix.removeprefix('@')}")
+        if kind in {"msg", "any"} and not prefix.startswith("@"):
+            found += self.log.ids_with_prefix(prefix, CANDIDATES_MAX)
         return found
 
     async def _feeds_beginning(self, beginning: str) -> list[FeedId]:
@@ -329,6 +332,11 @@ class Peer:
     # Released names
 
     standing = status
+    is_kept = replicates
+
+    async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:
+        """Return ``ids_with_prefix(beginning, kind)``."""
+        return await self.ids_with_prefix(beginning, kind)
 
     def alone(self, kind: str) -> asyncio.Lock:
         """Return ``lock(kind)``."""

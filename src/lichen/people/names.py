@@ -228,4 +228,4 @@ def _owner(store: Records, subject: str) -> FeedId | None:
     if is_feed_id(subject):
         return subject
     stored = store.log.get(MsgId(subject)) if is_msg_id(subject) else None
-    return None if stored is None else stored.feed
+    return None if stored is None else stored.author

@@ -30,7 +30,9 @@ from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue
 
 FOLLOWS = 1
+"""The result of ``Peer.relation`` for a feed that the owner follows."""
 BLOCKS = -1
+"""The result of ``Peer.relation`` for a feed that the owner blocks."""
 LIST_BLOCKS_MAX = 2_000
 """Public blocks of one person that can hide others, the latest: a few milliseconds to read."""
 

@@ -51,7 +51,7 @@ class NamesView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Store the values that are newer than the stored ones."""
         fields = [
-            (about.subject, field, row.feed, row.sequence, value, *_shapes(field, value))
+            (about.subject, field, row.author, row.sequence, value, *_shapes(field, value))
             for row in rows
             if (about := parse_about(row.content)) is not None
             for field, value in about.fields
@@ -78,9 +78,9 @@ class PrivateNamesView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Store the names that are newer than the stored ones."""
         names = [
-            (feed_mark(row.feed), subject, row.sequence, name)
+            (feed_mark(row.author), subject, row.sequence, name)
             for row in rows
-            for subject, name in private_name_in(row.feed, row.content).items()
+            for subject, name in private_name_in(row.author, row.content).items()
         ]
         db.executemany(_SET_PRIVATE, names)
 

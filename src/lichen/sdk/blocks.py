@@ -105,7 +105,7 @@ def _public_end(contacts: Collection[ContactMessage]) -> list[Content]:
 def _parse_contact(
     stored: Stored, content: JsonValue, is_private: bool
 ) -> Iterator[ContactMessage]:
-    if isinstance(content, dict) and (one := contact_of(stored.feed, stored.sequence, content)):
+    if isinstance(content, dict) and (one := contact_of(stored.author, stored.sequence, content)):
         yield ContactMessage(
             one.source, one.target, one.sequence, one.value, reason_in(content), is_private
         )

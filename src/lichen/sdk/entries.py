@@ -55,6 +55,11 @@ class Entry(msgspec.Struct, frozen=True):
     """``edited`` or ``deleted`` if its author changed it; ``content`` is the current version."""
 
     @property
+    def author(self) -> FeedId:
+        """The id of the feed that the message is in."""
+        return self.feed
+
+    @property
     def shown_ms(self) -> float:
         """Return the time to show: the claimed one, but not after receipt or before SSB existed."""
         return believable_ms(self.claimed_ms, self.received_ms)

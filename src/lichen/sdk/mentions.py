@@ -93,14 +93,19 @@ def check_choices(choices: Choices, resolved: Resolved) -> None:
 
 
 class LinkedText(msgspec.Struct, frozen=True):
-    """A text with its names turned into links (``said.text``), and its message's ``mentions``."""
+    """A text with its names turned into links, and its message's ``mentions``."""
 
-    said: Resolved
+    resolved: Resolved
     mentions: list[JsonValue]
+
+    @property
+    def text(self) -> str:
+        """The text to publish."""
+        return self.resolved.text
 
     def share(self, peer: Peer) -> None:
         """Have peers fetch the attached files. Call it after publishing the text."""
-        for piece in readable_pieces(self.said.text):
+        for piece in readable_pieces(self.text):
             share_files(peer.blobs, piece)
 
 

@@ -63,7 +63,7 @@ class PrivatePost(msgspec.Struct, frozen=True):
     @property
     def feed(self) -> FeedId:
         """Return the author."""
-        return self.stored.feed
+        return self.stored.author
 
     @property
     def shown_ms(self) -> float:

@@ -15,7 +15,7 @@ import string
 import subprocess
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from importlib import import_module
 from itertools import permutations
 from pathlib import Path
@@ -26,7 +26,6 @@ from urllib.parse import quote, urlencode
 from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 from urllib.request import Request as HttpRequest
 
-import apsw
 import msgspec
 
 from lichen.api.client import OfflineClient
@@ -36,7 +35,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip.events import HopsChanged, PeerDismissed
 from lichen.node.app import App, private_views_of, views_of
-from lichen.node.apps import failed_folds, run_app_work
+from lichen.node.apps import check_schemas, failed_folds, run_app_work
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.people.network import BLOCKS
@@ -259,7 +258,7 @@ def _lacks(reader: Service, holder: Service, author: Service) -> bool:
     feed = author.keyring.id
     return (
         reader.store.log.received(feed) < holder.store.log.received(feed)
-        and all(each.peer_for("").is_kept(feed) for each in (reader, holder))
+        and all(each.peer_for("").replicates(feed) for each in (reader, holder))
         and not any(_is_blocked(*pair) for pair in permutations({reader, holder, author}, 2))
     )
 
@@ -275,17 +274,8 @@ def _apps_with(extra: Sequence[App]) -> list[App]:
     apps = [*loaded, *added]
     for app in apps:
         if not app.package.startswith("lichen.apps."):
-            _check_schemas(app)
+            check_schemas(app)
     return apps
-
-
-def _check_schemas(app: App) -> None:
-    with closing(apsw.Connection(":memory:")) as db:
-        for view in (*app.views, *app.private_views):
-            try:
-                db.execute(view.schema)
-            except apsw.SQLError as error:
-                raise ValueError(f"the schema of {view.name} is invalid: {error}") from error
 
 
 @contextmanager

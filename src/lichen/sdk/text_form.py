@@ -22,14 +22,20 @@ _is_word = re.compile(r"[0-9a-f]{16}").fullmatch
 
 
 class FormState(msgspec.Struct, frozen=True):
-    """The state of a ``TextForm``, with its id (``word``), preview (``said``) and ``fault``."""
+    """The state of a ``TextForm``, as the macros of ``web/text_form.html`` take it."""
 
     purpose: str
     word: str
+    """The form's id. The names of these fields are keys in the JSON twins of pages."""
     fields: dict[str, str]
     saved_ms: float = 0
     said: Resolved | None = None
     fault: ApiError | None = None
+
+    @property
+    def error(self) -> ApiError | None:
+        """Why the form was not accepted."""
+        return self.fault
 
     @property
     def was(self) -> str:
@@ -68,9 +74,9 @@ class TextForm(msgspec.Struct, frozen=True):
         self._save(typed.word, typed.fields)
         return Sent(b"", "text/plain")
 
-    def drop(self, word: str) -> None:
+    def drop(self, form_id: str) -> None:
         """Delete the draft with a form id."""
-        self._save(word, self.blank)
+        self._save(form_id, self.blank)
 
     async def send(
         self, publish: Callable[[Options], Awaitable[str]], back: str

@@ -97,7 +97,7 @@ def _revised(stored: Stored, by: Stored) -> Stored:
     return Revised(
         stored.received_no,
         stored.key,
-        stored.feed,
+        stored.author,
         stored.sequence,
         stored.received_ms,
         encode_compact(value).encode(),

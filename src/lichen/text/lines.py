@@ -1,6 +1,7 @@
 """Sanitizing untrusted text for one line of a page, a title or a terminal."""
 
 import re
+import unicodedata
 
 _JOINERS = "\u200c\u200d"
 _NO_JOINERS = str.maketrans("", "", _JOINERS)
@@ -23,3 +24,10 @@ def clean_line(text: str, characters_max: int) -> str:
 def split_commas(text: str) -> list[str]:
     """Return the parts of a typed list, also between Arabic and East Asian commas."""
     return re.split("[,\u060c\u3001\uff0c]", text)
+
+
+def cell_width(char: str) -> int:
+    """Return how many columns one character takes."""
+    if unicodedata.combining(char) or unicodedata.category(char) in {"Mn", "Me", "Cf"}:
+        return 0
+    return 2 if unicodedata.east_asian_width(char) in {"W", "F"} else 1

@@ -55,7 +55,7 @@ class PageFiles:
         """Request a message's files from peers, and return which. A draft has no key."""
         if key is not None:
             stored = self._service.store.log.get(key)
-            if stored is None or not self._service.peer_for("").is_kept(stored.feed):
+            if stored is None or not self._service.peer_for("").replicates(stored.author):
                 return ()
         asked = list(dict.fromkeys(blobs))[: limits.FILES_ASKED_MAX]
         self._loop.call_soon_threadsafe(self._want, asked)

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.text.columns import cell_width
+from lichen.text.lines import cell_width
 from lichen.web.faces.shapes import Point, Wobble, between, closed
 
 NODES_MAX = 24

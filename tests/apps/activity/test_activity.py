@@ -22,13 +22,13 @@ def either_way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(inbox, "BATCH_MESSAGES", request.param)
 
 
-async def say(house: Any, **content: Any) -> Any:
-    (message,) = await house.service.publish([{"type": "post", **content}])
+async def say(site: Any, **content: Any) -> Any:
+    (message,) = await site.service.publish([{"type": "post", **content}])
     return message.key
 
 
-async def listed(house: Any, **options: Any) -> list[tuple[str, str]]:
-    items = (await house.call("activity.list", options))["items"]
+async def listed(site: Any, **options: Any) -> list[tuple[str, str]]:
+    items = (await site.call("activity.list", options))["items"]
     return [(each["kind"], each["detail"] or each["text"]) for each in reversed(items)]
 
 
@@ -37,76 +37,76 @@ def patient_pages(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("lichen.web.limits.NUMBER_S_MAX", 60)
 
 
-async def number(house: Any, path: str = "/activity/settings") -> str:
+async def number(site: Any, path: str = "/activity/settings") -> str:
     """Open a page, and return the number in its navigation."""
-    (found,) = re.findall(r'"activity.unread"[^>]*>([^<]*)<', (await house.get(path)).text)
+    (found,) = re.findall(r'"activity.unread"[^>]*>([^<]*)<', (await site.get(path)).text)
     return str(found)
 
 
-def mention(house: Any, author: Any, text: str = "Hello", **more: Any) -> Any:
-    return author.write(type="post", text=text, mentions=[{"link": house.own}], **more)
+def mention(site: Any, author: Any, text: str = "Hello", **more: Any) -> Any:
+    return author.write(type="post", text=text, mentions=[{"link": site.own}], **more)
 
 
 @pytest.mark.usefixtures("either_way")
 def test_each_kind_is_listed_once_until_it_is_withdrawn(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        anna, root = writer(1), await say(house, text="Bread")
-        await say(house, text="My own reply", root=root)
-        mention(house, anna, "Hidden", root=root, contentWarning="illness")
+    async def scene(site: Any) -> None:
+        anna, root = writer(1), await say(site, text="Bread")
+        await say(site, text="My own reply", root=root)
+        mention(site, anna, "Hidden", root=root, contentWarning="illness")
         anna.write(type="post", text="**Yes**", root=root)
         anna.write(type="vote", vote={"link": root, "value": 1, "expression": "🔥"})
         anna.write(type="vote", vote={"link": root, "value": 1, "expression": "Like"})
-        anna.write(type="contact", contact=house.own, following=True)
-        anna.write(type="about", about=house.own, name="Baker")
-        anna.write(type="about", about=house.own, description="No name")
+        anna.write(type="contact", contact=site.own, following=True)
+        anna.write(type="about", about=site.own, name="Baker")
+        anna.write(type="about", about=site.own, description="No name")
         other = anna.write(type="post", text="For others", mentions=[anna.id])
         anna.write(type="vote", vote={"link": other, "value": 1})
         odd: Any
-        for odd in (None, 7, [[house.own]], {"link": [root]}):
+        for odd in (None, 7, [[site.own]], {"link": [root]}):
             for kind in ("post", "vote", "contact", "about"):
                 anna.write(type=kind, root=odd, mentions=odd, vote=odd, contact=odd, about=odd)
-        await house.receive(anna)
+        await site.receive(anna)
         posts = [("mention", "illness"), ("reply", "Yes")]
         others = [("reaction", "Bread"), ("follow", ""), ("name", "Baker")]
-        assert await listed(house) == posts + others
-        assert await listed(house, kind="name") == [("name", "Baker")]
+        assert await listed(site) == posts + others
+        assert await listed(site, kind="name") == [("name", "Baker")]
         anna.write(type="vote", vote={"link": root, "value": 0})
-        anna.write(type="contact", contact=house.own, following=True, blocking=True)
-        anna.write(type="about", about=house.own, name={"remove": True})
-        await house.receive(anna)
-        assert await listed(house) == posts
+        anna.write(type="contact", contact=site.own, following=True, blocking=True)
+        anna.write(type="about", about=site.own, name={"remove": True})
+        await site.receive(anna)
+        assert await listed(site) == posts
 
     visit(scene)
 
 
 @pytest.mark.usefixtures("either_way")
 def test_host_and_guests_are_notified_of_changes_to_a_gathering(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert, start = writer(1), writer(2), {"epoch": 4e12}
         asked = {"title": "Mine", "start": "2131-05-17 18:30"}
-        mine = (await house.call("gatherings.create", asked))["id"]
+        mine = (await site.call("gatherings.create", asked))["id"]
         attended, declined, other = (anna.write(type="gathering") for _ in range(3))
-        await house.receive(anna)
+        await site.receive(anna)
         late = anna.write(type="gathering")
         anna.write(type="about", about=late, title="Walk", startDateTime=start)
         for key in (attended, declined, late):
-            await say(house, type="about", about=key, attendee={"link": house.own})
+            await say(site, type="about", about=key, attendee={"link": site.own})
         for key in (mine, declined):
-            await house.call("gatherings.attend", {"id": key, "attending": False})
-        for key in (mine, declined, other, await say(house, text="No gathering")):
+            await site.call("gatherings.attend", {"id": key, "attending": False})
+        for key in (mine, declined, other, await say(site, text="No gathering")):
             bert.write(type="about", about=key, startDateTime=start)
         bert.write(type="about", about=mine, title="Cancelled")
         bert.write(type="about", about=attended, attendee={"link": bert.id})
         anna.write(type="about", about=late, location="Yard")
-        await house.receive(bert)
-        await house.receive(anna)
-        items = (await house.call("activity.list", {"unread": True}))["items"]
+        await site.receive(bert)
+        await site.receive(anna)
+        items = (await site.call("activity.list", {"unread": True}))["items"]
         assert [(each["text"], each["detail"]) for each in reversed(items)] == [
             ("Mine", "time"),
             ("Mine", "text"),
             ("Walk", "place"),
         ]
-        page = (await house.get("/activity?kind=gathering")).text
+        page = (await site.get("/activity?kind=gathering")).text
         assert "changed the time of a gathering" in page
         assert f'href="/gatherings/{segment_of(mine)}"' in page
 
@@ -115,45 +115,43 @@ def test_host_and_guests_are_notified_of_changes_to_a_gathering(visit: Any, writ
 
 @pytest.mark.parametrize("is_secret", [False, True])
 def test_a_block_hides_what_is_listed(visit: Any, writer: Any, is_secret: bool) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        mention(house, anna)
-        await house.receive(anna)
-        assert await number(house) == "1"
-        secret = {"recps": [house.own]} if is_secret else {}
-        await say(house, type="contact", contact=anna.id, blocking=True, **secret)
-        assert await listed(house) == []
-        await say(house, type="contact", contact=anna.id, blocking=False, **secret)
-        assert await listed(house) == [("mention", "Hello")]
+        mention(site, anna)
+        await site.receive(anna)
+        assert await number(site) == "1"
+        secret = {"recps": [site.own]} if is_secret else {}
+        await say(site, type="contact", contact=anna.id, blocking=True, **secret)
+        assert await listed(site) == []
+        await say(site, type="contact", contact=anna.id, blocking=False, **secret)
+        assert await listed(site) == [("mention", "Hello")]
 
     visit(scene)
 
 
 def test_the_unread_count_drops_when_items_are_seen(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        first = mention(house, anna)
-        mention(house, anna)
-        anna.write(type="contact", contact=house.own, following=True)
-        await house.receive(anna)
-        assert await number(house) == "3"
-        assert await number(house, f"/thread/{segment_of(first)}") == "2"
-        assert await number(house, "/activity?kind=follow") == "1"
-        assert (await house.get("/activity")).text.count("new-word") == 1
-        assert await number(house) == "0"
+        first = mention(site, anna)
+        mention(site, anna)
+        anna.write(type="contact", contact=site.own, following=True)
+        await site.receive(anna)
+        assert await number(site) == "3"
+        assert await number(site, f"/thread/{segment_of(first)}") == "2"
+        assert await number(site, "/activity?kind=follow") == "1"
+        assert (await site.get("/activity")).text.count("new-word") == 1
+        assert await number(site) == "0"
         for count in range(35):
-            mention(house, anna, f"Text {count}")
-        await house.receive(anna)
-        page = (await house.get("/activity")).text
-        older = (await house.get(re.findall(r'href="([^"]+)" rel="next"', page)[0])).text
+            mention(site, anna, f"Text {count}")
+        await site.receive(anna)
+        page = (await site.get("/activity")).text
+        older = (await site.get(re.findall(r'href="([^"]+)" rel="next"', page)[0])).text
         assert re.findall(r"Text (\d+)", page + older) == [str(34 - n) for n in range(35)]
-        mention(house, anna, "Since the page was made")
-        await house.receive(anna)
-        assert await number(house) == "36"
-        await house.post(
-            "/activity/read", {"newest": re.findall(r'"newest" value="(\d+)', page)[0]}
-        )
-        assert await listed(house, unread=True) == [("mention", "Since the page was made")]
+        mention(site, anna, "Since the page was made")
+        await site.receive(anna)
+        assert await number(site) == "36"
+        await site.post("/activity/read", {"newest": re.findall(r'"newest" value="(\d+)', page)[0]})
+        assert await listed(site, unread=True) == [("mention", "Since the page was made")]
 
     visit(scene)
 
@@ -165,26 +163,26 @@ def test_threads_count_from_joining_or_following_until_muted(
     anna = writer(1)
     joined, followed = anna.write(type="post", text="A"), anna.write(type="post", text="B")
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna.write(type="post", text="Before", root=joined)
         reply = anna.write(type="post", text="Before", root=followed)
-        await house.receive(anna)
-        assert await listed(house) == []
+        await site.receive(anna)
+        assert await listed(site) == []
         for is_changed in (True, False):
-            answer = await house.call("activity.setThread", {"id": reply, "state": "followed"})
+            answer = await site.call("activity.setThread", {"id": reply, "state": "followed"})
             assert (answer["thread"], answer["changed"]) == (followed, is_changed)
-        (fact,) = house.own_messages()
+        (fact,) = site.own_messages()
         assert fact.endswith(".box")
-        await say(house, text="Me too", root=joined)
+        await say(site, text="Me too", root=joined)
         anna.write(type="post", text="In A", root=joined)
         anna.write(type="post", text="In B", root=followed)
-        await house.receive(anna)
-        assert await listed(house) == [("reply", "In A"), ("reply", "In B")]
-        await house.post(f"/activity/thread/{segment_of(joined)}", {"state": "muted"})
-        assert await listed(house) == [("reply", "In B")]
+        await site.receive(anna)
+        assert await listed(site) == [("reply", "In A"), ("reply", "In B")]
+        await site.post(f"/activity/thread/{segment_of(joined)}", {"state": "muted"})
+        assert await listed(site) == [("reply", "In B")]
 
-    async def from_the_log_alone(house: Any) -> None:
-        assert await listed(house) == [("reply", "In B")]
+    async def from_the_log_alone(site: Any) -> None:
+        assert await listed(site) == [("reply", "In B")]
 
     visit(scene)
     for name in ("local.db", "private.db", "views.db"):
@@ -194,18 +192,18 @@ def test_threads_count_from_joining_or_following_until_muted(
 
 
 def test_after_a_migration_old_replies_are_found_and_read(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, owner = writer(1), writer(2)
-        SignedFeed.__init__(owner, house.service.keyring.identity)
+        SignedFeed.__init__(owner, site.service.keyring.identity)
         root = owner.write(type="post", text="From the old machine")
         anna.write(type="post", text="Old", root=root)
-        await house.receive(anna)
-        assert await listed(house) == []
-        await house.receive(owner)
+        await site.receive(anna)
+        assert await listed(site) == []
+        await site.receive(owner)
         anna.add({"type": "post", "text": "New", "root": root}, time.time() * 1000 + 1000)
-        await house.receive(anna)
-        assert await listed(house) == [("reply", "Old"), ("reply", "New")]
-        assert await listed(house, unread=True) == [("reply", "New")]
+        await site.receive(anna)
+        assert await listed(site) == [("reply", "Old"), ("reply", "New")]
+        assert await listed(site, unread=True) == [("reply", "New")]
 
     visit(scene)
 
@@ -213,16 +211,16 @@ def test_after_a_migration_old_replies_are_found_and_read(visit: Any, writer: An
 def test_the_log_may_be_folded_newest_first(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        mention(house, anna)
-        anna.write(type="contact", contact=house.own, following=True)
-        anna.write(type="contact", contact=house.own, following=False)
-        await house.receive(anna)
+        mention(site, anna)
+        anna.write(type="contact", contact=site.own, following=True)
+        anna.write(type="contact", contact=site.own, following=False)
+        await site.receive(anna)
         with monkeypatch.context() as patch:
             patch.setattr(LimitedViews, "folded", lambda *_: ((3, 3),))
-            assert await number(house, "/activity") == "0"
-        assert await listed(house, unread=True) == [("mention", "Hello")]
+            assert await number(site, "/activity") == "0"
+        assert await listed(site, unread=True) == [("mention", "Hello")]
 
     visit(scene)
 
@@ -235,27 +233,27 @@ def test_work_and_memory_are_bounded(
     monkeypatch.setattr(inbox, "BATCH_MESSAGES", 10)
     monkeypatch.setattr(inbox, "EVENTS_MAX", 2)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         for _ in range(100):
             anna.write(type="post", text="For others")
         for count in (1, 2, 3):
-            mention(house, anna, f"Text {count}")
-            await house.receive(anna)
-            await asyncio.gather(listed(house), listed(house))
+            mention(site, anna, f"Text {count}")
+            await site.receive(anna)
+            await asyncio.gather(listed(site), listed(site))
             assert decoding.call_count == count
-        assert await listed(house) == [("mention", "Text 2"), ("mention", "Text 3")]
+        assert await listed(site) == [("mention", "Text 2"), ("mention", "Text 3")]
 
     visit(scene)
 
 
 def test_private_text_stays_out_and_bad_input_is_named(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        secret = await say(house, text="heron", recps=[house.own, anna.id])
+        secret = await say(site, text="heron", recps=[site.own, anna.id])
         anna.write(type="vote", vote={"link": secret, "value": 1})
-        await house.receive(anna)
-        assert await listed(house) == [("reaction", "")]
+        await site.receive(anna)
+        assert await listed(site) == [("reaction", "")]
         for method, options, words in (
             ("setThread", {"id": secret, "state": "muted"}, "is private"),
             ("setThread", {"id": secret, "state": "x"}, "followed, muted"),
@@ -267,11 +265,11 @@ def test_private_text_stays_out_and_bad_input_is_named(visit: Any, writer: Any) 
             ("hook", {"command": ["a\0"]}, "list of texts"),
         ):
             with pytest.raises(ApiError, match=words):
-                await house.call(f"activity.{method}", options)
-        assert (await house.get("/activity/thread/x")).status_code == 404
-        await house.post("/activity/read", {"newest": "9" * 18})
-        mention(house, anna)
-        await house.receive(anna)
-        assert await listed(house, unread=True) == [("mention", "Hello")]
+                await site.call(f"activity.{method}", options)
+        assert (await site.get("/activity/thread/x")).status_code == 404
+        await site.post("/activity/read", {"newest": "9" * 18})
+        mention(site, anna)
+        await site.receive(anna)
+        assert await listed(site, unread=True) == [("mention", "Hello")]
 
     visit(scene)

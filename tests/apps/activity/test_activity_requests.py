@@ -17,20 +17,20 @@ REFUSED = [
 
 
 def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for method, members, named in REFUSED:
             with pytest.raises(ApiError, match=named):
-                await house.call(method, members)
-        assert house.own_messages() == []
+                await site.call(method, members)
+        assert site.own_messages() == []
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        page = await house.call("activity.list", {"kind": None, "unread": 1, "limit": None})
+    async def scene(site: Any) -> None:
+        page = await site.call("activity.list", {"kind": None, "unread": 1, "limit": None})
         assert page["items"] == []
-        muted = await house.call("activity.setThread", {"id": KEY, "state": "muted", "until": 0})
+        muted = await site.call("activity.setThread", {"id": KEY, "state": "muted", "until": 0})
         assert muted == {"thread": KEY, "state": "muted", "changed": True}
 
     visit(scene)

@@ -16,23 +16,23 @@ from lichen.apps.activity import hook
 ODD = "--help $(echo a) ; {summary} {name}"
 
 
-def mention_now(house: Any, author: Any, text: str = "Hello") -> None:
-    author.add({"type": "post", "text": text, "mentions": [house.own]}, time.time() * 1000)
+def mention_now(site: Any, author: Any, text: str = "Hello") -> None:
+    author.add({"type": "post", "text": text, "mentions": [site.own]}, time.time() * 1000)
 
 
 def test_a_sync_gives_one_notification_without_old_messages(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         for _ in range(50):
-            anna.write(type="post", text="Years ago", mentions=[house.own])
-            mention_now(house, anna)
-        await house.receive(anna)
-        told = (await house.get("/activity/news?after=0")).json()
+            anna.write(type="post", text="Years ago", mentions=[site.own])
+            mention_now(site, anna)
+        await site.receive(anna)
+        told = (await site.get("/activity/news?after=0")).json()
         assert (told["news"]["title"], len(told["news"]["items"])) == ("50 mentions", 20)
         anna.write(type="post", text="For others")
-        await house.receive(anna)
+        await site.receive(anna)
         for after in (told["after"], "", 10**9):
-            again = (await house.get(f"/activity/news?after={after}")).json()
+            again = (await site.get(f"/activity/news?after={after}")).json()
             assert (again["news"], again["after"]) == (None, 101)
 
     visit(scene)
@@ -40,15 +40,15 @@ def test_a_sync_gives_one_notification_without_old_messages(visit: Any, writer: 
 
 @pytest.mark.usefixtures("paused_audit")
 def test_news_waits_for_signatures(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         for _ in range(50):
-            mention_now(house, anna)
-        await house.receive_unfolded(anna, verifies_all=False)
-        await house.receive()
-        told = (await house.get("/activity/news?after=0")).json()
+            mention_now(site, anna)
+        await site.receive_unfolded(anna, verifies_all=False)
+        await site.receive()
+        told = (await site.get("/activity/news?after=0")).json()
         assert (told["news"], told["after"]) == (None, 0)
-        assert "not checked yet" in (await house.get("/activity")).text
+        assert "not checked yet" in (await site.get("/activity")).text
 
     visit(scene)
 
@@ -62,19 +62,19 @@ def test_the_hook_gets_texts_on_standard_input_only_and_outlives_a_failure(
     file.touch()
     command = ["sh", "-c", '(echo "$@"; cat) >> "$0"; exit 3', str(file), "{summary}"]
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="about", about=anna.id, name=ODD)
-        mention_now(house, anna, "Before the start")
-        await house.receive(anna)
-        await house.call("activity.hook", {"command": command})
-        async with hook.running_hook(house.service.peer_for("activity")), asyncio.timeout(60):
+        mention_now(site, anna, "Before the start")
+        await site.receive(anna)
+        await site.call("activity.hook", {"command": command})
+        async with hook.running_hook(site.service.peer_for("activity")), asyncio.timeout(60):
             for lines in (2, 4):
-                mention_now(house, anna, ODD)
-                await house.receive(anna)
+                mention_now(site, anna, ODD)
+                await site.receive(anna)
                 while file.read_text().count("\n") < lines:  # noqa: ASYNC110 (another process writes)
                     await asyncio.sleep(0.01)
-        assert (await house.call("activity.hook"))["failure"]["code"] == 3
+        assert (await site.call("activity.hook"))["failure"]["code"] == 3
 
     visit(scene)
     told = file.read_text().splitlines()
@@ -87,17 +87,17 @@ def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:
     def lichen(*arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             [sys.executable, "-m", "lichen", *arguments],
-            env={**os.environ, "LICHEN_HOME": str(tmp_path / "house")},
+            env={**os.environ, "LICHEN_HOME": str(tmp_path / "site")},
             capture_output=True,
             text=True,
             check=False,
             timeout=60,
         )
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        mention_now(house, anna, "Red \x1b[31m")
-        await house.receive(anna)
+        mention_now(site, anna, "Red \x1b[31m")
+        await site.receive(anna)
 
     visit(scene)
     shown = lichen("activity", "--mark-read").stdout

@@ -17,51 +17,51 @@ LONG = (
 
 
 def test_a_long_article_from_draft_to_deletion(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         annas = writer(1), writer(2)
         for anna in annas:
-            await house.call("social.setName", {"id": anna.id, "name": "Anna"})
+            await site.call("social.setName", {"id": anna.id, "name": "Anna"})
         form = {"draft": "article " + "a" * 16, "title": "", "text": LONG, "act": "publish"}
-        await house.post(f"{WRITE}/draft", form)
-        assert LONG in (await house.get(WRITE)).text
-        assert "straw" not in (await house.get(f"{WRITE}.json")).text
-        await house.post(WRITE, {**form, "text": "other window", "was": "x", "act": "preview"})
-        assert LONG in (await house.get(f"{WRITE}?draft={'a' * 16}")).text
-        assert "Choose whom you mean" in (await house.post(WRITE, form)).text
+        await site.post(f"{WRITE}/draft", form)
+        assert LONG in (await site.get(WRITE)).text
+        assert "straw" not in (await site.get(f"{WRITE}.json")).text
+        await site.post(WRITE, {**form, "text": "other window", "was": "x", "act": "preview"})
+        assert LONG in (await site.get(f"{WRITE}?draft={'a' * 16}")).text
+        assert "Choose whom you mean" in (await site.post(WRITE, form)).text
         form["who Anna"] = annas[1].id
-        assert "needs a title" in (await house.post(WRITE, form)).text
+        assert "needs a title" in (await site.post(WRITE, form)).text
         form["title"] = "Oven"
         giant = "x" * (TEXT_BYTES_MAX + 1)
-        assert f"{giant}</textarea>" in (await house.post(WRITE, {**form, "text": giant})).text
+        assert f"{giant}</textarea>" in (await site.post(WRITE, {**form, "text": giant})).text
 
-        (path,) = {(await house.post(WRITE, form)).headers["location"] for _ in range(2)}
-        (content,) = house.own_messages()[2:]
+        (path,) = {(await site.post(WRITE, form)).headers["location"] for _ in range(2)}
+        (content,) = site.own_messages()[2:]
         assert content["mentions"] == [{"link": annas[1].id, "name": "Anna"}]
-        page = (await house.get(path)).text
+        page = (await site.get(path)).text
         assert page.count("<strong>Clay</strong>") == page.count("<code>one\n\ntwo\n</code>") == 20
         assert page.count("<h3>A</h3>\n<h4>B</h4>") == 20
         assert 'href="https://example.org/"' in page
-        drafts = house.service.store.local.drafts.all().values()
+        drafts = site.service.store.local.drafts.all().values()
         assert [each.text for each in drafts] == ["other window"]
-        assert "Oven" in (await house.get("/articles")).text
-        await house.post(path.replace("articles", "message") + "/delete", {})
+        assert "Oven" in (await site.get("/articles")).text
+        await site.post(path.replace("articles", "message") + "/delete", {})
         for each in (path, f"{path}.json", "/articles"):
-            page = await house.get(each)
+            page = await site.get(each)
             assert (page.status_code, re.findall("Oven|straw", page.text)) == (200, [])
 
         many = {
             "title": "Many",
             "text": " ".join(f"[{'w' * 80}]({writer(n).id})\n" for n in range(99)),
         }
-        made = await house.call("articles.publish", many)
+        made = await site.call("articles.publish", many)
         assert 20 < len(made["message"]["value"]["content"]["mentions"]) < 99
 
     visit(scene)
 
 
 def test_odd_articles_of_others(visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
-        anna, blobs, never = writer(1), house.service.blobs, blob_id_from_bytes(bytes(32))
+    async def scene(site: Any) -> None:
+        anna, blobs, never = writer(1), site.service.blobs, blob_id_from_bytes(bytes(32))
         wanted: list[str] = []
         monkeypatch.setattr(blobs, "want", wanted.append)
         for blob, words in (
@@ -72,22 +72,22 @@ def test_odd_articles_of_others(visit: Any, writer: Any, monkeypatch: pytest.Mon
             (never, "nobody was asked"),
         ):
             key = anna.write(type="blog", blog=blob, title=[], summary=1, thumbnail=never)
-            await house.receive(anna)
-            assert words in (await house.get(path_of(key))).text
+            await site.receive(anna)
+            assert words in (await site.get(path_of(key))).text
         assert wanted == []
-        await house.call("social.follow", {"id": anna.id})
-        assert "peers are asked" in (await house.get(path_of(key))).text
+        await site.call("social.follow", {"id": anna.id})
+        assert "peers are asked" in (await site.get(path_of(key))).text
         assert never in wanted
 
         for _ in range(17):
             anna.write(type="blog", title="the ending", contentWarning="spoiler")
-        await house.receive(anna)
-        first = (await house.get("/articles.json")).json()
-        second = (await house.get(f"/articles.json?before={first['older']}")).json()
+        await site.receive(anna)
+        first = (await site.get("/articles.json")).json()
+        second = (await site.get(f"/articles.json?before={first['older']}")).json()
         assert (len(first["articles"]), len(second["articles"]), second["older"]) == (20, 2, None)
-        assert "the ending" not in (await house.get("/articles")).text
-        await house.call("social.block", {"id": anna.id})
-        assert "No articles yet" in (await house.get("/articles")).text
-        assert "is hidden" in (await house.get(path_of(key))).text
+        assert "the ending" not in (await site.get("/articles")).text
+        await site.call("social.block", {"id": anna.id})
+        assert "No articles yet" in (await site.get("/articles")).text
+        assert "is hidden" in (await site.get(path_of(key))).text
 
     visit(scene)

@@ -17,19 +17,19 @@ REFUSED = [
 
 
 def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for method, members, named in REFUSED:
             with pytest.raises(ApiError, match=named):
-                await house.call(method, members)
-        assert house.own_messages() == []
+                await site.call(method, members)
+        assert site.own_messages() == []
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         members = {"title": 1984, "text": "b", "summary": None, "dryRun": 1}
-        result = await house.call("articles.publish", members)
+        result = await site.call("articles.publish", members)
         assert list(result) == ["content", "people", "unknown"]
         assert (result["content"]["title"], result["content"]["summary"]) == ("1984", "b")
 

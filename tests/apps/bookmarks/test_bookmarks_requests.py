@@ -16,20 +16,20 @@ REFUSED = [
 
 
 def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for method, members, named in REFUSED:
             with pytest.raises(ApiError, match=named):
-                await house.call(method, members)
-        assert house.own_messages() == []
+                await site.call(method, members)
+        assert site.own_messages() == []
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        added = await house.call("bookmarks.set", {"id": KEY, "remove": None})
+    async def scene(site: Any) -> None:
+        added = await site.call("bookmarks.set", {"id": KEY, "remove": None})
         assert added == {"id": KEY, "isBookmarked": True, "already": False}
-        removed = await house.call("tags.set", {"id": KEY, "tag": 2026, "remove": 1})
+        removed = await site.call("tags.set", {"id": KEY, "tag": 2026, "remove": 1})
         assert removed == {"already": True}
 
     visit(scene)

@@ -22,24 +22,24 @@ REFUSED = [
 
 
 def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        before = house.own_messages()
+    async def scene(site: Any) -> None:
+        before = site.own_messages()
         for method, members, word in REFUSED:
             with pytest.raises(ApiError, match=word) as caught:
-                await house.call(method, members)
+                await site.call(method, members)
             assert caught.value.slug == "usage", (method, members)
-        assert house.own_messages() == before
+        assert site.own_messages() == before
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        client = OfflineClient(house.service)
+    async def scene(site: Any) -> None:
+        client = OfflineClient(site.service)
         given = {**SWAP, "location": 42, "end": None, "dryRun": 0, "unknown": []}
-        key = (await house.call("gatherings.create", given))["id"]
+        key = (await site.call("gatherings.create", given))["id"]
         for attending in (0, 1, None):
-            await house.call("gatherings.attend", {"id": key, "attending": attending})
+            await site.call("gatherings.attend", {"id": key, "attending": attending})
             assert (await api.Get(key).call(client)).is_attending is bool(attending)
         for limit, locations in ((-1, []), (10**6, ["42"])):
             listed = api.List(limit=limit).stream(client)

@@ -32,18 +32,18 @@ def fields_in(page: Any) -> dict[str, str]:
     return {name: html.unescape(value) for name, value in found}
 
 
-async def listed(house: Any, which: str) -> list[str]:
+async def listed(site: Any, which: str) -> list[str]:
     """Return the titles on all pages of a list."""
     titles, paths = [], [f"/gatherings?list={which}"]
     while paths:
-        page = (await house.get(html.unescape(paths[0]))).text
+        page = (await site.get(html.unescape(paths[0]))).text
         titles += re.findall(r"<h3>.*?<bdi>(.*?)</bdi>", page)
         paths = re.findall(r'href="([^"]+)" rel="next"', page)
     return titles
 
 
 def test_the_latest_change_counts_unless_its_author_is_blocked(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         start, end = hours(50), hours(52)
         key = announce(anna, "Swap", start, endDateTime=end, location="Hall")
@@ -51,30 +51,30 @@ def test_the_latest_change_counts_unless_its_author_is_blocked(visit: Visit, wri
         bert.add({"type": "about", "about": key, **moved}, 9e12)
         bert.write(type="about", about=key, attendee={"link": bert.id})
         bert.write(type="about", about=key, attendee={"link": anna.id, "remove": True})
-        await house.receive(bert, anna)
-        one = await house.call("gatherings.get", {"id": key})
+        await site.receive(bert, anna)
+        one = await site.call("gatherings.get", {"id": key})
         assert (one["title"], one["endMs"]) == ("Moved", None)
         assert one["hostVersion"]["startMs"] == start["epoch"]
-        assert "Place given by the host: <bdi>Hall" in (await house.get(path_of(key))).text
+        assert "Place given by the host: <bdi>Hall" in (await site.get(path_of(key))).text
         assert one["editors"] == one["attendees"] == [bert.id]
-        assert (await listed(house, "upcoming"), await listed(house, "past")) == ([], ["Moved"])
+        assert (await listed(site, "upcoming"), await listed(site, "past")) == ([], ["Moved"])
 
-        await house.call("gatherings.edit", {"id": key, "title": "Mine"})
-        assert await listed(house, "past") == ["Mine"], "a date in the future wins nothing"
-        await house.call("social.block", {"id": bert.id})
-        one = await house.call("gatherings.get", {"id": key})
+        await site.call("gatherings.edit", {"id": key, "title": "Mine"})
+        assert await listed(site, "past") == ["Mine"], "a date in the future wins nothing"
+        await site.call("social.block", {"id": bert.id})
+        one = await site.call("gatherings.get", {"id": key})
         assert (one["location"], one["endMs"]) == ("Hall", end["epoch"])
         assert (one["attendees"], one["attendeeCount"]) == ([], 0)
-        assert await listed(house, "upcoming") == ["Mine"]
-        await house.call("social.block", {"id": anna.id})
-        assert await listed(house, "newest") == []
-        assert "hidden because you block" in (await house.get(path_of(key))).text
+        assert await listed(site, "upcoming") == ["Mine"]
+        await site.call("social.block", {"id": anna.id})
+        assert await listed(site, "newest") == []
+        assert "hidden because you block" in (await site.get(path_of(key))).text
 
     visit(scene)
 
 
 def test_lists_have_each_gathering_once_and_in_order(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, then = writer(1), hours(-100)
         for n in reversed(range(45)):
             announce(anna, f"soon {n}", hours(10 + n))
@@ -85,22 +85,22 @@ def test_lists_have_each_gathering_once_and_in_order(visit: Visit, writer: Any) 
         undated = announce(anna, "undated", {"epoch": 1e300})
         post = anna.write(type="post", text="no gathering")
         anna.write(type="about", about=post, title="post", startDateTime=hours(5))
-        await house.receive(anna)
+        await site.receive(anna)
         soon = [f"soon {n}" for n in range(45)]
-        assert await listed(house, "upcoming") == ["festival", "open end", *soon]
-        past, newest = await listed(house, "past"), await listed(house, "newest")
+        assert await listed(site, "upcoming") == ["festival", "open end", *soon]
+        past, newest = await listed(site, "past"), await listed(site, "newest")
         assert (past[0], len(past), len(set(past))) == ("short", 46, 46)
         assert (newest[0], len(newest)) == ("undated", 94)
-        assert "No date yet" in (await house.get(path_of(undated))).text
-        assert (await house.get(f"{path_of(undated)}/gathering.ics")).status_code == 400
+        assert "No date yet" in (await site.get(path_of(undated))).text
+        assert (await site.get(f"{path_of(undated)}/gathering.ics")).status_code == 400
         for path in (path_of(post), "/gatherings/x/edit", "/gatherings?after=x"):
-            assert (await house.get(path)).status_code == 404
+            assert (await site.get(path)).status_code == 404
 
     visit(scene)
 
 
 def test_an_invalid_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for name, text, said in (
             ("title", " \u202e", "needs a title"),
             ("title", "x" * 201, "more than 200"),
@@ -110,12 +110,12 @@ def test_an_invalid_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> N
             ("description", "x" * 8000, "too long"),
             ("image", "x", "not a readable picture"),
         ):
-            page = await house.post("/gatherings/new", {**SWAP, "location": '"<', name: text})
+            page = await site.post("/gatherings/new", {**SWAP, "location": '"<', name: text})
             assert (page.status_code, fields_in(page)["location"]) == (400, '"<')
             assert said in page.text
         with pytest.raises(ApiError, match="are public"):
-            await house.call("gatherings.create", {**SWAP, "recps": [house.own]})
-        assert house.own_messages() == []
+            await site.call("gatherings.create", {**SWAP, "recps": [site.own]})
+        assert site.own_messages() == []
 
     visit(scene)
 
@@ -125,11 +125,11 @@ def test_sending_again_makes_one_gathering(visit: Visit, monkeypatch: pytest.Mon
         monkeypatch.undo()
         raise ApiError("limit", "The disk is full.")
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         monkeypatch.setattr(Peer, "publish", fail_once)
-        sent = [await house.post("/gatherings/new", {**SWAP, "once": "a"}) for _ in range(3)]
+        sent = [await site.post("/gatherings/new", {**SWAP, "once": "a"}) for _ in range(3)]
         assert [each.status_code for each in sent] == [400, 303, 303]
-        assert [each["type"] for each in house.own_messages()] == ["gathering", "about", "about"]
+        assert [each["type"] for each in site.own_messages()] == ["gathering", "about", "about"]
 
     visit(scene)
 
@@ -138,90 +138,90 @@ def test_sending_again_makes_one_gathering(visit: Visit, monkeypatch: pytest.Mon
     ("zone", "shown"), [("GMT+2", "UTC+2"), ("+05:30", "Asia/Kolkata"), ("cest", "CET")]
 )
 def test_a_typed_zone_is_kept_by_later_changes(visit: Visit, zone: str, shown: str) -> None:
-    async def scene(house: Any) -> None:
-        key = (await house.call("gatherings.create", {**SWAP, "zone": zone}))["id"]
-        form = fields_in(await house.get(f"{path_of(key)}/edit"))
+    async def scene(site: Any) -> None:
+        key = (await site.call("gatherings.create", {**SWAP, "zone": zone}))["id"]
+        form = fields_in(await site.get(f"{path_of(key)}/edit"))
         assert (form["start"], form["zone"]) == (SWAP["start"], shown)
         for same in ({"zone": shown}, {"zone": zone}, {"start": "17.5.2131 6:30 pm"}):
-            assert (await house.call("gatherings.edit", {"id": key, **same}))["contents"] == []
+            assert (await site.call("gatherings.edit", {"id": key, **same}))["contents"] == []
 
     visit(scene)
 
 
 def test_an_old_form_does_not_undo_other_changes(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        key = (await house.call("gatherings.create", SWAP))["id"]
+    async def scene(site: Any) -> None:
+        key = (await site.call("gatherings.create", SWAP))["id"]
         path = f"{path_of(key)}/edit"
-        form = fields_in(await house.get(path))
-        await house.call("gatherings.edit", {"id": key, "start": "2131-06-01 10:00"})
-        await house.post(path, {**form, "location": "Hall"})
-        assert house.own_messages()[-1].keys() == {"type", "about", "location", "branch"}
-        form = fields_in(await house.get(path))
+        form = fields_in(await site.get(path))
+        await site.call("gatherings.edit", {"id": key, "start": "2131-06-01 10:00"})
+        await site.post(path, {**form, "location": "Hall"})
+        assert site.own_messages()[-1].keys() == {"type", "about", "location", "branch"}
+        form = fields_in(await site.get(path))
         assert (form["end"], form["zone"]) == ("2131-06-01T12:30", "Asia/Tokyo")
-        await house.post(path, {**form, "end": "", "location": ""})
-        one = await house.call("gatherings.get", {"id": key})
+        await site.post(path, {**form, "end": "", "location": ""})
+        one = await site.call("gatherings.get", {"id": key})
         assert (one["endMs"], one["location"]) == (None, "")
 
     visit(scene)
 
 
 def test_a_picture_is_only_fetched_for_a_replicated_feed(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         key = announce(anna, "Swap", hours(50), image=blob_id_from_bytes(bytes(32)))
-        await house.receive(anna)
-        assert "This file is not here." in (await house.get(path_of(key))).text
-        await house.call("social.follow", {"id": anna.id})
-        assert "being asked for it" in (await house.get(path_of(key))).text
-        form = fields_in(await house.get(f"{path_of(key)}/edit"))
-        await house.post(f"{path_of(key)}/edit", {**form, "no-image": "on"})
-        assert (await house.call("gatherings.get", {"id": key}))["image"] is None
+        await site.receive(anna)
+        assert "This file is not here." in (await site.get(path_of(key))).text
+        await site.call("social.follow", {"id": anna.id})
+        assert "being asked for it" in (await site.get(path_of(key))).text
+        form = fields_in(await site.get(f"{path_of(key)}/edit"))
+        await site.post(f"{path_of(key)}/edit", {**form, "no-image": "on"})
+        assert (await site.call("gatherings.get", {"id": key}))["image"] is None
 
     visit(scene)
 
 
 def test_reminders_come_and_go(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async def count() -> int:
-            page = (await house.get("/gatherings")).text
+            page = (await site.get("/gatherings")).text
             number = int(re.findall(r'data-watch="gatherings.due"[^>]*>(\d+)', page)[0])
             assert page.count("Starts soon:") == number
             return number
 
         anna = writer(1)
         keys = [announce(anna, "Swap", hours(n)) for n in (10, 100, -10)]
-        await house.receive(anna)
+        await site.receive(anna)
         assert await count() == 0
         for key in keys * 2:
-            await house.post(f"{path_of(key)}/attend", {"answer": "yes"})
-        assert (await count(), len(house.own_messages())) == (1, 3)
-        await house.post(f"{path_of(keys[0])}/dismiss", {})
+            await site.post(f"{path_of(key)}/attend", {"answer": "yes"})
+        assert (await count(), len(site.own_messages())) == (1, 3)
+        await site.post(f"{path_of(keys[0])}/dismiss", {})
         assert await count() == 0
         anna.write(type="about", about=keys[0], startDateTime=hours(12))
-        await house.receive(anna)
+        await site.receive(anna)
         for lead, expected in (("day", 1), ("never", 0), ("hour", 0), ("week", 2), ("odd", 2)):
-            await house.post("/gatherings/calendar", {"lead": lead})
+            await site.post("/gatherings/calendar", {"lead": lead})
             assert await count() == expected
-        await house.post(f"{path_of(keys[0])}/attend", {"answer": "no"})
+        await site.post(f"{path_of(keys[0])}/attend", {"answer": "no"})
         assert await count() == 1
 
     visit(scene)
 
 
 def test_a_calendar_app_reads_the_feeds_by_their_tokens(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         text = "a,b;c\\\rEND:VEVENT\r\n\x1b" + "é🌱" * 50
         announce(anna, "Yesterday", hours(-24), description=text)
         announce(anna, "Long ago", hours(-24 * 40))
-        await house.receive(anna)
-        await house.call("gatherings.create", SWAP)
-        page = (await house.get("/gatherings/calendar")).text
+        await site.receive(anna)
+        await site.call("gatherings.create", SWAP)
+        page = (await site.get("/gatherings/calendar")).text
         mine, every = re.findall(r'value="(http[^"]+token=[^"]+)"', page)
-        house.browser.cookies.clear()
-        assert (await house.get(every.partition("?")[0])).status_code == 401
-        assert (await house.get(mine)).text.count("BEGIN:VEVENT") == 1
-        feed = await house.get(every)
+        site.browser.cookies.clear()
+        assert (await site.get(every.partition("?")[0])).status_code == 401
+        assert (await site.get(mine)).text.count("BEGIN:VEVENT") == 1
+        feed = await site.get(every)
         assert feed.headers["content-type"] == "text/calendar; charset=utf-8"
         assert max(map(len, feed.content.split(b"\r\n"))) <= 75
         lines = feed.content.decode().replace("\r\n ", "").split("\r\n")
@@ -233,12 +233,12 @@ def test_a_calendar_app_reads_the_feeds_by_their_tokens(visit: Visit, writer: An
 
 
 def test_search_leads_from_the_details_to_the_gathering(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         key = announce(anna, "Swap", hours(50), description="pumpkins")
-        await house.receive(anna)
-        page = (await house.get("/search?q=pumpkins")).text
+        await site.receive(anna)
+        page = (await site.get("/search?q=pumpkins")).text
         (link,) = re.findall(r'href="([^"]+)">Open what it describes', page)
-        assert path_of(key) in (await house.browser.get(link, follow_redirects=True)).text
+        assert path_of(key) in (await site.browser.get(link, follow_redirects=True)).text
 
     visit(scene)

@@ -24,9 +24,9 @@ from working import Work
 class Project:
     """A repository in a test peer, and a working copy."""
 
-    def __init__(self, house: Any, repo: Repo, work: Work) -> None:
-        self.house, self.repo, self.work = house, repo, work
-        self.peer = house.service.peer_for("git")
+    def __init__(self, site: Any, repo: Repo, work: Work) -> None:
+        self.site, self.repo, self.work = site, repo, work
+        self.peer = site.service.peer_for("git")
 
     async def push(self, refs: Mapping[str, str | None] | None = None, **more: Any) -> Push:
         """Push these refs, or all branches and tags, as the peer's owner."""
@@ -48,7 +48,7 @@ class Project:
             data = pack or self.pack(*filter(None, refs.values()))
             members["packs"] = [{"link": await self.peer.blobs.add(data)}]
         key = writer.write(type="git-update", repo=self.repo.id, refs=dict(refs), **members)
-        await self.house.receive(writer)
+        await self.site.receive(writer)
         return key
 
     async def mirror(self) -> Mirror:
@@ -64,10 +64,10 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Aw
     numbers = count()
 
     async def make(
-        house: Any, files: Mapping[str, str | bytes] | None = None, name: str = "notes", **more: Any
+        site: Any, files: Mapping[str, str | bytes] | None = None, name: str = "notes", **more: Any
     ) -> Project:
-        repo = await create_repo(house.service.peer_for("git"), name, **more)
-        made = Project(house, repo, Work(tmp_path / f"work-{next(numbers)}", {}).init())
+        repo = await create_repo(site.service.peer_for("git"), name, **more)
+        made = Project(site, repo, Work(tmp_path / f"work-{next(numbers)}", {}).init())
         if files:
             made.work.commit("Begin", files)
             await made.push()

@@ -21,13 +21,13 @@ REFUSED = [
 
 
 def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        before = house.own_messages()
+    async def scene(site: Any) -> None:
+        before = site.own_messages()
         for method, members, word in REFUSED:
             with pytest.raises(ApiError, match=word) as caught:
-                await house.call(method, members)
+                await site.call(method, members)
             assert caught.value.slug == "usage", (method, members)
-        assert house.own_messages() == before
+        assert site.own_messages() == before
 
     visit(scene)
 
@@ -36,39 +36,39 @@ def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
 def test_recps_are_refused_only_where_the_message_would_be_public(
     visit: Any, project: Any, recps: Any
 ) -> None:
-    async def scene(house: Any) -> None:
-        repo = (await project(house, {"a": "1"}, recps=recps)).repo.id
-        issue = (await house.call("git.issues.create", {"repo": repo, "title": "Crash"}))["id"]
-        secret = {"repo": repo, "id": issue, "recps": [house.own]}
+    async def scene(site: Any) -> None:
+        repo = (await project(site, {"a": "1"}, recps=recps)).repo.id
+        issue = (await site.call("git.issues.create", {"repo": repo, "title": "Crash"}))["id"]
+        secret = {"repo": repo, "id": issue, "recps": [site.own]}
         secret |= {"name": "secret", "title": "Secret", "text": "Secret", "threshold": 1}
         methods = ["fork", "name", "star", "who"]
         methods += [f"issues.{name}" for name in ("create", "comment", "edit", "react")]
-        log = house.service.store.log
-        before = log.received(house.own)
+        log = site.service.store.log
+        before = log.received(site.own)
         if recps is None:
             for method in (*methods, "defaultBranch", "push", "pulls.merge"):
                 with pytest.raises(ApiError, match="takes no recps"):
-                    await house.call(f"git.{method}", secret)
-            assert log.received(house.own) == before
+                    await site.call(f"git.{method}", secret)
+            assert log.received(site.own) == before
         else:
             for method in methods:
-                await house.call(f"git.{method}", secret)
-            assert log.received(house.own) == before + len(methods)
-            assert "secret" not in str(house.own_messages()).lower()
-        assert (await house.call("git.get", secret))["id"] == repo
+                await site.call(f"git.{method}", secret)
+            assert log.received(site.own) == before + len(methods)
+            assert "secret" not in str(site.own_messages()).lower()
+        assert (await site.call("git.get", secret))["id"] == repo
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any, project: Any) -> None:
-    async def scene(house: Any) -> None:
-        client, repo = OfflineClient(house.service), (await project(house)).repo.id
-        assert (await house.call("git.star", {"repo": repo, "starred": 1}))["isStarred"] is True
+    async def scene(site: Any) -> None:
+        client, repo = OfflineClient(site.service), (await project(site)).repo.id
+        assert (await site.call("git.star", {"repo": repo, "starred": 1}))["isStarred"] is True
         new = {"repo": repo, "title": 404, "text": None, "pulls": "false"}
-        key = (await house.call("git.issues.create", new))["id"]
+        key = (await site.call("git.issues.create", new))["id"]
         change = {"id": key, "open": "0", "labels": {"bug": 1}}
-        assert list(await house.call("git.issues.edit", change)) == ["id"]
-        assert await house.call("git.issues.edit", change) == {"already": True}
+        assert list(await site.call("git.issues.edit", change)) == ["id"]
+        assert await site.call("git.issues.edit", change) == {"already": True}
         listed = client.source("git.issues.list", {"repo": repo, "state": "closed", "limit": "1"})
         assert [each["title"] async for each in listed] == ["404"]
         issue, event = [each async for each in issues.Read(key).stream(client)]
@@ -78,8 +78,8 @@ def test_loose_forms_are_accepted(visit: Any, project: Any) -> None:
 
 
 def test_empty_recps_make_a_repository_private(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        repo = await api.Create("diary", recps=[]).call(OfflineClient(house.service))
-        assert repo.recps == (house.own,)
+    async def scene(site: Any) -> None:
+        repo = await api.Create("diary", recps=[]).call(OfflineClient(site.service))
+        assert repo.recps == (site.own,)
 
     visit(scene)

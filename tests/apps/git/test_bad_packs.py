@@ -89,8 +89,8 @@ def test_bad_packs_move_no_ref(visit: Any, project: Any, writer: Any, monkeypatc
     monkeypatch.setattr(limits, "OBJECT_BYTES_MAX", 8 << 20)
     monkeypatch.setattr(limits, "LISTING_BYTES_MAX", 1 << 20)
 
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         await actions.change_trust(made.peer, made.repo, [other.id])
         for sha, pack, word in bad_pushes():
             await made.push_as(other, {MAIN: sha}, pack)
@@ -113,8 +113,8 @@ def test_bombs_become_no_tag_and_no_proposal(
 ) -> None:
     monkeypatch.setattr(limits, "LISTING_BYTES_MAX", 4 << 20)
 
-    async def scene(house: Any) -> None:
-        made, other, pack = await project(house), writer(1), Objects()
+    async def scene(site: Any) -> None:
+        made, other, pack = await project(site), writer(1), Objects()
         await actions.change_trust(made.peer, made.repo, [other.id] * counts)
         good = [pack.commit(b""), pack.tag("blob", pack.add(b"blob", b"key").hex())]
         bomb = pack.tag("commit", pack.bomb())
@@ -129,8 +129,8 @@ def test_bombs_become_no_tag_and_no_proposal(
 
 
 def test_a_stranger_cannot_block_a_ref(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other, stranger, pack = await project(house), writer(1), writer(2), Objects()
+    async def scene(site: Any) -> None:
+        made, other, stranger, pack = await project(site), writer(1), writer(2), Objects()
         await actions.change_trust(made.peer, made.repo, [other.id])
         first = made.work.commit("First")
         await made.push_as(other, {MAIN: made.work.commit("Second")})

@@ -21,14 +21,14 @@ MAIN, FOR_MAIN = "refs/heads/main", "refs/for/main"
 LINES = "".join(f"line {number}\n" for number in range(30))
 
 
-async def page(house: Any, path: str) -> str:
-    got = await house.get(path)
+async def page(site: Any, path: str) -> str:
+    got = await site.get(path)
     assert got.status_code == 200, got.text
     return got.text
 
 
-async def send(house: Any, path: str, **fields: str) -> str:
-    got = await house.post(path, {"act": "publish", **fields})
+async def send(site: Any, path: str, **fields: str) -> str:
+    got = await site.post(path, {"act": "publish", **fields})
     assert got.status_code == 303, got.text
     return got.headers["location"].partition("#")[0]
 
@@ -43,34 +43,34 @@ async def offer(made: Any, other: Any, repo: str, branch: str) -> str:
         head_branch=branch,
         text="Take it",
     )
-    await made.house.receive(other)
+    await made.site.receive(other)
     return key
 
 
 def test_whose_changes_count(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, author, other = await project(house, {"a": "1"}), writer(1), writer(2)
+    async def scene(site: Any) -> None:
+        made, author, other = await project(site, {"a": "1"}), writer(1), writer(2)
         key = author.write(type="issue", project=made.repo.id, text="<i>Leak</i>\nin the roof")
         author.write(type="issue-edit", issues=[{"link": key, "labels": {"mine": True}}])
         other.write(type="post", root=key, text="No", issues=[{"link": key, "open": False}])
         other.write(
             type="post", root=key, text=1, issues=[3, {"link": key, "title": [], "labels": 1}]
         )
-        await house.receive(other, author)
+        await site.receive(other, author)
 
         async def state() -> tuple[str, list[str]]:
             issue = await queries.open_issue(made.peer, key[:7])
             return issue.state, issue.labels
 
         assert await state() == ("open", [])
-        shown = await page(house, issue_path(key))
+        shown = await page(site, issue_path(key))
         assert (shown.count("does not count"), "<i>Leak" in shown) == (2, False)
         await change_trust(made.peer, made.repo, [other.id])
         assert await state() == ("closed", [])
-        await send(house, f"{issue_path(key)}/change", open="true", labels="Bug, roof")
+        await send(site, f"{issue_path(key)}/change", open="true", labels="Bug, roof")
         assert await state() == ("open", ["bug", "roof"])
         with pytest.raises(ApiError, match="would not count"):
-            await house.call("git.issues.edit", {"id": key, "text": "Other words"})
+            await site.call("git.issues.edit", {"id": key, "text": "Other words"})
         fix = made.work.commit(f"Mend it\n\nFixes {key[:9]}.")
         await made.push({"refs/heads/side": fix})
         assert (await state())[0] == "open"
@@ -80,67 +80,65 @@ def test_whose_changes_count(visit: Any, project: Any, writer: Any) -> None:
         after = (await queries.open_issue(made.peer, key)).events[-1].id
         author.write(type="post", root=key, branch=after, issues=[{"link": key, "open": True}])
         await made.peer.publish([{"type": "contact", "contact": author.id, "following": True}])
-        await house.receive(author)
+        await site.receive(author)
         assert (await state())[0] == "open"
-        assert issue_path(key) in await page(house, "/")
+        assert issue_path(key) in await page(site, "/")
 
     visit(scene)
 
 
 @pytest.mark.parametrize("recps", [None, []], ids=["public", "private"])
 def test_pages_from_issue_to_merge(visit: Any, project: Any, recps: Any) -> None:
-    async def scene(house: Any) -> None:
-        made = await project(house, {"a": LINES}, recps=recps)
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": LINES}, recps=recps)
         root, work, is_public = repo_path(made.repo), made.work, recps is None
-        await house.post(f"{root}/issues/new", {"text": "gutter", "act": "preview"})
+        await site.post(f"{root}/issues/new", {"text": "gutter", "act": "preview"})
         assert bool(made.peer.drafts.all()) == is_public
-        issue = await send(house, f"{root}/issues/new", title="Leak", text="gutter")
-        await send(house, f"{issue}/edit", title="Hole", text="**drain**")
-        await send(house, f"{issue}/react", emoji="🌧")
-        await send(house, f"{issue}/change", labels="bug", assign=made.peer.id)
-        shown = await page(house, issue)
+        issue = await send(site, f"{root}/issues/new", title="Leak", text="gutter")
+        await send(site, f"{issue}/edit", title="Hole", text="**drain**")
+        await send(site, f"{issue}/react", emoji="🌧")
+        await send(site, f"{issue}/change", labels="bug", assign=made.peer.id)
+        shown = await page(site, issue)
         assert all(each in shown for each in ("Hole", "<strong>drain", "🌧", "Assigned:"))
-        assert issue in await page(house, f"{root}/issues?label=Bug")
-        assert issue not in await page(house, f"{root}/issues?label=other")
+        assert issue in await page(site, f"{root}/issues?label=Bug")
+        assert issue not in await page(site, f"{root}/issues?label=other")
         await made.peer.private.folded("social_private_search")
-        assert issue[-43:] in await page(
-            house, "/search?q=gutter" + "+is:private" * (not is_public)
-        )
+        assert issue[-43:] in await page(site, "/search?q=gutter" + "+is:private" * (not is_public))
 
         work.git("switch", "-qc", "fix")
         first = work.commit(f"Closes {message_of(issue[-43:])}", {"ä b": LINES})
         await made.push()
-        assert f"{made.repo.id} fix" in await page(house, f"{root}/pulls/new")
+        assert f"{made.repo.id} fix" in await page(site, f"{root}/pulls/new")
         pull = await send(
-            house, f"{root}/pulls/new", title="Mend", source=f"{made.repo.id} fix", stage="draft"
+            site, f"{root}/pulls/new", title="Mend", source=f"{made.repo.id} fix", stage="draft"
         )
-        line = re.findall(r'href="([^"]+/line/[^"]+)', await page(house, f"{pull}/files"))[2]
-        assert "ä b:3" in await page(house, line)
-        shown = await page(house, await send(house, line, text="Why this?"))
+        line = re.findall(r'href="([^"]+/line/[^"]+)', await page(site, f"{pull}/files"))[2]
+        assert "ä b:3" in await page(site, line)
+        shown = await page(site, await send(site, line, text="Why this?"))
         assert shown.index(">line 2<") < shown.index("Why this?") < shown.index(">line 3<")
-        assert "no draft" in (await house.post(f"{pull}/merge", {})).text
-        await send(house, f"{pull}/change", draft="false")
+        assert "no draft" in (await site.post(f"{pull}/merge", {})).text
+        await send(site, f"{pull}/change", draft="false")
         second = work.commit("More", {"c": "1"})
         work.git("switch", "-q", "main")
         tip = work.commit("Meanwhile", {"d": "1"})
         await made.push()
-        assert f"&gt; 2:  {second[:7]} More" in await page(house, f"{pull}/files?since=1")
-        assert "newer revision" in (await house.post(f"{pull}/merge", {"revision": first})).text
-        assert await send(house, f"{pull}/merge", revision=second) == pull
+        assert f"&gt; 2:  {second[:7]} More" in await page(site, f"{pull}/files?since=1")
+        assert "newer revision" in (await site.post(f"{pull}/merge", {"revision": first})).text
+        assert await send(site, f"{pull}/merge", revision=second) == pull
         bare = Work((await made.mirror()).path, {})
         assert bare.git("log", "-1", "--format=%P", "main").split() == [tip, second]
-        assert "Merged" in await page(house, pull)
-        assert "2 changed files" in await page(house, f"{pull}/files")
-        assert issue in await page(house, f"{root}/issues?state=closed")
-        assert {type(each) for each in house.own_messages()} == {dict if is_public else str}
+        assert "Merged" in await page(site, pull)
+        assert "2 changed files" in await page(site, f"{pull}/files")
+        assert issue in await page(site, f"{root}/issues?state=closed")
+        assert {type(each) for each in site.own_messages()} == {dict if is_public else str}
 
     visit(scene)
 
 
 def test_what_is_not_merged(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
-        secret = await project(house, {"s": "1"}, recps=[])
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
+        secret = await project(site, {"s": "1"}, recps=[])
         theirs = made.work.commit("Theirs", {"a": "2"})
         await made.push_as(other, {"refs/heads/x": theirs})
         await made.push_as(other, {"refs/heads/gone": "1" * 40}, packs=[])
@@ -153,9 +151,9 @@ def test_what_is_not_merged(visit: Any, project: Any, writer: Any) -> None:
             (made.repo.id, "x", "conflicts: a"),
         ):
             key = await offer(made, other, repo, branch)
-            assert words in (await house.post(f"{issue_path(key)}/merge", {})).text
-            await page(house, f"{issue_path(key)}/files")
-        count = len(house.own_messages())
+            assert words in (await site.post(f"{issue_path(key)}/merge", {})).text
+            await page(site, f"{issue_path(key)}/files")
+        count = len(site.own_messages())
         for refs, options, words in (
             ({FOR_MAIN: ours}, {}, "no new commits"),
             ({"refs/for/none": theirs}, {}, "no branch"),
@@ -165,24 +163,24 @@ def test_what_is_not_merged(visit: Any, project: Any, writer: Any) -> None:
         ):
             with pytest.raises(ApiError, match=words):
                 await made.push(refs, options=options)
-        assert len(house.own_messages()) == count
+        assert len(site.own_messages()) == count
 
     visit(scene)
 
 
 def test_a_fork_is_merged_once_enough_agree(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         await made.push_as(other, made.work.refs())
         await change_trust(made.peer, made.repo, [other.id], threshold=2)
-        fork = type(made)(house, await fork_repo(made.peer, made.repo), made.work)
+        fork = type(made)(site, await fork_repo(made.peer, made.repo), made.work)
         commit = made.work.commit("Offer", {"b": "1"})
         await fork.push()
         asked = {"repo": made.repo.id, "headRepo": fork.repo.id, "head": "main", "title": "Offer"}
-        pull = await house.call("git.issues.create", {**asked, "pulls": True})
-        assert (await house.call("git.pulls.merge", pull))["state"] == "open"
+        pull = await site.call("git.issues.create", {**asked, "pulls": True})
+        assert (await site.call("git.pulls.merge", pull))["state"] == "open"
         await made.push_as(other, {MAIN: commit})
-        assert (await house.call("git.pulls.merge", pull))["state"] == "merged"
+        assert (await site.call("git.pulls.merge", pull))["state"] == "merged"
         made.work.commit("Later")
         await fork.push()
         known = await pulls.revisions(made.peer, await queries.open_issue(made.peer, pull["id"]))

@@ -26,28 +26,28 @@ def request(made: Any, **more: Any) -> dict[str, Any]:
 
 
 def test_a_backdated_push_is_a_new_revision(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         first = made.work.commit("Good", {"a\\b": "1"})
         await made.push_as(other, {FIX: first})
         key = other.add(request(made), 1.71e12).key
-        await house.receive(other)
+        await site.receive(other)
         review = {"id": key, "verdict": "approve", "path": "a\\x5cb", "line": 1}
-        await house.call("git.issues.comment", review)
+        await site.call("git.issues.comment", review)
         await made.push_as(other, {FIX: made.work.commit("Other")})
         for revision in ("", "1"):
             with pytest.raises(ApiError, match="newer revision"):
-                await house.call("git.pulls.merge", {"id": key, "revision": revision})
-        assert "review of revision 1" in (await house.get(f"{issue_path(key)}?seen={first}")).text
-        done = await house.call("git.pulls.merge", {"id": key, "revision": "2"})
+                await site.call("git.pulls.merge", {"id": key, "revision": revision})
+        assert "review of revision 1" in (await site.get(f"{issue_path(key)}?seen={first}")).text
+        done = await site.call("git.pulls.merge", {"id": key, "revision": "2"})
         assert done["state"] == "merged"
 
     visit(scene)
 
 
 def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         work = made.work
         old = other.write(request(made, head_branch="main", head_commit=work.refs()[MAIN]))
         left = work.commit("Left", {"b": "1"})
@@ -60,15 +60,15 @@ def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) 
         await made.push()
         assert (await queries.open_issue(made.peer, old)).state == "open"
         with pytest.raises(ApiError, match="several merge bases"):
-            await house.call("git.pulls.merge", {"id": key})
+            await site.call("git.pulls.merge", {"id": key})
         assert (await made.mirror()).refs == work.refs()
 
     visit(scene)
 
 
 def test_a_revision_keeps_the_push_of_a_colleague(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         await change_trust(made.peer, made.repo, [other.id])
         push = await made.push({"refs/for/main": made.work.commit("Offer")})
         await made.push_as(other, {min(push.refs): made.work.commit("Theirs")})
@@ -94,8 +94,8 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
     names = ["title", "text", "branch", "head_repo", "head_branch", "head_commit", "line", "review"]
     names += ["labels", "assignees", "object", "open", "refs", "commits", "name", "expression"]
 
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         await change_trust(made.peer, made.repo, [other.id])
         await made.peer.publish([{"type": "contact", "contact": other.id, "following": True}])
         root, key = repo_path(made.repo), other.write(request(made, head_branch="--all\0"))
@@ -108,10 +108,10 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
             for kind in ("pull-request", "post", "issue-edit", "vote", "git-release", "git-update"):
                 other.write(type=kind, **members)
         other.write(type="git-release", repo=other.write("AAAA.box"))
-        await house.receive(other)
+        await site.receive(other)
         tabs = (f"{root}/{tab}" for tab in ("pulls", "pulls.json", "releases", "activity"))
         for path in ("/", issue_path(key), f"{issue_path(key)}/files", *tabs):
-            assert (await house.get(path)).status_code == 200, path
+            assert (await site.get(path)).status_code == 200, path
         assert (await made.push({MAIN: made.work.commit("Next")})).published
         (reply,) = await made.peer.publish(
             [{"type": "post", "text": "Between us", "root": key, "recps": [made.peer.id]}]
@@ -124,16 +124,16 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
 def test_a_public_token_does_not_undo_a_private_block(
     visit: Any, project: Any, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         await made.push_as(other, {FIX: made.work.commit("Fix")})
         assert other.id in (await made.mirror()).resolved.pushed
         block = {"type": "contact", "contact": other.id, "blocking": True, "recps": [made.peer.id]}
         await made.peer.publish([block])
-        await house.receive()
+        await site.receive()
         while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (there is no event for it)
             await asyncio.sleep(0.01)
-        seen = await open_mirror(PublicScriptPeer(house.service, APP), made.repo)
+        seen = await open_mirror(PublicScriptPeer(site.service, APP), made.repo)
         assert other.id not in seen.resolved.pushed
 
     visit(scene)

@@ -24,8 +24,8 @@ HOSTILE = '"><script>alert(1)'
 ADVERTISE = ".git/info/refs?service=git-upload-pack"
 
 
-async def shown(house: Any, path: str, status: int = 200) -> str:
-    answer = await house.browser.get(path, follow_redirects=True)
+async def shown(site: Any, path: str, status: int = 200) -> str:
+    answer = await site.browser.get(path, follow_redirects=True)
     assert answer.status_code == status, path
     assert "<script>" not in answer.text
     return html.unescape(answer.text)
@@ -34,24 +34,24 @@ async def shown(house: Any, path: str, status: int = 200) -> str:
 def test_every_file_opens_by_its_link(visit: Any, project: Any, monkeypatch: Any) -> None:
     monkeypatch.setattr(objects, "FORMAT_S_MAX", 60)  # also on a busy machine
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         names = [HOSTILE, "a.json", "line\nbreak", "\\x41", "-x #?%41+&", ":(top)*"]
         files: dict[str, Any] = {f"d/{name}": b"\0" + name.encode() for name in names}
-        made = await project(house, files | {"a.py": f"def f(): '{HOSTILE}'\r\n".encode("utf-16")})
+        made = await project(site, files | {"a.py": f"def f(): '{HOSTILE}'\r\n".encode("utf-16")})
         root = repo_path(made.repo)
-        queries = re.findall(r'"[^"]+(\?at=&path=d/[^"]+)"', await shown(house, f"{root}?path=d"))
-        assert {(await house.get(f"{root}/raw{q}")).content for q in queries} == {*files.values()}
-        assert '<span class="k">def</span>' in await shown(house, f"{root}?path=a.py")
+        queries = re.findall(r'"[^"]+(\?at=&path=d/[^"]+)"', await shown(site, f"{root}?path=d"))
+        assert {(await site.get(f"{root}/raw{q}")).content for q in queries} == {*files.values()}
+        assert '<span class="k">def</span>' in await shown(site, f"{root}?path=a.py")
         for query in ("path=../x", "path=%00", "path=none", "at=--all", "at=abcdef"):
-            await shown(house, f"{root}?{query}", 404)
-        assert "owner is missing" in await shown(house, f"/git/{'A' * 43}", 404)
+            await shown(site, f"{root}?{query}", 404)
+        assert "owner is missing" in await shown(site, f"/git/{'A' * 43}", 404)
 
     visit(scene)
 
 
 def test_changes_have_numbers_and_a_limit(visit: Any, project: Any, monkeypatch: Any) -> None:
-    async def scene(house: Any) -> None:
-        made = await project(house, {"old": "1\n2\n3\n4\n5\n6\n", "link": "text\n"})
+    async def scene(site: Any) -> None:
+        made = await project(site, {"old": "1\n2\n3\n4\n5\n6\n", "link": "text\n"})
         for name in ("old", "link"):
             (made.work.path / name).unlink()
         (made.work.path / "link").symlink_to("new")
@@ -68,7 +68,7 @@ def test_changes_have_numbers_and_a_limit(visit: Any, project: Any, monkeypatch:
 
 
 def test_a_file_that_stalls_the_lexer_is_plain_text(visit: Any, monkeypatch: Any) -> None:
-    async def scene(_house: Any) -> None:
+    async def scene(_site: Any) -> None:
         monkeypatch.setattr(objects, "FORMAT_S_MAX", 1)
         text = "a " * 120_000
         assert [type(line) for line in await objects.highlight("A.java", text)] == [str]
@@ -99,8 +99,8 @@ def test_a_readme_may_be_a_link_within_the_repository(
     outside = {"root": "/docs/intro", "above": "../../docs/intro", "loop": "README.md"}
     outside |= {"folder": "../docs/", "gone": "none", "below": "../docs/intro/x"}
 
-    async def scene(house: Any) -> None:
-        made = await project(house)
+    async def scene(site: Any) -> None:
+        made = await project(site)
         (made.work.path / "shelf").symlink_to("docs")
         for folder, target in (inside | outside).items():
             (made.work.path / folder).mkdir()
@@ -108,7 +108,7 @@ def test_a_readme_may_be_a_link_within_the_repository(
         made.work.commit("Links", {"docs/intro": "[Sow](seeds.md)", "gone/README": "Water"})
         await made.push()
         for folder in inside | outside:
-            page = await shown(house, f"{repo_path(made.repo)}?path={folder}")
+            page = await shown(site, f"{repo_path(made.repo)}?path={folder}")
             assert ("path=docs%2Fseeds.md" in page) == (folder in inside), folder
             assert ("Water" in page) == (folder == "gone")
 
@@ -116,31 +116,31 @@ def test_a_readme_may_be_a_link_within_the_repository(
 
 
 def test_maintainers_choose_the_default_branch(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         page = f"{repo_path(made.repo)}/branches"
         await made.push({"refs/heads/trunk": made.work.commit("More")})
-        assert "Clones start on" in await shown(house, page)
-        count = len(house.own_messages())
+        assert "Clones start on" in await shown(site, page)
+        count = len(site.own_messages())
         for branch, status in (("trunk", 303), ("refs/heads/trunk", 303), ("none", 404)):
-            assert (await house.post(page, {"branch": branch})).status_code == status
-        (update,) = house.own_messages()[count:]
+            assert (await site.post(page, {"branch": branch})).status_code == status
+        (update,) = site.own_messages()[count:]
         assert (update["head"], update["refs"]) == ("refs/heads/trunk", {})
         await made.push_as(other, {}, packs=[], head=MAIN)
         assert (await made.mirror()).head == "refs/heads/trunk"
-        assert "New default branch of" in await shown(house, "/")
+        assert "New default branch of" in await shown(site, "/")
 
         theirs = other.write(type="git-repo", name="theirs")
-        await house.receive(other)
+        await site.receive(other)
         with pytest.raises(ApiError, match="Only maintainers"):
-            await house.call("git.defaultBranch", {"repo": theirs, "branch": "main"})
+            await site.call("git.defaultBranch", {"repo": theirs, "branch": "main"})
 
     visit(scene)
 
 
 def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         root, theirs = repo_path(made.repo), made.work.commit(HOSTILE, {"b": "2"})
         made.work.git("reset", "--hard", "HEAD^")
         made.work.commit("Water the seedlings")
@@ -148,53 +148,53 @@ def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) ->
         other.write(type="git-release", repo=made.repo.id, tag="v1", commit=theirs, title="Theirs")
         odd = [1, {"title": 2}, {"sha1": "a", "title": "\ud800" + HOSTILE}]
         await made.push_as(other, {MAIN: theirs, "x": "\ud800"}, made.pack(theirs), commits=odd)
-        assert "have moved no branch" in await shown(house, f"{root}/branches")
-        assert "in no branch or tag" in await shown(house, f"{root}/commit/{theirs}")
-        assert "proposal" in await shown(house, f"{root}/activity")
-        assert "Theirs" not in await shown(house, f"{root}/releases")
-        assert (await house.post(f"{root}/people", {"add": "nobody"})).status_code == 400
-        await house.post(f"{root}/people", {"add": other.id})
-        assert "Concurrent pushes" in await shown(house, f"{root}/branches")
-        assert "Theirs" in await shown(house, f"{root}/releases")
+        assert "have moved no branch" in await shown(site, f"{root}/branches")
+        assert "in no branch or tag" in await shown(site, f"{root}/commit/{theirs}")
+        assert "proposal" in await shown(site, f"{root}/activity")
+        assert "Theirs" not in await shown(site, f"{root}/releases")
+        assert (await site.post(f"{root}/people", {"add": "nobody"})).status_code == 400
+        await site.post(f"{root}/people", {"add": other.id})
+        assert "Concurrent pushes" in await shown(site, f"{root}/branches")
+        assert "Theirs" in await shown(site, f"{root}/releases")
         await made.push_as(other, {MAIN: "1" * 40}, packs=[{"link": blob_id_from_bytes(bytes(32))}])
-        assert "packs is missing" in await shown(house, root)
-        assert "packs is missing" in await shown(house, f"{root}/commit/1111", 404)
+        assert "packs is missing" in await shown(site, root)
+        assert "packs is missing" in await shown(site, f"{root}/commit/1111", 404)
 
         await made.peer.publish([{"type": "git-update", "repo": made.repo.id, "partial": True}])
-        await house.receive()
-        home = await shown(house, "/")
+        await site.receive()
+        home = await shown(site, "/")
         assert (home.count("Push to"), home.count(">notes</a>")) == (2, 3)
-        assert "<mark>seedlings</mark>" in await shown(house, "/search?q=seedlings")
-        assert "<mark>notes</mark>" in await shown(house, "/search?q=notes")
+        assert "<mark>seedlings</mark>" in await shown(site, "/search?q=seedlings")
+        assert "<mark>notes</mark>" in await shown(site, "/search?q=notes")
 
     visit(scene)
 
 
 @pytest.mark.parametrize("is_private", [False, True])
 def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
-    async def scene(house: Any) -> None:
-        made = await project(house, {"a": "1"}, "canary", recps=[] if is_private else None)
-        root, local, sha = repo_path(made.repo), house.service.store.local, made.work.refs()[MAIN]
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"}, "canary", recps=[] if is_private else None)
+        root, local, sha = repo_path(made.repo), site.service.store.local, made.work.refs()[MAIN]
         await made.push({"refs/tags/v1": sha})
-        await house.post(f"{root}/releases", {"tag": "v1"}, files={"files": ("a.bin", b"built")})
-        (link,) = re.findall(r'"(/blob/[^"]+)" download', await shown(house, f"{root}/releases"))
-        assert (await house.get(link)).content == b"built"
-        assert ((await house.get(link.partition("?")[0])).content != b"built") == is_private
+        await site.post(f"{root}/releases", {"tag": "v1"}, files={"files": ("a.bin", b"built")})
+        (link,) = re.findall(r'"(/blob/[^"]+)" download', await shown(site, f"{root}/releases"))
+        assert (await site.get(link)).content == b"built"
+        assert ((await site.get(link.partition("?")[0])).content != b"built") == is_private
 
         public, _ = await create_token(local, "public", 0, ["read"])
         segment = segment_of(made.repo.id)
         for page in (each for each in PAGES if has_twin(each) and each not in ISSUE_PAGES):
             path = page.path.format(repo=segment, message=segment, sha=sha)
-            twin = await house.browser.get(f"{path}.json?token={public}", follow_redirects=True)
+            twin = await site.browser.get(f"{path}.json?token={public}", follow_redirects=True)
             assert ("canary" in twin.text) != is_private, path
             assert "git:" not in twin.text
 
         private, _ = await create_token(local, "private", 0, ["read-private"])
         own, wrong = (feed_url(local, "", f"{each}.git")[-32:] for each in (root, "/git/x"))
-        assert (await house.get(root + ADVERTISE)).status_code == 401
+        assert (await site.get(root + ADVERTISE)).status_code == 401
         headers = {"content-type": "application/x-git-upload-pack-request"}
-        assert (await house.browser.post(f"{root}/star", headers=headers)).status_code == 403
-        git: httpx.AsyncClient = house.browser
+        assert (await site.browser.post(f"{root}/star", headers=headers)).status_code == 403
+        git: httpx.AsyncClient = site.browser
         git.cookies.clear()
         assert (await git.post(f"{root}/star", headers=headers)).status_code == 401
         headers["content-encoding"] = "gzip"

@@ -32,8 +32,8 @@ async def warnings(made: Any) -> str:
 
 
 def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         await actions.change_trust(made.peer, made.repo, [other.id])
         assert f"lichen follow {other.id}" in await warnings(made)
         base = (await made.mirror()).resolved.chosen[MAIN]
@@ -62,8 +62,8 @@ def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer:
 
 
 def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         before, theirs = made.work.refs(), made.work.commit("Theirs", {"b": "2"})
         other.write(type="git-maintainers", repo=made.repo.id, maintainers=[other.id])
         key = await made.push_as(other, {MAIN: theirs})
@@ -71,7 +71,7 @@ def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
         assert mirror.refs == before
         assert [claim.sha for claim in mirror.resolved.proposals.values()] == [theirs]
         await made.push()
-        merged = house.own_messages()[-1]
+        merged = site.own_messages()[-1]
         assert (merged["num_objects"], merged["refsBranch"]) == (3, [key])
         assert not (await made.mirror()).resolved.proposals
 
@@ -90,10 +90,10 @@ def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
 def test_proposal_of_a_later_maintainer_replaces_nothing(
     visit: Any, project: Any, writer: Any, withdraws: bool
 ) -> None:
-    async def scene(house: Any) -> None:
-        made, owner = await project(house), writer(1)
+    async def scene(site: Any) -> None:
+        made, owner = await project(site), writer(1)
         key = owner.write(type="git-repo")
-        await house.receive(owner)
+        await site.receive(owner)
         made.repo = await open_repo(made.peer, key)
         base = made.work.commit("Base")
         await made.push_as(owner, {MAIN: (theirs := made.work.commit("Theirs"))})
@@ -101,7 +101,7 @@ def test_proposal_of_a_later_maintainer_replaces_nothing(
         ours = made.work.commit("Ours")
         await made.push({MAIN: None if withdraws else ours})
         owner.write(type="git-maintainers", repo=key, maintainers=[made.peer.id])
-        await house.receive(owner)
+        await site.receive(owner)
         refs = (await made.mirror()).refs
         assert refs.get(MAIN) == theirs
         assert (ours in refs.values()) != withdraws
@@ -113,10 +113,10 @@ def test_proposal_of_a_later_maintainer_replaces_nothing(
 
 
 def test_replaced_push_of_an_added_person_stays(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, owner, friend = await project(house), writer(1), writer(2)
+    async def scene(site: Any) -> None:
+        made, owner, friend = await project(site), writer(1), writer(2)
         key = owner.write(type="git-repo")
-        await house.receive(owner)
+        await site.receive(owner)
         made.repo = await open_repo(made.peer, key)
         await actions.change_trust(made.peer, made.repo, [friend.id])
         base, offered = made.work.commit("Base"), made.work.commit("Offer")
@@ -130,8 +130,8 @@ def test_replaced_push_of_an_added_person_stays(visit: Any, project: Any, writer
 
 
 def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, strangers = await project(house), [writer(number) for number in range(1, 9)]
+    async def scene(site: Any) -> None:
+        made, strangers = await project(site), [writer(number) for number in range(1, 9)]
         for place, stranger in enumerate(strangers):
             for number in range(5 if place else 120):
                 packs, indexes = [link_of(bytes([place, number]))], [link_of(b"index")]
@@ -142,19 +142,19 @@ def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -
                     packs=packs,
                     indexes=indexes,
                 )
-        await house.receive(strangers[0])
+        await site.receive(strangers[0])
         assert len((await made.mirror()).fetch.wanted) == 2
-        await house.receive(*strangers)
+        await site.receive(*strangers)
         fetch = (await made.mirror()).fetch
         assert (len(fetch.wanted), len(fetch.withheld), fetch.missing) == (10, 8, 0)
         late = writer(9)
         late.write(type="git-update", repo=made.repo.id, packs=[link_of(b"early date")])
-        await house.receive(late)
+        await site.receive(late)
         assert (await made.mirror()).fetch.wanted == fetch.wanted
         fetch = (await replication.keep(made.peer, made.repo, [strangers[0].id])).fetch
         assert (len(fetch.wanted), fetch.missing) == (100, 120)
         assert link_of(b"index")["link"] not in fetch.wanted
-        await house.call("git.quota", {"quota": 0})
+        await site.call("git.quota", {"quota": 0})
         assert not (await made.mirror()).fetch.wanted
 
     visit(scene)
@@ -167,13 +167,13 @@ def test_interrupted_push_is_resumed(
     monkeypatch.setattr(limits, "PACK_BYTES_MAX", 1 << 20)
     publish, large = Peer.publish, random.Random(1).randbytes(2_200_000)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async def twice(peer: Peer, contents: Any) -> Any:
-            if len(house.own_messages()) == 3:
+            if len(site.own_messages()) == 3:
                 raise SystemError
             return await publish(peer, contents)
 
-        made = await project(house, recps=recps)
+        made = await project(site, recps=recps)
         made.work.commit("Large", {"large": large})
         with monkeypatch.context() as patch:
             patch.setattr(Peer, "publish", twice)
@@ -193,15 +193,15 @@ def test_interrupted_push_is_resumed(
 
 
 def test_push_killed_after_its_last_message(visit: Any, project: Any, monkeypatch: Any) -> None:
-    async def scene(house: Any) -> None:
-        made = await project(house)
+    async def scene(site: Any) -> None:
+        made = await project(site)
         made.work.commit("First")
         with monkeypatch.context() as patch:
             patch.setattr(PeerBlobs, "share", Mock(side_effect=SystemError))
             with pytest.raises(SystemError):
                 await made.push()
         assert not (await made.push()).published
-        said = house.own_messages()[-1]
+        said = site.own_messages()[-1]
         marks = [made.peer.blobs.mark(each["link"]) for each in said["packs"] + said["indexes"]]
         assert marks == [SENT, SENT]
 
@@ -209,8 +209,8 @@ def test_push_killed_after_its_last_message(visit: Any, project: Any, monkeypatc
 
 
 def test_refused_push_publishes_nothing(visit: Any, project: Any) -> None:
-    async def scene(house: Any) -> None:
-        made = await project(house)
+    async def scene(site: Any) -> None:
+        made = await project(site)
         good = made.work.commit("Good", {"a": "1"})
         bad = made.work.commit("Bad", {".gitmodules": '[submodule "a"]\nurl = -x\n'})
         for refs, words in (
@@ -221,19 +221,19 @@ def test_refused_push_publishes_nothing(visit: Any, project: Any) -> None:
         ):
             with pytest.raises(ApiError, match=words):
                 await made.push(refs)
-        await house.call("git.quota", {"quota": 10})
+        await site.call("git.quota", {"quota": 10})
         with pytest.raises(ApiError, match="quota"):
             await made.push({MAIN: good})
-        assert (len(house.own_messages()), house.service.store.blobs.count) == (1, 0)
+        assert (len(site.own_messages()), site.service.store.blobs.count) == (1, 0)
 
     visit(scene)
 
 
 def test_private_repository_stays_private(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         reader = writer(1)
-        made = await project(house, {"a": "1"}, "hush-hush", recps=[reader.id])
-        peer, home = made.peer, house.service.home.directory
+        made = await project(site, {"a": "1"}, "hush-hush", recps=[reader.id])
+        peer, home = made.peer, site.service.home.directory
         await made.push({"refs/heads/hush-hush": made.work.commit("hush-hush")})
         await actions.star_repo(peer, made.repo)
         await actions.change_trust(peer, made.repo, [reader.id])
@@ -247,7 +247,7 @@ def test_private_repository_stays_private(visit: Any, project: Any, writer: Any)
         assert list(mirror.refs) == ["refs/heads/hush-hush", MAIN]
         assert not (await open_mirror(peer, await open_repo(peer, public))).refs
         assert mirror.path.stat().st_mode & 0o777 == 0o700
-        assert all(isinstance(content, str) for content in house.own_messages())
+        assert all(isinstance(content, str) for content in site.own_messages())
         for file in home.rglob("*"):
             if file.is_file() and not file.relative_to(home).parts[0].startswith(
                 ("apps", "private")
@@ -259,13 +259,13 @@ def test_private_repository_stays_private(visit: Any, project: Any, writer: Any)
 
 
 def test_lookup_explains_what_is_wrong(visit: Any, project: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        made, other, absent = await project(house), writer(1), writer(2)
+    async def scene(site: Any) -> None:
+        made, other, absent = await project(site), writer(1), writer(2)
         twin, far = other.write(type="git-repo", name="Notes"), absent.write(type="git-repo")
         fork = other.write(type="git-repo", upstream=far, repoOwner=absent.id)
         other.write(type="git-repo", name=far[:9])
         post = other.write(type="about", about=made.repo.id, name="junk")
-        await house.receive(other)
+        await site.receive(other)
 
         async def error_of(text: str) -> str:
             with pytest.raises(ApiError) as raised:
@@ -278,7 +278,7 @@ def test_lookup_explains_what_is_wrong(visit: Any, project: Any, writer: Any) ->
         assert "not a repository" in await error_of(post)
         orphan = await open_mirror(made.peer, await open_repo(made.peer, fork[:8]))
         assert far in warnings_of(made.peer, orphan)[0]
-        await house.call("publish", {"type": "contact", "contact": other.id, "blocking": True})
+        await site.call("publish", {"type": "contact", "contact": other.id, "blocking": True})
         assert "You block the owner" in await error_of(twin)
         assert await open_repo(made.peer, "notes") == made.repo
 
@@ -289,8 +289,8 @@ def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any
     names = ("name", "description", "upstream", "packs", "head", "commits", "commits_more")
     names += ("repoBranch", "refsBranch", "maintainers", "threshold", "repoOwner", "vote")
 
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
         await actions.change_trust(made.peer, made.repo, [other.id])
         link, half = {"link": made.repo.id}, "\ud800"
         entry = {"sha1": "1" * 40, "title": half, "key": half, **link_of(b"")}
@@ -298,15 +298,15 @@ def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any
             for kind in ("git-repo", "git-update", "git-maintainers", "about", "vote"):
                 refs, members = {MAIN: odd, MAIN + half: None}, dict.fromkeys(names, odd)
                 other.write(type=kind, repo=link, about=made.repo.id, refs=refs, **members)
-        await house.receive(other)
+        await site.receive(other)
         assert (await made.mirror()).refs == made.work.refs()
         assert checks.NO_PACK in await warnings(made)
-        pushes = [each async for each in OfflineClient(house.service).source("git.log", {})]
+        pushes = [each async for each in OfflineClient(site.service).source("git.log", {})]
         assert [(each["repo"], each["commitsMore"]) for each in pushes] == [(made.repo.id, 0)] * 8
-        repos = [each async for each in OfflineClient(house.service).source("git.list", {})]
+        repos = [each async for each in OfflineClient(site.service).source("git.list", {})]
         assert len(repos) == 8
         for repo in repos:
-            assert (await house.call("git.who", {"repo": repo["id"]}))["threshold"] == 1
+            assert (await site.call("git.who", {"repo": repo["id"]}))["threshold"] == 1
 
     visit(scene)
 
@@ -314,8 +314,8 @@ def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any
 def test_many_packs_become_one(visit: Any, project: Any, monkeypatch: Any) -> None:
     monkeypatch.setattr(limits, "PACK_FILES_MAX", 1)
 
-    async def scene(house: Any) -> None:
-        made = await project(house, {"a": "1"})
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
         first = made.work.refs()[MAIN]
         made.work.git("commit", "--amend", "-m", "Forced")
         await made.push()

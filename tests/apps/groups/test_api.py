@@ -36,14 +36,14 @@ def test_a_wrong_type_names_the_member_and_quotes_nothing(
 
 
 def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        group = await house.call("groups.create", {"name": 1984, "people": None, "text": None})
+    async def scene(site: Any) -> None:
+        group = await site.call("groups.create", {"name": 1984, "people": None, "text": None})
         assert (group["name"], group["invitedBy"], group["last"]) == ("1984", None, None)
         members = {"group": 1984, "text": 7, "root": None, "recps": [writer(1).id]}
-        preview = await house.call("groups.write", {**members, "dryRun": 1})
+        preview = await site.call("groups.write", {**members, "dryRun": 1})
         content = {"type": "post", "text": "7", "recps": [group["id"]]}
         assert preview == {"content": content, "group": group["id"], "people": []}
-        sent = await house.call("groups.write", {**members, "dryRun": 0})
+        sent = await site.call("groups.write", {**members, "dryRun": 0})
         assert list(sent) == ["message", "group", "people"]
         assert sent["message"]["value"]["content"].endswith(".box2")
 
@@ -51,8 +51,8 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 
 
 def test_no_repr_shows_private_text(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        client = OfflineClient(house.service)
+    async def scene(site: Any) -> None:
+        client = OfflineClient(site.service)
         create, write = api.CreateGroup(SECRET), api.WriteToGroup(SECRET, text=SECRET)
         group, sent = await create.call(client), await write.call(client)
         threads = [each async for each in api.ListThreads(group.id).stream(client)]

@@ -22,25 +22,25 @@ def path_of(member: Any) -> str:
     return f"/groups/{segment_of(member.group.root)}"
 
 
-async def join(house: Any, *members: Any) -> None:
+async def join(site: Any, *members: Any) -> None:
     """Receive the members' messages, and accept their invitation."""
-    await house.receive(*(each.writer for each in members))
-    answer = await house.post(f"{path_of(members[0])}/invitation", {"act": "accept"})
+    await site.receive(*(each.writer for each in members))
+    answer = await site.post(f"{path_of(members[0])}/invitation", {"act": "accept"})
     assert answer.headers["location"] == path_of(members[0])
 
 
-async def create(house: Any, name: str, **fields: str) -> str:
+async def create(site: Any, name: str, **fields: str) -> str:
     """Start a group; return its path."""
-    answer = await house.post("/groups/new", {"act": "begin", "name": name, **fields})
+    answer = await site.post("/groups/new", {"act": "begin", "name": name, **fields})
     return str(answer.headers["location"])
 
 
-async def say(house: Any, path: str, text: str, **fields: str) -> Any:
-    return await house.post(path, {"text": text, "act": "send", **fields})
+async def say(site: Any, path: str, text: str, **fields: str) -> Any:
+    return await site.post(path, {"text": text, "act": "send", **fields})
 
 
-async def stream(house: Any, name: str, **request: Any) -> list[Any]:
-    return [item async for item in OfflineClient(house.service).source(name, request)]
+async def stream(site: Any, name: str, **request: Any) -> list[Any]:
+    return [item async for item in OfflineClient(site.service).source(name, request)]
 
 
 def count_in(page: Any) -> int:
@@ -50,47 +50,47 @@ def count_in(page: Any) -> int:
 
 
 def test_the_form_for_a_new_group_explains_groups(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for path in ("/groups", "/groups/new"):
-            page = (await house.get(path)).text
+            page = (await site.get(path)).text
             assert "only members can read what is written" in page
             assert "Members keep what they have read, and anybody who has the key" in page
-        assert "No groups yet" in (await house.get("/groups")).text
+        assert "No groups yet" in (await site.get("/groups")).text
 
     visit(scene)
 
 
 def test_a_group_is_created_with_a_name_and_selected_people(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         anna.write(type="about", about=anna.id, name="Anna")
         bert.write(type="about", about=bert.id, name="Bert")
-        await house.receive(anna, bert)
+        await site.receive(anna, bert)
         field = f"to-{segment_of(anna.id)}"
-        found = await house.post("/groups/new", {"name": "Kin", "act": "find", "find": "anna"})
+        found = await site.post("/groups/new", {"name": "Kin", "act": "find", "find": "anna"})
         assert f'name="{field}" value="yes">' in found.text
         assert 'value="Kin"' in found.text
         assert 'value="anna"' in found.text
-        kept = await house.post("/groups/new", {"act": "find", "find": "Bert", field: "yes"})
+        kept = await site.post("/groups/new", {"act": "find", "find": "Bert", field: "yes"})
         assert f'name="{field}" value="yes" checked>' in kept.text
-        path = await create(house, "Kin", **{field: "yes"})
-        page = (await house.get(path)).text
+        path = await create(site, "Kin", **{field: "yes"})
+        page = (await site.get(path)).text
         assert "<h1><bdi>Kin</bdi></h1>" in page
         assert "To everyone in <bdi>Kin</bdi>, 2 people" in page
-        (group,) = await house.call("groups.list")
-        assert (group["name"], set(group["members"])) == ("Kin", {house.own, anna.id})
-        assert all(isinstance(content, str) for content in house.own_messages())
+        (group,) = await site.call("groups.list")
+        assert (group["name"], set(group["members"])) == ("Kin", {site.own, anna.id})
+        assert all(isinstance(content, str) for content in site.own_messages())
 
     visit(scene)
 
 
 def test_a_group_without_a_name_is_refused(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        answer = await house.post("/groups/new", {"act": "begin", "name": " \u202e ", "text": "Hi"})
+    async def scene(site: Any) -> None:
+        answer = await site.post("/groups/new", {"act": "begin", "name": " \u202e ", "text": "Hi"})
         assert answer.status_code == 400
         assert "A group needs a name." in answer.text
         assert ">\nHi</textarea>" in answer.text
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)
 
@@ -98,48 +98,48 @@ def test_a_group_without_a_name_is_refused(visit: Visit) -> None:
 def test_a_failed_invitation_is_reported_and_creates_no_second_group(
     visit: Visit, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="about", about=anna.id, name="Anna")
-        await house.receive(anna)
-        people = {f"to-{segment_of(feed)}": "yes" for feed in (house.own, anna.id)}
-        answer = await house.post("/groups/new", {"act": "begin", "name": "Kin", **people})
+        await site.receive(anna)
+        people = {f"to-{segment_of(feed)}": "yes" for feed in (site.own, anna.id)}
+        answer = await site.post("/groups/new", {"act": "begin", "name": "Kin", **people})
         assert answer.status_code == 400
         assert "This person is in the group already." in answer.text
-        (group,) = await house.call("groups.list")
+        (group,) = await site.call("groups.list")
         path = f"/groups/{segment_of(group['root'])}"
         assert f'action="{path}/invite"' in answer.text
         fields = {"act": "invite", f"to-{segment_of(anna.id)}": "yes"}
-        assert (await house.post(f"{path}/invite", fields)).headers["location"] == f"{path}/people"
-        (group,) = await house.call("groups.list")
-        assert group["members"] == [house.own, anna.id]
+        assert (await site.post(f"{path}/invite", fields)).headers["location"] == f"{path}/people"
+        (group,) = await site.call("groups.list")
+        assert group["members"] == [site.own, anna.id]
         bert = {"group": group["id"], "people": [writer(2).id]}
         with pytest.raises(ApiError, match="longer"):
-            await house.call("groups.invite", {**bert, "text": "word " * 2000})
-        await house.call("groups.invite", {**bert, "text": "half a pair \ud83d"})
-        nobody = await house.post(f"{path}/invite", {"act": "invite"})
+            await site.call("groups.invite", {**bert, "text": "word " * 2000})
+        await site.call("groups.invite", {**bert, "text": "half a pair \ud83d"})
+        nobody = await site.post(f"{path}/invite", {"act": "invite"})
         assert "Choose at least one person to invite." in nobody.text
 
     visit(scene)
 
 
 def test_only_members_read_threads_and_replies(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        path = await create(house, "Kin")
-        answer = await say(house, path, f"# News\n\n{SECRET}")
+    async def scene(site: Any) -> None:
+        path = await create(site, "Kin")
+        answer = await say(site, path, f"# News\n\n{SECRET}")
         assert urlsplit(answer.headers["location"]).path == path
-        page = (await house.get(path)).text
+        page = (await site.get(path)).text
         assert f"<p>{SECRET}</p>" in page
         (thread,) = set(re.findall(rf'{path}/thread/[^"?#]+', page))
-        answer = await say(house, thread, "Where does it stand?")
+        answer = await say(site, thread, "Where does it stand?")
         assert urlsplit(answer.headers["location"]).path == thread
-        page = (await house.get(thread)).text
+        page = (await site.get(thread)).text
         assert page.index(SECRET) < page.index("Where does it stand?")
-        (group,) = await house.call("groups.list")
-        (found,) = await stream(house, "groups.threads", group=group["id"])
+        (group,) = await site.call("groups.list")
+        (found,) = await stream(site, "groups.threads", group=group["id"])
         root, reply = found["messages"]
         assert (found["count"], reply["root"]) == (2, root["key"])
-        assert all(isinstance(content, str) for content in house.own_messages())
+        assert all(isinstance(content, str) for content in site.own_messages())
 
     visit(scene)
 
@@ -147,51 +147,51 @@ def test_only_members_read_threads_and_replies(visit: Visit) -> None:
 def test_a_name_becomes_a_mention_and_an_ambiguous_one_is_queried(
     visit: Visit, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, other = writer(1), writer(2)
         for each in (anna, other):
             each.write(type="about", about=each.id, name="Anna")
-            await house.receive(each)
-        await house.service.publish(
+            await site.receive(each)
+        await site.service.publish(
             [{"type": "contact", "contact": each.id, "following": True} for each in (anna, other)]
         )
-        path = await create(house, "Kin")
-        count = len(house.own_messages())
-        asked = await say(house, path, "Thank you, @Anna and @Zoe")
+        path = await create(site, "Kin")
+        count = len(site.own_messages())
+        asked = await say(site, path, "Thank you, @Anna and @Zoe")
         assert "This is not sent yet." in asked.text
         assert "You know nobody called" in asked.text
-        assert len(house.own_messages()) == count
-        sent = await say(house, path, "Thank you, @Anna", **{"who Anna": anna.id})
+        assert len(site.own_messages()) == count
+        sent = await say(site, path, "Thank you, @Anna", **{"who Anna": anna.id})
         assert sent.status_code == 303
-        (group,) = await house.call("groups.list")
+        (group,) = await site.call("groups.list")
         assert group["last"]["text"] == f"Thank you, [@Anna]({anna.id})"
         message = {"group": group["id"], "text": "@Anna"}
         with pytest.raises(ApiError, match="Several people match @Anna"):
-            await house.call("groups.write", message)
-        look = await house.call("groups.write", {**message, "dryRun": True})
+            await site.call("groups.write", message)
+        look = await site.call("groups.write", {**message, "dryRun": True})
         assert look["named"][0]["isOpen"]
-        said = await house.call("groups.write", {**message, "mentions": {"Anna": other.id}})
-        opened = await house.call("get", {"id": said["message"]["key"], "private": True})
+        said = await site.call("groups.write", {**message, "mentions": {"Anna": other.id}})
+        opened = await site.call("get", {"id": said["message"]["key"], "private": True})
         assert [each["link"] for each in opened["content"]["mentions"]] == [other.id]
 
     visit(scene)
 
 
 def test_a_file_is_previewed_and_encrypted(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        path = await create(house, "Kin")
-        count = len(house.own_messages())
+    async def scene(site: Any) -> None:
+        path = await create(site, "Kin")
+        count = len(site.own_messages())
         fields = {"text": "The list", "act": "send"}
-        looked = await house.post(path, fields, files={"files": ("list.txt", SECRET.encode())})
+        looked = await site.post(path, fields, files={"files": ("list.txt", SECRET.encode())})
         assert "As they will see it" in looked.text
-        assert len(house.own_messages()) == count
+        assert len(site.own_messages()) == count
         text = re.search(r"<textarea[^>]*>\n(.*?)</textarea>", looked.text, re.DOTALL)
         assert text is not None
-        await say(house, path, html.unescape(text[1]))
-        (group,) = await house.call("groups.list")
+        await say(site, path, html.unescape(text[1]))
+        (group,) = await site.call("groups.list")
         assert re.search(r"\[list.txt\]\(&.*\?unbox=.*\.boxs\)", group["last"]["text"])
-        assert 'download="list.txt"' in (await house.get(path)).text
-        blobs = house.service.home.directory / "blobs"
+        assert 'download="list.txt"' in (await site.get(path)).text
+        blobs = site.service.home.directory / "blobs"
         files = [each.read_bytes() for each in blobs.rglob("*") if each.is_file()]
         assert files
         assert not any(SECRET.encode() in each for each in files)
@@ -202,36 +202,36 @@ def test_a_file_is_previewed_and_encrypted(visit: Visit) -> None:
 def test_an_invitation_says_who_sends_it_and_what_accepting_means(
     visit: Visit, member: Any, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
         bert = member(2, anna.group)
         anna.writer.write(type="about", about=anna.id, name="Anna")
         bert.writer.write(type="about", about=bert.id, name="Bert")
         anna.invite(bert.id)
         anna.say(SECRET)
-        bert.invite(house.own, text="Kin\n\nCome **in**")
-        await house.receive(anna.writer, bert.writer)
-        listed = await house.get("/groups")
+        bert.invite(site.own, text="Kin\n\nCome **in**")
+        await site.receive(anna.writer, bert.writer)
+        listed = await site.get("/groups")
         assert count_in(listed) == 1
         assert "Kin Come" in listed.text
-        moved = await house.get(path_of(anna))
-        page = (await house.get(moved.headers["location"])).text
+        moved = await site.get(path_of(anna))
+        page = (await site.get(moved.headers["location"])).text
         assert re.search(r"<bdi>Bert</bdi></a> invites you.", page)
         assert re.search(r"<bdi>Anna</bdi></a> started the group.", page)
         assert "<strong>in</strong>" in page
         assert "fetches and keeps the messages of all members" in page
         assert SECRET not in page
-        assert (await house.get(f"{path_of(anna)}/people")).status_code == 404
-        await join(house, anna)
-        assert SECRET in (await house.get(path_of(anna))).text
-        assert "No groups yet" not in (await house.get("/groups")).text
-        people = (await house.get(f"{path_of(anna)}/people")).text
+        assert (await site.get(f"{path_of(anna)}/people")).status_code == 404
+        await join(site, anna)
+        assert SECRET in (await site.get(path_of(anna))).text
+        assert "No groups yet" not in (await site.get("/groups")).text
+        people = (await site.get(f"{path_of(anna)}/people")).text
         assert "started the group" in people
         assert people.count("invited by") == 2
         carl = writer(3)
         carl.write(type="about", about=carl.id, name="Carl")
-        await house.receive(carl)
-        found = await house.post(f"{path_of(anna)}/invite", {"act": "find", "find": "carl"})
+        await site.receive(carl)
+        found = await site.post(f"{path_of(anna)}/invite", {"act": "find", "find": "carl"})
         assert "1 person cannot be invited" in found.text
         assert "does not follow whoever created the group" in found.text
         assert f'name="to-{segment_of(carl.id)}"' not in found.text
@@ -240,24 +240,24 @@ def test_an_invitation_says_who_sends_it_and_what_accepting_means(
 
 
 def test_a_declined_invitation_can_be_sent_again_and_accepted(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
         path = f"{path_of(anna)}/invitation"
         for _ in range(2):
-            anna.invite(house.own)
-            await house.receive(anna.writer)
-            assert count_in(await house.get("/groups")) == 1
-            answer = await house.post(path, {"act": "decline"})
+            anna.invite(site.own)
+            await site.receive(anna.writer)
+            assert count_in(await site.get("/groups")) == 1
+            answer = await site.post(path, {"act": "decline"})
             assert answer.headers["location"] == "/groups"
-            page = await house.get("/groups")
+            page = await site.get("/groups")
             assert "No groups yet" in page.text
             assert count_in(page) == 0
         assert path in page.text.partition("Declined invitations")[2]
-        assert "You declined this invitation." in (await house.get(path)).text
-        await house.call("groups.decline", {"group": anna.group.id})
-        assert len(house.own_messages()) == 2
-        await join(house, anna)
-        assert "Declined invitations" not in (await house.get("/groups")).text
+        assert "You declined this invitation." in (await site.get(path)).text
+        await site.call("groups.decline", {"group": anna.group.id})
+        assert len(site.own_messages()) == 2
+        await join(site, anna)
+        assert "Declined invitations" not in (await site.get("/groups")).text
 
     visit(scene)
 
@@ -265,32 +265,32 @@ def test_a_declined_invitation_can_be_sent_again_and_accepted(visit: Visit, memb
 def test_a_decline_that_names_no_invitation_answers_those_before_it(
     visit: Visit, member: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
-        anna.invite(house.own)
-        await house.receive(anna.writer)
+        anna.invite(site.own)
+        await site.receive(anna.writer)
         decline = {"type": "group/decline", "group": anna.group.id}
-        await house.call("private.publish", decline, [house.own])
-        assert await house.call("groups.invitations") == []
-        await house.call("groups.accept", {"group": anna.group.id})
-        assert len(await house.call("groups.list")) == 1
+        await site.call("private.publish", decline, [site.own])
+        assert await site.call("groups.invitations") == []
+        await site.call("groups.accept", {"group": anna.group.id})
+        assert len(await site.call("groups.list")) == 1
 
     visit(scene)
 
 
 def test_only_people_who_have_not_written_can_be_invited_again(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
         bert, cleo = member(2, anna.group), member(3, anna.group)
-        anna.invite(house.own, bert.id, cleo.id)
+        anna.invite(site.own, bert.id, cleo.id)
         bert.say("Here")
         cleo.writer.write(type="contact", contact=anna.id, following=True)
-        await join(house, anna, bert, cleo)
-        found = await house.post(f"{path_of(anna)}/invite", {"act": "find", "find": cleo.id})
+        await join(site, anna, bert, cleo)
+        found = await site.post(f"{path_of(anna)}/invite", {"act": "find", "find": cleo.id})
         assert "has not written yet" in found.text
-        await house.call("groups.invite", {"group": anna.group.id, "people": [cleo.id]})
+        await site.call("groups.invite", {"group": anna.group.id, "people": [cleo.id]})
         with pytest.raises(ApiError, match="already"):
-            await house.call("groups.invite", {"group": anna.group.id, "people": [bert.id]})
+            await site.call("groups.invite", {"group": anna.group.id, "people": [bert.id]})
 
     visit(scene)
 
@@ -299,16 +299,16 @@ def test_leaving_lists_what_is_unsettled(visit: Visit) -> None:
     async def open_in_group(_peer: Any, _group: str) -> list[Any]:
         return [N_("You owe {what}.", what="<8 h>")]
 
-    async def scene(house: Any) -> None:
-        first, *others = house.service.apps
-        house.service.apps = [msgspec.structs.replace(first, open_in_group=open_in_group), *others]
-        path = f"{await create(house, 'Kin')}/leave"
-        assert "You owe &lt;8 h&gt;." in (await house.get(path)).text
-        assert (await house.post(path, {})).status_code == 400
+    async def scene(site: Any) -> None:
+        first, *others = site.service.apps
+        site.service.apps = [msgspec.structs.replace(first, open_in_group=open_in_group), *others]
+        path = f"{await create(site, 'Kin')}/leave"
+        assert "You owe &lt;8 h&gt;." in (await site.get(path)).text
+        assert (await site.post(path, {})).status_code == 400
         with pytest.raises(ApiError, match="You owe"):
-            await house.call("groups.leave", {"group": "Kin"})
-        await house.post(path, {"anyway": "on"})
-        assert (await house.call("groups.list"))[0]["left"] is True
+            await site.call("groups.leave", {"group": "Kin"})
+        await site.post(path, {"anyway": "on"})
+        assert (await site.call("groups.list"))[0]["left"] is True
 
     visit(scene)
 
@@ -316,26 +316,26 @@ def test_leaving_lists_what_is_unsettled(visit: Visit) -> None:
 def test_unread_groups_come_first_and_are_counted_until_they_are_read(
     visit: Visit, member: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = member(1), member(2)
         for each, text in ((anna, "from anna"), (bert, "from bert")):
-            each.invite(house.own)
+            each.invite(site.own)
             each.say(text)
-            await join(house, each)
-        assert count_in(await house.get("/people")) == 2
-        group = (await house.get(path_of(bert))).text
+            await join(site, each)
+        assert count_in(await site.get("/people")) == 2
+        group = (await site.get(path_of(bert))).text
         (thread,) = set(re.findall(rf'{path_of(bert)}/thread/[^"?#]+', group))
-        await house.get(thread)
-        assert count_in(await house.get("/people")) == 1
-        page = (await house.get("/groups")).text
+        await site.get(thread)
+        assert count_in(await site.get("/people")) == 1
+        page = (await site.get("/groups")).text
         assert page.index("from anna") < page.index("from bert")
-        newest = re.search(r'name="newest" value="(\d+)"', (await house.get(path_of(anna))).text)
+        newest = re.search(r'name="newest" value="(\d+)"', (await site.get(path_of(anna))).text)
         assert newest is not None
-        await house.post(path_of(anna), {"act": "read", "newest": newest[1]})
-        assert count_in(await house.get("/people")) == 0
+        await site.post(path_of(anna), {"act": "read", "newest": newest[1]})
+        assert count_in(await site.get("/people")) == 0
         anna.say("and again")
-        await house.receive(anna.writer)
-        assert count_in(await house.get("/people")) == 1
+        await site.receive(anna.writer)
+        assert count_in(await site.get("/people")) == 1
 
     visit(scene)
 
@@ -343,13 +343,13 @@ def test_unread_groups_come_first_and_are_counted_until_they_are_read(
 def test_what_only_looks_like_a_message_to_the_group_is_not_in_it(
     visit: Visit, member: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
-        anna.invite(house.own)
+        anna.invite(site.own)
         anna.say("for all of us")
-        anna.whisper(house.own, "for you alone")
-        await join(house, anna)
-        page = (await house.get(path_of(anna))).text
+        anna.whisper(site.own, "for you alone")
+        await join(site, anna)
+        page = (await site.get(path_of(anna))).text
         assert "for all of us" in page
         assert "for you alone" not in page
 
@@ -359,16 +359,16 @@ def test_what_only_looks_like_a_message_to_the_group_is_not_in_it(
 def test_whoever_writes_with_a_key_that_was_passed_on_is_no_member(
     visit: Visit, member: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
         carl = member(3, anna.group)
-        anna.invite(house.own)
+        anna.invite(site.own)
         anna.say("from anna")
-        await join(house, anna)
-        assert "not a member" not in (await house.get(path_of(anna))).text
+        await join(site, anna)
+        assert "not a member" not in (await site.get(path_of(anna))).text
         carl.say("from carl")
-        await house.receive(carl.writer)
-        page = (await house.get(path_of(anna))).text
+        await site.receive(carl.writer)
+        page = (await site.get(path_of(anna))).text
         assert page.count("not a member") == 1
         assert page.index("from anna") < page.index("not a member") < page.index("from carl")
 
@@ -376,19 +376,19 @@ def test_whoever_writes_with_a_key_that_was_passed_on_is_no_member(
 
 
 def test_leaving_is_final_and_ends_writing_but_not_reading(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
-        anna.invite(house.own)
+        anna.invite(site.own)
         anna.say(SECRET)
-        await join(house, anna)
-        page = (await house.get(f"{path_of(anna)}/leave")).text
+        await join(site, anna)
+        page = (await site.get(f"{path_of(anna)}/leave")).text
         assert "Leaving is final: nobody can invite you to this group again." in page
-        await house.post(f"{path_of(anna)}/leave", {})
-        page = (await house.get(path_of(anna))).text
+        await site.post(f"{path_of(anna)}/leave", {})
+        page = (await site.get(path_of(anna))).text
         assert SECRET in page
         assert "You have left this group." in page
         assert "<textarea" not in page
-        answer = await say(house, path_of(anna), "One more thing")
+        answer = await say(site, path_of(anna), "One more thing")
         assert answer.status_code == 400
         assert "You have left this group, so you cannot write to it." in answer.text
 
@@ -396,87 +396,87 @@ def test_leaving_is_final_and_ends_writing_but_not_reading(visit: Visit, member:
 
 
 def test_malformed_paths_and_forms_are_refused_with_a_reason(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        path = await create(house, "Kin")
-        count, nobody = len(house.own_messages()), "A" * 43
+    async def scene(site: Any) -> None:
+        path = await create(site, "Kin")
+        count, nobody = len(site.own_messages()), "A" * 43
         for wrong in (
             "/groups/x",
             f"/groups/{nobody}",
             f"{path}/thread/{nobody}",
             f"{path}/thread/x",
         ):
-            for answer in (await house.get(wrong), await say(house, wrong, "Hello")):
+            for answer in (await site.get(wrong), await say(site, wrong, "Hello")):
                 assert answer.status_code in {400, 404}, wrong
                 assert '<div class="notice' in answer.text
-        assert "A message needs a text." in (await say(house, path, " \n ")).text
-        assert (await house.get(f"{path}?before=x-9&after=-1")).status_code == 200
-        assert (await house.post(f"{path}/people", {"name": "\x07"})).status_code == 400
-        long = await say(house, path, "word " * 2000)
+        assert "A message needs a text." in (await say(site, path, " \n ")).text
+        assert (await site.get(f"{path}?before=x-9&after=-1")).status_code == 200
+        assert (await site.post(f"{path}/people", {"name": "\x07"})).status_code == 400
+        long = await say(site, path, "word " * 2000)
         assert long.status_code == 400
         assert long.text.count("word ") >= 2000
         assert "characters too long." in long.text
-        (group,) = await house.call("groups.list")
+        (group,) = await site.call("groups.list")
         for text in ("half a pair \ud83d", "word " * 2000):
             with pytest.raises(ApiError) as refused:
-                await house.call("groups.write", {"group": group["id"], "text": text})
+                await site.call("groups.write", {"group": group["id"], "text": text})
             assert refused.value.slug == "invalid"
-        assert len(house.own_messages()) == count
+        assert len(site.own_messages()) == count
 
     visit(scene)
 
 
 def test_what_is_measured_as_short_enough_can_be_published(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        await create(house, "Kin")
-        (group,) = await house.call("groups.list")
+    async def scene(site: Any) -> None:
+        await create(site, "Kin")
+        (group,) = await site.call("groups.list")
         request = {"group": group["id"], "dryRun": True}
         fits, too_long = 1, 8192
         while too_long - fits > 1:
             middle = (fits + too_long) // 2
             try:
-                await house.call("groups.write", {**request, "text": "a" * middle})
+                await site.call("groups.write", {**request, "text": "a" * middle})
                 fits = middle
             except ApiError:
                 too_long = middle
         assert fits > 5000
-        await house.call("groups.write", {**request, "text": "a" * fits, "dryRun": False})
-        (group,) = await house.call("groups.list")
+        await site.call("groups.write", {**request, "text": "a" * fits, "dryRun": False})
+        (group,) = await site.call("groups.list")
         assert group["last"]["text"] == "a" * fits
 
     visit(scene)
 
 
 def test_programs_may_refer_to_a_group_by_a_unique_name(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        await create(house, "Kin")
-        written = await house.call("groups.write", {"group": "kin", "text": "Hello"})
+    async def scene(site: Any) -> None:
+        await create(site, "Kin")
+        written = await site.call("groups.write", {"group": "kin", "text": "Hello"})
         assert written["people"] == []
-        await create(house, "KIN")
+        await create(site, "KIN")
         with pytest.raises(ApiError, match="Several groups are called kin"):
-            await house.call("groups.write", {"group": "kin", "text": "Hello"})
+            await site.call("groups.write", {"group": "kin", "text": "Hello"})
         for nothing in ("", 7, "folk"):
             with pytest.raises(ApiError, match="You are in no group"):
-                await house.call("groups.leave", {"group": nothing})
+                await site.call("groups.leave", {"group": nothing})
 
     visit(scene)
 
 
 def test_text_by_others_is_escaped(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, evil = member(1), '"><script>alert(1)</script>{{ 7 * 7 }}'
         anna.writer.write(type="about", about=anna.id, name=evil)
-        anna.invite(house.own, text=evil)
+        anna.invite(site.own, text=evil)
         link = "[x](javascript:alert(1)) ![y](https://example.org/y)"
         root = anna.say(f"{evil} {link}", contentWarning=evil)
         anna.say(f"{evil} {link}", root=root, branch=root)
         anna.say(type="about", about=anna.group.root, name=evil)
-        await house.receive(anna.writer)
-        before = [await house.get("/groups"), await house.get(f"{path_of(anna)}/invitation")]
-        await join(house, anna)
+        await site.receive(anna.writer)
+        before = [await site.get("/groups"), await site.get(f"{path_of(anna)}/invitation")]
+        await join(site, anna)
         path = path_of(anna)
         paths = ["/groups", path, f"{path}/thread/{segment_of(root)}"]
         paths += [f"{path}/{name}" for name in ("people", "invite", "leave")]
-        for page in [*before, *[await house.get(each) for each in paths]]:
+        for page in [*before, *[await site.get(each) for each in paths]]:
             assert page.status_code == 200
             assert html.escape("<script>alert(1)</script>{{ 7 * 7 }}") in page.text
             assert "<script>alert" not in page.text
@@ -489,48 +489,48 @@ def test_text_by_others_is_escaped(visit: Visit, member: Any) -> None:
 def test_a_resubmitted_form_publishes_only_once(
     visit: Visit,
 ) -> None:
-    async def scene(house: Any) -> None:
-        path = await create(house, "Kin")
-        count = len(house.own_messages())
-        first = await say(house, path, "Once", since=str(count), once="a")
-        again = await say(house, path, "Once", since=str(count), once="b")
+    async def scene(site: Any) -> None:
+        path = await create(site, "Kin")
+        count = len(site.own_messages())
+        first = await say(site, path, "Once", since=str(count), once="a")
+        again = await say(site, path, "Once", since=str(count), once="b")
         assert first.headers["location"] == again.headers["location"]
-        assert len(house.own_messages()) == count + 1
+        assert len(site.own_messages()) == count + 1
 
     visit(scene)
 
 
 def test_a_draft_is_saved_per_thread_until_it_is_sent(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        path = await create(house, "Kin")
-        since = str(len(house.own_messages()))
+    async def scene(site: Any) -> None:
+        path = await create(site, "Kin")
+        since = str(len(site.own_messages()))
         typed = {"text": "half a thought", "draft": "word", "since": since}
-        assert (await house.post(f"{path}/draft", typed)).status_code == 200
-        page = (await house.get(path)).text
+        assert (await site.post(f"{path}/draft", typed)).status_code == 200
+        page = (await site.get(path)).text
         assert ">\nhalf a thought</textarea>" in page
         assert 'name="continues" value="word"' in page
-        other = await create(house, "Folk")
-        assert "half a thought" not in (await house.get(other)).text
-        await say(house, path, "half a thought", draft="word", since=since)
-        assert "half a thought</textarea>" not in (await house.get(f"{path}?write")).text
-        await house.post(f"{path}/draft", typed)
-        assert "half a thought</textarea>" not in (await house.get(f"{path}?write")).text
+        other = await create(site, "Folk")
+        assert "half a thought" not in (await site.get(other)).text
+        await say(site, path, "half a thought", draft="word", since=since)
+        assert "half a thought</textarea>" not in (await site.get(f"{path}?write")).text
+        await site.post(f"{path}/draft", typed)
+        assert "half a thought</textarea>" not in (await site.get(f"{path}?write")).text
 
     visit(scene)
 
 
 def test_private_text_is_stored_in_no_other_file(visit: Visit, member: Any, tmp_path: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
-        anna.invite(house.own, text=SECRET)
+        anna.invite(site.own, text=SECRET)
         anna.say(SECRET)
-        await join(house, anna)
+        await join(site, anna)
         path = path_of(anna)
-        await house.post(path, {"text": SECRET, "act": "preview"})
-        await house.post(f"{path}/draft", {"text": SECRET, "draft": "word", "since": "9"})
-        await say(house, path, SECRET)
-        await house.post(f"{path}/people", {"name": SECRET})
-        assert (await house.get(path)).text.count(SECRET) >= 3
+        await site.post(path, {"text": SECRET, "act": "preview"})
+        await site.post(f"{path}/draft", {"text": SECRET, "draft": "word", "since": "9"})
+        await say(site, path, SECRET)
+        await site.post(f"{path}/people", {"name": SECRET})
+        assert (await site.get(path)).text.count(SECRET) >= 3
 
     visit(scene)
     holding = [
@@ -542,16 +542,16 @@ def test_private_text_is_stored_in_no_other_file(visit: Visit, member: Any, tmp_
 
 
 def test_messages_of_blocked_people_are_left_out(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
         bert = member(2, anna.group)
-        anna.invite(house.own, bert.id)
+        anna.invite(site.own, bert.id)
         root = anna.say("from anna")
         bert.say("from bert", root=root, branch=root)
         bert.say(type="about", about=anna.group.root, name="Bertland")
-        await join(house, anna, bert)
-        await house.call("social.block", {"id": bert.id})
-        page = (await house.get(path_of(anna))).text
+        await join(site, anna, bert)
+        await site.call("social.block", {"id": bert.id})
+        page = (await site.get(path_of(anna))).text
         assert "from anna" in page
         assert "from bert" not in page
         assert "Bertland" not in page

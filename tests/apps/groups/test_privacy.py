@@ -12,71 +12,71 @@ from lichen.node.paths import segment_of
 Visit = Callable[[Any], None]
 
 
-async def talk(house: Any, anna: Any) -> tuple[Any, Any]:
+async def talk(site: Any, anna: Any) -> tuple[Any, Any]:
     """Return the ids of a group message from before the invitation, and of a message to Anna."""
     in_group = anna.say("The heron stands by the weir")
-    anna.invite(house.own, text="heron")
-    await house.receive(anna.writer)
-    await house.post(f"/groups/{segment_of(anna.group.root)}/invitation", {"act": "accept"})
-    sent = await house.call("private.write", {"people": [anna.id], "text": "A heron took my carp"})
+    anna.invite(site.own, text="heron")
+    await site.receive(anna.writer)
+    await site.post(f"/groups/{segment_of(anna.group.root)}/invitation", {"act": "accept"})
+    sent = await site.call("private.write", {"people": [anna.id], "text": "A heron took my carp"})
     return in_group, sent["message"]["key"]
 
 
-async def found(house: Any, query: str) -> set[str]:
-    answer = await house.call("social.search", {"query": query})
+async def found(site: Any, query: str) -> set[str]:
+    answer = await site.call("social.search", {"query": query})
     return {each["message"]["key"] for each in answer["found"]}
 
 
 def test_private_posts_are_found_only_when_asked_for(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
-        in_group, direct = await talk(house, anna)
-        public = await house.call("social.post", {"text": "A heron for everybody"})
-        assert await found(house, "heron") == {public["message"]["key"]}
+        in_group, direct = await talk(site, anna)
+        public = await site.call("social.post", {"text": "A heron for everybody"})
+        assert await found(site, "heron") == {public["message"]["key"]}
         for more in ("", "heron", "her* sort:best", "after:2015"):
-            assert await found(house, f"is:private {more}") == {in_group, direct}
-        assert await found(house, "is:private heron -weir") == {direct}
-        assert await found(house, "is:private is:mine") == {direct}
-        page = await house.browser.get("/search?q=is:private+heron")
+            assert await found(site, f"is:private {more}") == {in_group, direct}
+        assert await found(site, "is:private heron -weir") == {direct}
+        assert await found(site, "is:private is:mine") == {direct}
+        page = await site.browser.get("/search?q=is:private+heron")
         assert "A <mark>heron</mark> took my carp" in page.text
         assert page.headers["cache-control"] == "no-store"
-        await house.call("social.block", {"id": anna.id})
-        assert await found(house, "is:private heron") == {direct}
+        await site.call("social.block", {"id": anna.id})
+        assert await found(site, "is:private heron") == {direct}
 
     visit(scene)
 
 
 def test_a_link_leads_to_the_page_that_shows_the_message(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
-        in_group, direct = await talk(house, anna)
+        in_group, direct = await talk(site, anna)
         replies = [anna.say("So?", root=in_group) for _ in range(MESSAGES_MAX + 1)]
-        await house.receive(anna.writer)
-        note = {"type": "post", "text": "Later", "recps": [anna.id, house.own]}
-        *_, last = await house.service.publish([note] * MESSAGES_MAX)
+        await site.receive(anna.writer)
+        note = {"type": "post", "text": "Later", "recps": [anna.id, site.own]}
+        *_, last = await site.service.publish([note] * MESSAGES_MAX)
         for key in (in_group, direct, last.key, replies[0], replies[-1]):
-            moved = await house.browser.get(f"/thread/{segment_of(key)}")
+            moved = await site.browser.get(f"/thread/{segment_of(key)}")
             path, _sign, anchor = moved.headers["location"].partition("#")
             assert ("before=" in path) == (key in {direct, replies[0]})
-            assert f'id="{anchor}"' in (await house.browser.get(path)).text
+            assert f'id="{anchor}"' in (await site.browser.get(path)).text
 
     visit(scene)
 
 
 def test_a_private_message_gets_no_public_reply_or_reaction(visit: Visit, member: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = member(1)
-        in_group, direct = await talk(house, anna)
-        before = house.service.store.log.received(house.own)
+        in_group, direct = await talk(site, anna)
+        before = site.service.store.log.received(site.own)
         for key, way in ((in_group, f"--group {anna.group.id}"), (direct, f"--to {anna.id}")):
             with pytest.raises(ApiError, match="reply would be public") as refused:
-                await house.call("social.post", {"text": "I saw it", "root": key})
+                await site.call("social.post", {"text": "I saw it", "root": key})
             assert refused.value.hint.endswith(way)
             with pytest.raises(ApiError, match="reaction would be public"):
-                await house.call("social.vote", {"id": key})
-            page = await house.post("/write", {"text": "I saw it", "root": key, "act": "publish"})
+                await site.call("social.vote", {"id": key})
+            page = await site.post("/write", {"text": "I saw it", "root": key, "act": "publish"})
             assert "reply would be public" in page.text
             assert "I saw it" in page.text
-        assert house.service.store.log.received(house.own) == before
+        assert site.service.store.log.received(site.own) == before
 
     visit(scene)

@@ -66,18 +66,18 @@ def test_no_repr_shows_a_private_note() -> None:
 
 
 def test_loose_forms_work_and_amounts_stay_exact(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        client = OfflineClient(house.service)
+    async def scene(site: Any) -> None:
+        client = OfflineClient(site.service)
         members = {"title": 1984, "quantity": 3, "days": 7, "price": None, "language": "tlh"}
-        assert (await house.call("market.add", {**members, "dryRun": 1}))["id"] is None
-        added = await house.call("market.add", {**members, "dryRun": 0, "recps": None})
-        offer = await house.call("market.offer", {"id": added["id"]})
+        assert (await site.call("market.add", {**members, "dryRun": 1}))["id"] is None
+        added = await site.call("market.add", {**members, "dryRun": 0, "recps": None})
+        offer = await site.call("market.offer", {"id": added["id"]})
         assert (offer["title"], offer["status"], offer["price"]) == ("1984", "open", None)
         assert offer["quantity"] == {"value": "3", "unit": "one"}
 
         limit = accounts.ExactAmount("999999998.999", "EUR")
         await accounts.ProposeAccount(limit, [writer(1).id], language="de").call(client)
         (account,) = await accounts.ListAccounts().call(client)
-        assert account.limits[house.own] == Decimal("999999998.999")
+        assert account.limits[site.own] == Decimal("999999998.999")
 
     visit(scene)

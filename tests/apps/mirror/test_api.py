@@ -21,24 +21,24 @@ REFUSED = [
 
 
 def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        before = house.own_messages()
+    async def scene(site: Any) -> None:
+        before = site.own_messages()
         for method, members, word in REFUSED:
             with pytest.raises(ApiError, match=word) as caught:
-                await house.call(method, members)
+                await site.call(method, members)
             assert caught.value.slug == "usage", (method, members)
-        assert house.own_messages() == before
+        assert site.own_messages() == before
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        client, anna = OfflineClient(house.service), writer(1).id
-        assert await house.call("mirror.add", {"ids": [anna], "list": 1}) == {"changed": True}
-        await house.call("mirror.quota", {"total": None, "feeds": 0})
+    async def scene(site: Any) -> None:
+        client, anna = OfflineClient(site.service), writer(1).id
+        assert await site.call("mirror.add", {"ids": [anna], "list": 1}) == {"changed": True}
+        await site.call("mirror.quota", {"total": None, "feeds": 0})
         status = await api.SetQuota().call(client)
         assert (status.lists, status.quota.feeds, status.quota.total) == ((anna,), 0, 2 * 10**9)
-        assert not (await house.call("mirror.publish", {"daily": True, "dryRun": 1}))["daily"]
+        assert not (await site.call("mirror.publish", {"daily": True, "dryRun": 1}))["daily"]
 
     visit(scene)

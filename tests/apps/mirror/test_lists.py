@@ -26,11 +26,11 @@ from lichen.store.views import FoldRow
 A, B, C = sorted(map(lab_feed_id, range(3)))
 
 
-async def states(house: Any) -> dict[str, str]:
-    entries: Any = OfflineClient(house.service).source("mirror.list")
+async def states(site: Any) -> dict[str, str]:
+    entries: Any = OfflineClient(site.service).source("mirror.list")
     found = {each["id"]: each["state"] async for each in entries}
     kept = {feed for feed, state in found.items() if state not in {"blocked", "no-place"}}
-    assert set(house.service.shell.core.wanted()) == {house.own, *kept}
+    assert set(site.service.shell.core.wanted()) == {site.own, *kept}
     return found
 
 
@@ -52,20 +52,20 @@ def test_lists_fold_alike_in_any_order() -> None:
 
 
 def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bo = writer(1), writer(2)
-        anna.write(type="mirror", feeds={B: 0, bo.id: 1, house.own: 0}, copies={C: 1})
+        anna.write(type="mirror", feeds={B: 0, bo.id: 1, site.own: 0}, copies={C: 1})
         bo.write(type="mirror", feeds={C: 0})
-        await house.receive(anna, bo)
-        await house.call("mirror.quota", {"feeds": 3})
-        await house.call("mirror.add", {"ids": [anna.id], "list": True})
+        await site.receive(anna, bo)
+        await site.call("mirror.quota", {"feeds": 3})
+        await site.call("mirror.add", {"ids": [anna.id], "list": True})
         anna.write(type="mirror", feeds={A: 0})
-        await house.receive(anna)
-        assert await states(house) == {anna.id: "kept", bo.id: "kept", B: "waiting", A: "no-place"}
-        await house.call("moderation.block", {"id": B, "private": True})
-        bo.write(type="contact", contact=house.own, blocking=True)
-        await house.receive(bo)
-        assert await states(house) == {
+        await site.receive(anna)
+        assert await states(site) == {anna.id: "kept", bo.id: "kept", B: "waiting", A: "no-place"}
+        await site.call("moderation.block", {"id": B, "private": True})
+        bo.write(type="contact", contact=site.own, blocking=True)
+        await site.receive(bo)
+        assert await states(site) == {
             anna.id: "kept",
             bo.id: "blocked",
             B: "blocked",
@@ -73,17 +73,17 @@ def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) ->
         }
         for method, feed in (("add", B), ("remove", A)):
             with pytest.raises(ApiError) as refused:
-                await house.call(f"mirror.{method}", {"ids": [feed]})
+                await site.call(f"mirror.{method}", {"ids": [feed]})
             assert refused.value.slug == "refused"
         with pytest.raises(ApiError) as refused:
-            await house.call("mirror.add", {"ids": [C, B]})
+            await site.call("mirror.add", {"ids": [C, B]})
         assert refused.value.message.startswith(B)
         anna.write(type="mirror", feeds=dict.fromkeys([A, B, bo.id]))
-        await house.receive(anna)
+        await site.receive(anna)
         former = sum(len(message.data) for message in bo.messages)
-        await house.call("mirror.quota", {"total": former, "feeds": 1})
-        assert await states(house) == {anna.id: "full"}
-        restarted = Replicator(house.service.peer_for(APP.name))
+        await site.call("mirror.quota", {"total": former, "feeds": 1})
+        assert await states(site) == {anna.id: "full"}
+        restarted = Replicator(site.service.peer_for(APP.name))
         await restarted.refresh()
         assert restarted.former_bytes() == former
 
@@ -92,57 +92,57 @@ def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) ->
 
 @pytest.mark.usefixtures("paused_audit")
 def test_an_unchecked_message_lists_nothing(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="mirror", feeds={A: 0})
         for _ in range(40):
             anna.write(type="post", text="later")
-        await house.receive_unfolded(anna, verifies_all=False)
-        await house.receive()
-        await house.call("mirror.add", {"ids": [anna.id], "list": True})
-        assert await states(house) == {anna.id: "kept"}
+        await site.receive_unfolded(anna, verifies_all=False)
+        await site.receive()
+        await site.call("mirror.add", {"ids": [anna.id], "list": True})
+        assert await states(site) == {anna.id: "kept"}
 
     visit(scene)
 
 
 def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         author, whole, behind, empty, old, blocked, stranger = people = [*map(writer, range(1, 8))]
         author.write(type="post", text="one")
         claims = {author: 1, whole: 3, behind: 1, empty: 0, old: 2, blocked: 2, stranger: 2}
         for each, held in claims.items():
             said_ms = int(time.time()) * 1000 - (each is old) * 91 * 86_400_000
             each.add({"type": "mirror", "feeds": {author.id: held}}, said_ms)
-        await house.call("mirror.add", {"ids": [each.id for each in people[:-1]]})
-        await house.call("moderation.block", {"id": blocked.id})
-        await house.receive(*people)
-        copies = await house.call("mirror.copies", {"id": author.id})
-        assert {each["id"] for each in copies["holders"]} == {house.own, whole.id, behind.id}
-        page = await house.get(f"/mirror/{segment_of(author.id)}")
+        await site.call("mirror.add", {"ids": [each.id for each in people[:-1]]})
+        await site.call("moderation.block", {"id": blocked.id})
+        await site.receive(*people)
+        copies = await site.call("mirror.copies", {"id": author.id})
+        assert {each["id"] for each in copies["holders"]} == {site.own, whole.id, behind.id}
+        page = await site.get(f"/mirror/{segment_of(author.id)}")
         assert "Copies: 3, up to date: 1" in page.text
-        thread = await house.get(f"/thread/{segment_of(whole.messages[0].key)}")
+        thread = await site.get(f"/thread/{segment_of(whole.messages[0].key)}")
         assert f'href="/mirror/{segment_of(whole.id)}"' in thread.text
 
     visit(scene)
 
 
 def test_only_changes_are_published(visit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         feeds, audited = [*map(lab_feed_id, range(100))], Log.audited
         monkeypatch.setattr(Log, "audited", lambda log, feed: audited(log, feed) or HELD_MAX)
-        await house.call("mirror.add", {"ids": feeds})
+        await site.call("mirror.add", {"ids": feeds})
         for options, count in (({"dryRun": True}, 0), ({"daily": False}, 0), ({}, 2), ({}, 0)):
-            assert len((await house.call("mirror.publish", options))["keys"]) == count
-        assert (await house.get("/mirror?after=80")).text.count('value="remove"') == 20
-        await house.call("mirror.publish", {"daily": True})
-        await house.call("mirror.remove", {"ids": [A]})
-        peer, growth = house.service.peer_for(APP.name), house.service.hub.growth()
+            assert len((await site.call("mirror.publish", options))["keys"]) == count
+        assert (await site.get("/mirror?after=80")).text.count('value="remove"') == 20
+        await site.call("mirror.publish", {"daily": True})
+        await site.call("mirror.remove", {"ids": [A]})
+        peer, growth = site.service.peer_for(APP.name), site.service.hub.growth()
         peer.set_note("published", 1)
         async with mirroring(peer), asyncio.timeout(60):
             await growth.wait()
-        assert house.own_messages()[2:] == [{"type": "mirror", "feeds": {A: None}}]
+        assert site.own_messages()[2:] == [{"type": "mirror", "feeds": {A: None}}]
         monkeypatch.setattr(lists, "RENEW_MS", -60_000)
-        assert len((await house.call("mirror.publish"))["keys"]) == 2
+        assert len((await site.call("mirror.publish"))["keys"]) == 2
 
     visit(scene)
 
@@ -150,11 +150,11 @@ def test_only_changes_are_published(visit: Any, monkeypatch: pytest.MonkeyPatch)
 def test_saved_sizes_are_used_if_the_log_agrees(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
-        anna, peer = writer(1), house.service.peer_for(APP.name)
+    async def scene(site: Any) -> None:
+        anna, peer = writer(1), site.service.peer_for(APP.name)
         anna.write(type="post", text=f"&{'A' * 43}=.sha256")
-        await house.receive(anna)
-        await house.call("mirror.add", {"ids": [anna.id]})
+        await site.receive(anna)
+        await site.call("mirror.add", {"ids": [anna.id]})
         file, size = peer.folder() / replicator.FILE, len(anna.messages[0].data)
         saved = json.loads(file.read_text())[anna.id] | {"size": 7}
         for changes in ({}, {"key": "AAAA"}, {"sequence": 2}, {"has_blobs": False}, {"size": ""}):
@@ -169,20 +169,20 @@ def test_saved_sizes_are_used_if_the_log_agrees(
 
 
 def test_forms_keep_what_was_refused(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        assert (await house.post("/mirror", {"act": "add", "who": f" “{A}” "})).status_code == 303
-        assert (await house.post("/mirror", {"act": "quota", "feeds": "1"})).status_code == 303
+    async def scene(site: Any) -> None:
+        assert (await site.post("/mirror", {"act": "add", "who": f" “{A}” "})).status_code == 303
+        assert (await site.post("/mirror", {"act": "quota", "feeds": "1"})).status_code == 303
         for act, field, value in (
-            *(("add", "who", who) for who in ("nobody", house.own, B)),
+            *(("add", "who", who) for who in ("nobody", site.own, B)),
             *(("quota", "total", size) for size in ("-1", "1.5", "9" * 15)),
         ):
-            refused = await house.post("/mirror", {"act": act, field: value})
+            refused = await site.post("/mirror", {"act": act, field: value})
             assert (refused.status_code, f'value="{value}"' in refused.text) == (400, True)
-        assert await states(house) == {A: "waiting"}
+        assert await states(site) == {A: "waiting"}
         for fields, status in (({"name": "a"}, 403), ({"name": "b", "private": "1"}, 200)):
-            page = await house.post("/settings/data", {"act": "create", **fields})
+            page = await site.post("/settings/data", {"act": "create", **fields})
             (token,) = re.findall('id="token" value="(.*?)"', page.text)
-            twin = await house.get(f"/mirror.json?token={token}", {"cookie": ""})
+            twin = await site.get(f"/mirror.json?token={token}", {"cookie": ""})
             assert (twin.status_code, A in twin.text) == (status, status == 200)
 
     visit(scene)

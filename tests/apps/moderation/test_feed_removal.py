@@ -17,52 +17,50 @@ def write_much(who: Any, count: int = 20) -> None:
 
 
 def test_the_page_names_what_is_affected_and_removes(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        anna, bo, store = writer(1), writer(2), house.service.store
+    async def scene(site: Any) -> None:
+        anna, bo, store = writer(1), writer(2), site.service.store
         hers, shared, pinned = (store.blobs.add(bytes([n]) * 100, 1000) for n in range(3))
-        house.service.blobs.set_mark(pinned, "pinned")
+        site.service.blobs.set_mark(pinned, "pinned")
         anna.write(type="post", text="", mentions=[{"link": b} for b in (hers, shared, pinned)])
         bo.write(type="post", text="", mentions=[{"link": shared}])
         write_much(anna)
-        await house.call("social.follow", anna.id)
-        await house.call("private.write", {"people": [anna.id], "text": "Hello"})
-        await house.receive(anna, bo)
+        await site.call("social.follow", anna.id)
+        await site.call("private.write", {"people": [anna.id], "text": "Hello"})
+        await site.receive(anna, bo)
         path = f"/moderation/{segment_of(anna.id)}/remove"
         for linking in ("/storage", path.removesuffix("/remove"), f"/people/{segment_of(anna.id)}"):
-            assert path in (await house.get(linking)).text
-        page = (await house.get(path)).text
+            assert path in (await site.get(linking)).text
+        page = (await site.get(path)).text
         assert ("messages 21 " in page, "files 1 " in page, ">Conversation<" in page) == (True,) * 3
         before = store.log.file_bytes()[0]
         for fields in ({"private": "yes"}, {}):
-            assert (await house.post(path, {"act": "remove", **fields})).status_code == 303
-        assert [type(each) for each in house.own_messages()] == [dict, str, str], (
-            "blocked privately"
-        )
+            assert (await site.post(path, {"act": "remove", **fields})).status_code == 303
+        assert [type(each) for each in site.own_messages()] == [dict, str, str], "blocked privately"
         assert (store.log.received(anna.id), store.log.received(bo.id)) == (0, 1)
         assert [store.blobs.size(each) for each in (hers, shared, pinned)] == [None, 100, 100]
         assert store.log.file_bytes()[0] < before / 2
-        await house.receive()
-        assert "none of their messages" in (await house.get(path)).text
-        assert "xxx" not in (await house.get("/search?q=Zebra&hidden")).text
+        await site.receive()
+        assert "none of their messages" in (await site.get(path)).text
+        assert "xxx" not in (await site.get("/search?q=Zebra&hidden")).text
 
     visit(scene)
 
 
 def test_the_limit_is_set_and_shown_on_pages(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         write_much(anna, 140)
-        await house.call("private.write", {"people": [anna.id], "text": "That is no exemption"})
-        await house.receive(anna)
+        await site.call("private.write", {"people": [anna.id], "text": "That is no exemption"})
+        await site.receive(anna)
         for typed, status in {"-1": 400, "much": 400, "9" * 9: 400, "1": 303}.items():
-            answer = await house.post("/storage", {"act": "limit", "megabytes": typed})
+            answer = await site.post("/storage", {"act": "limit", "megabytes": typed})
             assert answer.status_code == status
         for path in (f"/people/{segment_of(anna.id)}", "/status"):
-            assert "has reached the limit per feed" in (await house.get(path)).text
-        assert "at the limit" in (await house.get("/storage")).text
-        token = (await house.call("lichen.createToken", {"name": "public"}))["token"]
+            assert "has reached the limit per feed" in (await site.get(path)).text
+        assert "at the limit" in (await site.get("/storage")).text
+        token = (await site.call("lichen.createToken", {"name": "public"}))["token"]
         for path in ("/storage", f"/moderation/{segment_of(anna.id)}/remove"):
-            twin = await house.get(f"{path}.json", {"authorization": f"Bearer {token}"})
+            twin = await site.get(f"{path}.json", {"authorization": f"Bearer {token}"})
             assert twin.status_code == 403
 
     visit(scene)
@@ -71,35 +69,35 @@ def test_the_limit_is_set_and_shown_on_pages(visit: Any, writer: Any) -> None:
 def test_only_what_the_owner_agreed_to_exempts(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async def ties(who: Any) -> Any:
-            preview = await house.call("moderation.previewRemoval", {"id": who.id})
+            preview = await site.call("moderation.previewRemoval", {"id": who.id})
             return [(tie["kind"], tie["name"]) for tie in preview["affected"]]
 
         member, partner, taker, coder = people = [writer(number) for number in range(1, 5)]
         offer = {"type": "market/offer", "side": "have", "title": "Saw", "way": "give"}
-        key = (await house.call("publish", {**offer, "expires": 9e12}))["key"]
-        terms = {"giver": house.own, "taker": taker.id, "title": "Saw", "mode": "give", "salt": "s"}
+        key = (await site.call("publish", {**offer, "expires": 9e12}))["key"]
+        terms = {"giver": site.own, "taker": taker.id, "title": "Saw", "mode": "give", "salt": "s"}
         deal = taker.write(type="market/accept", offer=key, **terms)
         coder.write(type="git-repo", name="tools")
         for each in (member, partner):
             each.write(type="post", text="Hello")
-        await house.receive(*people)
-        group = await house.call("groups.create", {"name": "Choir"})
-        await house.service.groups.invite(group["id"], [member.id])
+        await site.receive(*people)
+        group = await site.call("groups.create", {"name": "Choir"})
+        await site.service.groups.invite(group["id"], [member.id])
         proposal = {"people": [partner.id], "limit": "10 hours", "name": "Garden"}
-        await house.call("market.accounts.propose", proposal)
+        await site.call("market.accounts.propose", proposal)
         assert [await ties(each) for each in people] == [
             [("group", "Choir")],
             [("account", "Garden")],
             [("deal", "Saw")],
             [("repository", "tools")],
         ]
-        await house.call("lichen.feedLimit", 1)
-        assert {*house.service.feed_limit.feeds()} == {taker.id, coder.id}
-        await house.call("market.step", {"id": deal, "act": "agree"})
-        await house.receive()
-        assert (await house.call("lichen.storage"))["limitedFeeds"] == [coder.id]
+        await site.call("lichen.feedLimit", 1)
+        assert {*site.service.feed_limit.feeds()} == {taker.id, coder.id}
+        await site.call("market.step", {"id": deal, "act": "agree"})
+        await site.receive()
+        assert (await site.call("lichen.storage"))["limitedFeeds"] == [coder.id]
 
     monkeypatch.setattr(feed_limit, "BYTES_MIN", 1)
     visit(scene)
@@ -108,10 +106,10 @@ def test_only_what_the_owner_agreed_to_exempts(
 def test_in_the_terminal(visit: Any, writer: Any, tmp_path: Path) -> None:
     anna = writer(1)
     write_much(anna)
-    visit(lambda house: house.receive(anna))
+    visit(lambda site: site.receive(anna))
 
     def run(*arguments: str) -> Any:
-        return run_command(tmp_path / "house", *arguments)
+        return run_command(tmp_path / "site", *arguments)
 
     listed = run("storage", "--per-feed", "1,5 GB").stdout
     assert (anna.id[:7] in listed, "The limit per feed is 1.5 GB." in listed) == (True, True)

@@ -16,19 +16,19 @@ from lichen.people.network import network_of
 from lichen.web.data.readonly import PublicScriptPeer
 
 
-async def text(house: Any, path: str) -> str:
-    answer = await house.get(path)
+async def text(site: Any, path: str) -> str:
+    answer = await site.get(path)
     assert answer.status_code == 200
     return str(answer.text)
 
 
-async def send(house: Any, path: str, **fields: str) -> None:
-    assert (await house.post(path, fields)).status_code == 303
-    await house.receive()
+async def send(site: Any, path: str, **fields: str) -> None:
+    assert (await site.post(path, fields)).status_code == 303
+    await site.receive()
 
 
-def last_private(house: Any) -> Any:
-    peer = house.service.peer_for("")
+def last_private(site: Any) -> Any:
+    peer = site.service.peer_for("")
     return peer.private.get(peer.log.at(peer.id, peer.log.received(peer.id)).key).content
 
 
@@ -36,13 +36,13 @@ def last_private(house: Any) -> Any:
 def test_a_mute_hides_until_it_ends(
     visit: Any, writer: Any, what: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        await house.call("social.follow", anna.id)
-        key = anna.write(type="post", text="Zebra finale", channel="tv", mentions=[house.own])
+        await site.call("social.follow", anna.id)
+        key = anna.write(type="post", text="Zebra finale", channel="tv", mentions=[site.own])
         party = anna.write(type="gathering", title="Zebra finale") if what != "thread" else key
         anna.write(type="about", about=party, title="Zebra finale")
-        await house.receive(anna)
+        await site.receive(anna)
         thread = f"/thread/{segment_of(key)}"
         more = [thread, "/gatherings?list=newest"]
         path, fields, why, places = {
@@ -58,95 +58,95 @@ def test_a_mute_hides_until_it_ends(
         places += ["/", "/channel/tv", "/activity"]
         fields |= {"act": "mute", "reason": "My secret"}
         for until in ("2001-01-01", "soon", "0001-01-01"):
-            refused = await house.post(path, fields | {"until": until})
+            refused = await site.post(path, fields | {"until": until})
             assert (refused.status_code, "My secret" in refused.text) == (400, True)
         for _ in range(2):
-            await send(house, path, until="2100-01-31", **fields)
-        assert (len(house.own_messages()), last_private(house)["type"]) == (2, "lichen-fact")
-        assert [each for each in places if "Zebra" in await text(house, each)] == []
-        shown = await text(house, "/?hidden")
+            await send(site, path, until="2100-01-31", **fields)
+        assert (len(site.own_messages()), last_private(site)["type"]) == (2, "lichen-fact")
+        assert [each for each in places if "Zebra" in await text(site, each)] == []
+        shown = await text(site, "/?hidden")
         assert ("Zebra" in shown, why in shown, "My secret" in shown) == (True, True, False)
-        assert "My secret" in await text(house, "/moderation")
+        assert "My secret" in await text(site, "/moderation")
         for each in (f"{thread}?hidden", f"/people/{segment_of(anna.id)}"):
-            assert "Zebra" in await text(house, each)
-        public = network_of(PublicScriptPeer(house.service, house.service.apps[0]), house.own)
+            assert "Zebra" in await text(site, each)
+        public = network_of(PublicScriptPeer(site.service, site.service.apps[0]), site.own)
         assert public == public.showing_all()
         monkeypatch.setattr("lichen.people.network.time", SimpleNamespace(time=lambda: 4.2e9))
-        assert [each for each in places if "Zebra" not in await text(house, each)] == []
+        assert [each for each in places if "Zebra" not in await text(site, each)] == []
 
     visit(scene)
 
 
 def test_blocks_of_others_hide_and_say_why(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         troll, *friends = map(writer, range(1, 5))
         root = friends[0].write(type="post", text="Bread")
         troll.write(type="post", text="Buy pills", root=root)
         for number, each in enumerate(friends):
-            await house.call("social.follow", each.id)
+            await site.call("social.follow", each.id)
             each.write(type="about", about=each.id, name=f"Friend{number}")
             each.write(type="contact", contact=troll.id, blocking=True, reason=f"Spam {number}")
-        await house.receive(troll, *friends[:2])
+        await site.receive(troll, *friends[:2])
         person = f"/moderation/{segment_of(troll.id)}"
         listing = f"/moderation/{segment_of(friends[1].id)}/list"
-        assert "would hide 1 more person" in await text(house, listing)
-        assert "Buy pills" in await text(house, "/")
-        await send(house, listing, act="list")
-        assert "On the block list of <bdi>Friend1" in await text(house, "/")
-        await send(house, listing, act="list", on="")
-        await house.receive(friends[2])
+        assert "would hide 1 more person" in await text(site, listing)
+        assert "Buy pills" in await text(site, "/")
+        await send(site, listing, act="list")
+        assert "On the block list of <bdi>Friend1" in await text(site, "/")
+        await send(site, listing, act="list", on="")
+        await site.receive(friends[2])
         for path in ("/", f"/thread/{segment_of(root)}"):
-            page = await text(house, path)
+            page = await text(site, path)
             assert ("Buy pills" in page, "Friend2" in page, person in page) == (False, True, True)
-        assert (await text(house, person)).count("Spam ") == 3
+        assert (await text(site, person)).count("Spam ") == 3
         for act, on, is_shown in (
             ("shown", "1", True),
             ("shown", "", False),
             ("threshold", "", True),
         ):
-            await send(house, person, act=act, on=on)
-            assert ("Buy pills" in await text(house, "/")) == is_shown
+            await send(site, person, act=act, on=on)
+            assert ("Buy pills" in await text(site, "/")) == is_shown
 
     visit(scene)
 
 
 @pytest.mark.parametrize("is_followed", [True, False])
 def test_a_private_block_ends_privately(visit: Any, writer: Any, is_followed: bool) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         feed = writer(1).id
         path = f"/moderation/{segment_of(feed)}"
         if is_followed:
-            await house.call("social.follow", feed)
+            await site.call("social.follow", feed)
         for method in ("moderation.unblock", "social.unfollow"):
             for _ in range(2):
-                await send(house, path, act="block", private="yes", reason="Rude")
-            assert (await text(house, path)).count("Rude") == 1
-            await house.call(method, {"id": feed})
-            assert last_private(house)["following"] is is_followed
-        assert [*map(type, house.own_messages())] == [dict] * is_followed + [str] * 4
-        await send(house, path, act="block", reason="Spam")
-        await send(house, path, act="block", private="yes")
-        block, withdrawal, _private = house.own_messages()[-3:]
+                await send(site, path, act="block", private="yes", reason="Rude")
+            assert (await text(site, path)).count("Rude") == 1
+            await site.call(method, {"id": feed})
+            assert last_private(site)["following"] is is_followed
+        assert [*map(type, site.own_messages())] == [dict] * is_followed + [str] * 4
+        await send(site, path, act="block", reason="Spam")
+        await send(site, path, act="block", private="yes")
+        block, withdrawal, _private = site.own_messages()[-3:]
         assert (block["reason"], withdrawal["blocking"]) == ("Spam", False)
-        await send(house, path, act="unblock")
-        assert last_private(house)["following"] is False
+        await send(site, path, act="unblock")
+        assert last_private(site)["following"] is False
 
     visit(scene)
 
 
 def test_news_only_counts_private_messages(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        anna, peer = writer(1), house.service.peer_for("")
+    async def scene(site: Any) -> None:
+        anna, peer = writer(1), site.service.peer_for("")
         await peer.private.publish({"type": "post", "text": "Secret"}, [anna.id])
-        (box,) = house.own_messages()
+        (box,) = site.own_messages()
         anna.write(box)
         anna.add(box, time.time() * 1000)
-        await house.receive(anna)
-        told = await text(house, "/activity/news?after=0")
+        await site.receive(anna)
+        told = await text(site, "/activity/news?after=0")
         assert json.loads(told)["news"]["title"] == "1 private message"
         assert not any(each in told for each in ("Secret", anna.id, segment_of(anna.id)))
-        await house.call("moderation.mute", {"id": anna.id})
-        assert json.loads(await text(house, "/activity/news?after=0"))["news"] is None
+        await site.call("moderation.mute", {"id": anna.id})
+        assert json.loads(await text(site, "/activity/news?after=0"))["news"] is None
 
     visit(scene)
 
@@ -155,16 +155,16 @@ def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:
     anna, bert = writer(1), writer(2)
 
     def lichen(*arguments: str) -> str:
-        home = {**os.environ, "LICHEN_HOME": str(tmp_path / "house")}
+        home = {**os.environ, "LICHEN_HOME": str(tmp_path / "site")}
         command = [sys.executable, "-m", "lichen", *arguments]
         return subprocess.check_output(command, env=home, text=True, timeout=120)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna.write(type="contact", contact=bert.id, blocking=True, reason="Red \x1b[31m")
         bert.write(type="post", text="Buy pills", channel="bread")
-        await house.receive(anna, bert)
-        await house.call("social.subscribe", {"channel": "bread"})
-        await house.call("moderation.setList", {"id": anna.id})
+        await site.receive(anna, bert)
+        await site.call("social.subscribe", {"channel": "bread"})
+        await site.call("moderation.setList", {"id": anna.id})
 
     visit(scene)
     lichen("mute", "--word", "Finale", "--until", "7d")

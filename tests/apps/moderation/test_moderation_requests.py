@@ -20,21 +20,21 @@ REFUSED = [
 
 
 def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for method, members, named in REFUSED:
             with pytest.raises(ApiError, match=named):
-                await house.call(method, members)
-        assert house.own_messages() == []
+                await site.call(method, members)
+        assert site.own_messages() == []
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        muted = await house.call("moderation.mute", {"id": None, "word": 404, "until": None})
+    async def scene(site: Any) -> None:
+        muted = await site.call("moderation.mute", {"id": None, "word": 404, "until": None})
         assert muted == {"changed": True}
-        await house.call("moderation.setThreshold", {"on": 0})
-        settings = await house.call("moderation.settings")
+        await site.call("moderation.setThreshold", {"on": 0})
+        settings = await site.call("moderation.settings")
         assert settings["words"] == [{"word": "404", "reason": "", "until": None}]
         assert settings["threshold"] is None
 

@@ -8,66 +8,66 @@ from lichen.node.paths import segment_of
 
 
 def test_a_form_with_a_private_name_is_sent_once(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        await house.call("social.setPrivateName", {"id": anna.id, "name": "Landlady"})
-        await house.call("groups.create", {"name": "House"})
-        (group,) = await house.call("groups.list")
+        await site.call("social.setPrivateName", {"id": anna.id, "name": "Landlady"})
+        await site.call("groups.create", {"name": "Site"})
+        (group,) = await site.call("groups.list")
         for path in (f"/private/{segment_of(anna.id)}", f"/groups/{segment_of(group['root'])}"):
-            before = len(house.own_messages())
+            before = len(site.own_messages())
             for text, count in (("Hi @landlady", 1), ("Hi @landlady", 1), ("Hi @landlady!", 2)):
                 form = {"text": text, "since": str(before), "act": "send"}
-                assert (await house.post(path, form)).status_code == 303
-                assert len(house.own_messages()) == before + count
+                assert (await site.post(path, form)).status_code == 303
+                assert len(site.own_messages()) == before + count
 
     visit(scene)
 
 
 def test_a_held_post_is_shown_as_it_will_be_signed(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        await house.call("social.setPrivateName", {"id": writer(1).id, "name": "Landlady"})
-        await house.call("social.undoTime", {"seconds": 300})
-        page = await house.post("/write?hold", {"text": "Hi @Landlady"}, follow_redirects=True)
+    async def scene(site: Any) -> None:
+        await site.call("social.setPrivateName", {"id": writer(1).id, "name": "Landlady"})
+        await site.call("social.undoTime", {"seconds": 300})
+        page = await site.post("/write?hold", {"text": "Hi @Landlady"}, follow_redirects=True)
         assert ("Hi <a" in page.text, "Landlady" in page.text) == (True, False)
 
     visit(scene)
 
 
 def test_a_lookalike_is_marked_where_people_are_chosen(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         bert, twin = writer(1), writer(2)
         for who, name in ((bert, "Bert"), (twin, "B\u0435rt")):
             who.write(type="about", about=who.id, name=name)
-            await house.call("social.follow", who.id)
+            await site.call("social.follow", who.id)
         key = twin.write(type="post", text="Moss")
         twin.write(type="blog", title="Moss")
-        await house.receive(bert, twin)
+        await site.receive(bert, twin)
         for path in ("/private/new", "/groups/new", "/articles"):
-            assert "look-alike" in (await house.get(path)).text, path
-        assert "look-alike" in (await house.post("/suggest", {"typed": "@b"})).text
-        (item,) = [each async for each in OfflineClient(house.service).source("social.thread", key)]
+            assert "look-alike" in (await site.get(path)).text, path
+        assert "look-alike" in (await site.post("/suggest", {"typed": "@b"})).text
+        (item,) = [each async for each in OfflineClient(site.service).source("social.thread", key)]
         assert item["looksLike"] == bert.id
 
     visit(scene)
 
 
 def test_lists_show_what_they_hide_on_request(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
-        key = anna.write(type="post", text="Zebra finale", mentions=[house.own])
+        key = anna.write(type="post", text="Zebra finale", mentions=[site.own])
         bert.write(type="blog", title="Zebra spoiler", blog=blob_id_from_bytes(bytes(32)))
-        await house.receive(anna, bert)
-        await house.call("moderation.mute", {"id": anna.id})
-        await house.call("moderation.mute", {"word": "spoiler"})
-        assert "Muted by you" in (await house.get(f"/message/{segment_of(key)}")).text
+        await site.receive(anna, bert)
+        await site.call("moderation.mute", {"id": anna.id})
+        await site.call("moderation.mute", {"word": "spoiler"})
+        assert "Muted by you" in (await site.get(f"/message/{segment_of(key)}")).text
         for path, shown, why in (
             ("/activity", "/activity?hidden", "Muted by you"),
             ("/search?q=finale", "/search?q=finale&amp;hidden", "Muted by you"),
             ("/articles", "/articles?hidden", "Has a word"),
         ):
-            page = (await house.get(shown.replace("&amp;", "&"))).text
+            page = (await site.get(shown.replace("&amp;", "&"))).text
             assert ("Zebra" in page, why in page) == (True, True), path
-            page = (await house.get(path)).text
+            page = (await site.get(path)).text
             assert ("Zebra" in page, f'href="{shown}"' in page) == (False, True), path
 
     visit(scene)

@@ -23,53 +23,53 @@ def follow(author: Any, *feeds: str) -> None:
         author.write(type="contact", contact=feed, following=True)
 
 
-async def listed(house: Any, kind: str, **more: Any) -> list[str]:
+async def listed(site: Any, kind: str, **more: Any) -> list[str]:
     """Return a list, read one person at a time."""
     found: list[str] = []
     while True:
-        page = await house.call("social.people", {"kind": kind, "limit": 1, **more})
+        page = await site.call("social.people", {"kind": kind, "limit": 1, **more})
         found += [each["id"] for each in page["people"]]
         if page["before"] is None:
             return found
         more["before"] = page["before"]
 
 
-async def token(house: Any) -> dict[str, str]:
-    page = await house.post("/settings/data", {"act": "create", "name": "script"})
+async def token(site: Any) -> dict[str, str]:
+    page = await site.post("/settings/data", {"act": "create", "name": "script"})
     (made,) = re.findall('id="token" value="(.*?)"', page.text)
     return {"cookie": "", "authorization": f"Bearer {made}"}
 
 
 def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         call(anna, anna.id, "Anna](x)")
-        post = anna.write(type="post", text="moss", mentions=[{"link": house.own}])
-        await house.call("social.follow", anna.id)
-        await house.receive(anna)
+        post = anna.write(type="post", text="moss", mentions=[{"link": site.own}])
+        await site.call("social.follow", anna.id)
+        await site.receive(anna)
         names, profile = f"/names?id={quote(anna.id)}", f"/people/{segment_of(anna.id)}"
         for _ in range(2):
-            assert (await house.post(names, {"private": SECRET})).status_code == 303
-        assert len(house.own_messages()) == 2
-        public = await token(house)
+            assert (await site.post(names, {"private": SECRET})).status_code == 303
+        assert len(site.own_messages()) == 2
+        public = await token(site)
         for page in (names, profile, "/people", f"/thread/{segment_of(post)}", "/search?q=moss"):
-            assert SECRET in (await house.get(page)).text
+            assert SECRET in (await site.get(page)).text
             path, _, query = page.partition("?")
-            twin = (await house.get(f"{path}.json?{query}", public)).text
+            twin = (await site.get(f"{path}.json?{query}", public)).text
             assert ("Anna" in twin, SECRET in twin) == (True, False), page
         for page in ("/activity", f"/private/{segment_of(anna.id)}", "/search?q=land"):
-            assert SECRET in (await house.get(page)).text, page
-        atom = (await house.get(f"/atom{profile}")).text
+            assert SECRET in (await site.get(page)).text, page
+        atom = (await site.get(f"/atom{profile}")).text
         assert ("Anna" in atom, SECRET in atom) == (True, False)
 
-        await house.call("social.post", {"text": f"@{SECRET.upper()} and [@{SECRET}]({anna.id})"})
-        said, link = house.own_messages()[-1], f"[@Anna(x)]({anna.id})"
+        await site.call("social.post", {"text": f"@{SECRET.upper()} and [@{SECRET}]({anna.id})"})
+        said, link = site.own_messages()[-1], f"[@Anna(x)]({anna.id})"
         assert said["text"] == f"{link} and {link}"
         assert said["mentions"] == [{"link": anna.id, "name": "Anna(x)"}]
-        assert SECRET not in str(house.own_messages())
+        assert SECRET not in str(site.own_messages())
 
         beside = ReadOnlyService(
-            house.service.home, house.service.settings, all_apps(), LOCAL_API, is_writable=True
+            site.service.home, site.service.settings, all_apps(), LOCAL_API, is_writable=True
         )
         await beside.open()
         try:
@@ -77,10 +77,10 @@ def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> No
         finally:
             await beside.close()
 
-        assert (await house.post(names, {"private": "\x07"})).status_code == 400
-        assert (await house.post("/names", {"private": "me"})).status_code == 400
-        await house.post(names, {"private": " "})
-        assert await house.call("social.name", anna.id) == "Anna](x)"
+        assert (await site.post(names, {"private": "\x07"})).status_code == 400
+        assert (await site.post("/names", {"private": "me"})).status_code == 400
+        await site.post(names, {"private": " "})
+        assert await site.call("social.name", anna.id) == "Anna](x)"
 
     visit(scene)
 
@@ -93,24 +93,24 @@ def test_a_name_for_other_readers_too_is_no_private_name(writer: Any) -> None:
 
 
 def test_friends_name_people_and_things(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         owner, anna, bert = map(writer, (1, 2, 3))
         things = [owner.write(type="git-repo"), blob_id_from_bytes(bytes(32))]
         ids = [owner.id, *things]
         for subject in ids:
             for author, name in ((owner, "dinosaur"), (anna, "Mikey"), (bert, "Mikey")):
                 call(author, subject, name)
-        await house.receive(owner, anna, bert)
+        await site.receive(owner, anna, bert)
         for friend, names in ((anna, ["dinosaur", "dinosaur", "Mikey"]), (bert, ["Mikey"] * 3)):
-            await house.call("social.follow", friend.id)
-            assert list((await house.call("social.names", {"ids": ids})).values()) == names
+            await site.call("social.follow", friend.id)
+            assert list((await site.call("social.names", {"ids": ids})).values()) == names
         for name in ("mikey", "dinosaur"):
-            assert [each["id"] for each in await house.call("social.byName", name)] == [owner.id]
-        assert [each["id"] for each in await house.call("social.thingsByName", "mikey")] == things
-        first, _ = (await house.call("social.namesOf", {"id": things[0]}))["names"]
+            assert [each["id"] for each in await site.call("social.byName", name)] == [owner.id]
+        assert [each["id"] for each in await site.call("social.thingsByName", "mikey")] == things
+        first, _ = (await site.call("social.namesOf", {"id": things[0]}))["names"]
         assert (first["source"], set(first["by"])) == ("circle", {anna.id, bert.id})
         for thing, field in zip(things, ("public", "private"), strict=True):
-            page = await house.post(
+            page = await site.post(
                 f"/names?id={quote(thing)}", {field: "Seeds"}, follow_redirects=True
             )
             assert "Seeds</bdi></b> <span" in page.text
@@ -119,40 +119,40 @@ def test_friends_name_people_and_things(visit: Any, writer: Any) -> None:
 
 
 def test_a_lookalike_is_marked_until_it_is_named(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         everybody = bert, twin, copy, carl = [writer(number) for number in range(1, 5)]
         root = bert.write(type="post", text="moss")
         for who, name in zip(everybody, ("Bert", "\u0412ert", "Bert", "Carl"), strict=True):
             call(who, who.id, name)
             who.write(type="post", text="yes", root=root)
-        await house.receive(*everybody)
+        await site.receive(*everybody)
 
         async def marked() -> set[str]:
-            page = (await house.get(f"/thread/{segment_of(root)}")).text
+            page = (await site.get(f"/thread/{segment_of(root)}")).text
             found = re.findall(r'/people/([\w-]+)"><bdi>[^<]*</bdi></a> <[^>]*>look-alike', page)
             return {who.id for who in everybody if segment_of(who.id) in found}
 
         assert await marked() == set()
-        await house.call("social.follow", bert.id)
+        await site.call("social.follow", bert.id)
         assert await marked() == {twin.id, copy.id}
-        await house.call("social.setPrivateName", {"id": bert.id, "name": "Carl"})
-        await house.call("social.setPrivateName", {"id": copy.id, "name": "Other"})
+        await site.call("social.setPrivateName", {"id": bert.id, "name": "Carl"})
+        await site.call("social.setPrivateName", {"id": copy.id, "name": "Other"})
         assert await marked() == {twin.id, carl.id}
 
     visit(scene)
 
 
 def test_lists_over_the_follow_graph(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert, carl, dora, emil = map(writer, range(1, 6))
-        follow(anna, house.own, carl.id, dora.id, emil.id)
+        follow(anna, site.own, carl.id, dora.id, emil.id)
         follow(bert, carl.id)
         follow(carl, anna.id, dora.id)
         for act, who in (("follow", anna), ("follow", bert), ("block", emil)):
-            await house.call(f"social.{act}", who.id)
-        await house.receive(anna, bert, carl)
-        assert await listed(house, "suggested") == [carl.id, dora.id]
-        assert await listed(house, "friends") == [anna.id]
+            await site.call(f"social.{act}", who.id)
+        await site.receive(anna, bert, carl)
+        assert await listed(site, "suggested") == [carl.id, dora.id]
+        assert await listed(site, "friends") == [anna.id]
         for kind, people in {
             "follows": [anna, dora],
             "followers": [anna, bert],
@@ -160,38 +160,38 @@ def test_lists_over_the_follow_graph(visit: Any, writer: Any) -> None:
             "friends": [anna],
             "mutual": [anna],
         }.items():
-            assert sorted(await listed(house, kind, of=carl.id)) == sorted(p.id for p in people)
+            assert sorted(await listed(site, kind, of=carl.id)) == sorted(p.id for p in people)
 
         block = {"type": "contact", "contact": bert.id, "blocking": True}
-        await house.service.peer_for("").private.publish(block, ())
-        assert await listed(house, "blocked") == [bert.id, emil.id]
-        assert await listed(house, "follows") == [anna.id]
-        page = (await house.get("/people?kind=blocked")).text
+        await site.service.peer_for("").private.publish(block, ())
+        assert await listed(site, "blocked") == [bert.id, emil.id]
+        assert await listed(site, "follows") == [anna.id]
+        page = (await site.get("/people?kind=blocked")).text
         assert "Blocked privately." in page
         assert f"{segment_of(bert.id)}/relate" not in page
-        twin = (await house.get("/people.json?kind=blocked", await token(house))).json()
+        twin = (await site.get("/people.json?kind=blocked", await token(site))).json()
         assert [each["feed"] for each in twin["page"]["people"]] == [emil.id]
 
     visit(scene)
 
 
 def test_replies_and_storage(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
-        blob = await house.service.blobs.add(bytes(50_000))
+        blob = await site.service.blobs.add(bytes(50_000))
         root = anna.write(type="post", text=f"![]({blob})", mentions=[{"link": blob}])
         bert.write(type="post", text="word 99")
-        await house.receive(anna, bert)
-        assert await listed(house, "kept") == [anna.id, bert.id]
+        await site.receive(anna, bert)
+        assert await listed(site, "kept") == [anna.id, bert.id]
         for number in range(17):
             bert.write(type="post", text=f"word {number}", root=root)
-        await house.receive(bert)
-        first, second = (await house.call("social.people", {"kind": "kept"}))["people"]
+        await site.receive(bert)
+        first, second = (await site.call("social.people", {"kind": "kept"}))["people"]
         assert first["fileBytes"] == 50_000
         assert second["messageBytes"] == sum(len(each.data) for each in bert.messages)
-        page = (await house.get(f"/people/{segment_of(bert.id)}?show=replies")).text
+        page = (await site.get(f"/people/{segment_of(bert.id)}?show=replies")).text
         (older,) = re.findall('href="([^"]*)" rel="next"', page)
-        page += (await house.get(older.replace("&amp;", "&"))).text
+        page += (await site.get(older.replace("&amp;", "&"))).text
         assert re.findall(r"word (\d+)", page) == [str(n) for n in reversed(range(17))]
 
     visit(scene)

@@ -35,13 +35,13 @@ def test_a_wrong_type_names_the_member_and_quotes_nothing(
 
 
 def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         people = [writer(1).id]
         members = {"people": people, "text": 7, "root": None, "recps": [writer(2).id]}
-        preview = await house.call("private.write", {**members, "dryRun": 1})
-        content = {"type": "post", "text": "7", "recps": sorted([house.own, *people])}
+        preview = await site.call("private.write", {**members, "dryRun": 1})
+        content = {"type": "post", "text": "7", "recps": sorted([site.own, *people])}
         assert preview == {"content": content, "people": people}
-        sent = await house.call("private.write", {**members, "dryRun": 0})
+        sent = await site.call("private.write", {**members, "dryRun": 0})
         assert list(sent) == ["message", "people"]
         assert sent["people"] == people
         assert sent["message"]["value"]["content"].endswith(".box")
@@ -50,8 +50,8 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 
 
 def test_no_repr_shows_private_text(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        client, request = OfflineClient(house.service), api.WritePrivately([house.own], text=SECRET)
+    async def scene(site: Any) -> None:
+        client, request = OfflineClient(site.service), api.WritePrivately([site.own], text=SECRET)
         sent, listed = await request.call(client), await api.ListConversations().call(client)
         assert listed[0].last is not None
         assert listed[0].last.text == SECRET
@@ -61,11 +61,11 @@ def test_no_repr_shows_private_text(visit: Visit) -> None:
 
 
 def test_half_a_surrogate_pair_breaks_no_list(visit: Visit, writer: Any, seal: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        seal(anna, [house.own], text="half \ud83d")
-        await house.receive(anna)
-        (listed,) = await house.call("private.conversations")
+        seal(anna, [site.own], text="half \ud83d")
+        await site.receive(anna)
+        (listed,) = await site.call("private.conversations")
         assert listed["last"]["text"].startswith("half ")
 
     visit(scene)

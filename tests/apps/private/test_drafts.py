@@ -24,64 +24,64 @@ def form_in(page: Any) -> dict[str, str]:
 
 
 def test_what_is_typed_is_there_again_until_it_is_sent(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         path = path_to(anna)
-        form = form_in(await house.get(path))
-        await house.post(f"{path}/draft", {**form, "text": HALF})
-        listed = (await house.get("/private")).text
+        form = form_in(await site.get(path))
+        await site.post(f"{path}/draft", {**form, "text": HALF})
+        listed = (await site.get("/private")).text
         assert HALF in listed
-        again = form_in(await house.get(path))
+        again = form_in(await site.get(path))
         assert again["text"] == HALF
-        assert form_in(await house.get(path_to(writer(2))))["text"] == ""
-        await house.post(f"{path}/draft", {**again, "text": f"{HALF} and more"})
-        assert len(drafts(house)) == 1, "it takes the place of the one it continues"
-        again = form_in(await house.get(path))
-        await house.post(path, {**again, "act": "send"})
-        assert drafts(house) == []
-        assert form_in(await house.get(path))["text"] == ""
+        assert form_in(await site.get(path_to(writer(2))))["text"] == ""
+        await site.post(f"{path}/draft", {**again, "text": f"{HALF} and more"})
+        assert len(drafts(site)) == 1, "it takes the place of the one it continues"
+        again = form_in(await site.get(path))
+        await site.post(path, {**again, "act": "send"})
+        assert drafts(site) == []
+        assert form_in(await site.get(path))["text"] == ""
         # The page may save its text once more after it was sent.
-        await house.post(f"{path}/draft", again)
-        assert drafts(house) == []
+        await site.post(f"{path}/draft", again)
+        assert drafts(site) == []
 
     visit(scene)
 
 
-def drafts(house: Any) -> list[str]:
-    return [kept.value["text"] for kept in house.service.peer_for("private").private.drafts.all()]
+def drafts(site: Any) -> list[str]:
+    return [kept.value["text"] for kept in site.service.peer_for("private").private.drafts.all()]
 
 
 def test_two_windows_never_overwrite_each_other(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         path = path_to(writer(1))
-        first = form_in(await house.get(path))
-        await house.post(f"{path}/draft", {**first, "text": "begun"})
-        one, two = [form_in(await house.get(path)) for _window in range(2)]
-        await house.post(f"{path}/draft", {**one, "text": "begun here"})
-        await house.post(f"{path}/draft", {**two, "text": "begun there"})
+        first = form_in(await site.get(path))
+        await site.post(f"{path}/draft", {**first, "text": "begun"})
+        one, two = [form_in(await site.get(path)) for _window in range(2)]
+        await site.post(f"{path}/draft", {**one, "text": "begun here"})
+        await site.post(f"{path}/draft", {**two, "text": "begun there"})
         # The first window is still open, too.
-        await house.post(f"{path}/draft", {**first, "text": "begun anew"})
-        assert sorted(drafts(house)) == ["begun anew", "begun here", "begun there"]
-        page = (await house.get(path)).text
+        await site.post(f"{path}/draft", {**first, "text": "begun anew"})
+        assert sorted(drafts(site)) == ["begun anew", "begun here", "begun there"]
+        page = (await site.get(path)).text
         other = re.search(r'href="([^"]+)#write" dir="auto">begun here<', page)
         assert other is not None
-        assert form_in(await house.get(other[1]))["text"] == "begun here"
-        await house.post(f"{path}/draft", {**two, "text": " "})
-        assert sorted(drafts(house)) == ["begun anew", "begun here"]
+        assert form_in(await site.get(other[1]))["text"] == "begun here"
+        await site.post(f"{path}/draft", {**two, "text": " "})
+        assert sorted(drafts(site)) == ["begun anew", "begun here"]
 
     visit(scene)
 
 
 def test_a_draft_that_was_sent_before_a_restart_is_dropped(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         path = path_to(writer(1))
-        form = {**form_in(await house.get(path)), "text": "Once"}
-        await house.post(path, {**form, "act": "send"})
-        private = house.service.peer_for("private").private
+        form = {**form_in(await site.get(path)), "text": "Once"}
+        await site.post(path, {**form, "act": "send"})
+        private = site.service.peer_for("private").private
         value = {"people": [writer(1).id], "text": "Once", "since": int(form["since"])}
         private.drafts.save("private left", value, 1.0)
-        assert form_in(await house.get(path))["text"] == ""
-        assert drafts(house) == []
+        assert form_in(await site.get(path))["text"] == ""
+        assert drafts(site) == []
 
     visit(scene)
 
@@ -91,14 +91,14 @@ def test_neither_the_text_nor_the_people_can_be_read_on_the_disk(
 ) -> None:
     anna = writer(1)
 
-    async def scene(house: Any) -> None:
-        await house.post(f"{path_to(anna)}/draft", {"draft": "a", "text": HALF})
-        house.service.peer_for("private").private.drafts.save("odd", {"text": "\ud800"}, 1.0)
-        assert "\ufffd" in drafts(house)
-        long = await house.post(f"{path_to(anna)}/draft", {"draft": "b", "text": "a" * 60_000})
+    async def scene(site: Any) -> None:
+        await site.post(f"{path_to(anna)}/draft", {"draft": "a", "text": HALF})
+        site.service.peer_for("private").private.drafts.save("odd", {"text": "\ud800"}, 1.0)
+        assert "\ufffd" in drafts(site)
+        long = await site.post(f"{path_to(anna)}/draft", {"draft": "b", "text": "a" * 60_000})
         assert long.status_code >= 400
         assert "too long for a draft" in long.text
-        assert not [place for place in house.service.store.local.drafts.all() if anna.id in place]
+        assert not [place for place in site.service.store.local.drafts.all() if anna.id in place]
 
     visit(scene)
     for file in tmp_path.rglob("*"):
@@ -109,27 +109,27 @@ def test_neither_the_text_nor_the_people_can_be_read_on_the_disk(
 
 
 def test_drafts_of_another_identity_are_unreadable(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        private = house.service.peer_for("private").private
+    async def scene(site: Any) -> None:
+        private = site.service.peer_for("private").private
         private.drafts.save("private a", {"text": HALF}, 1.0)
-        ((place, kept),) = house.service.store.local.drafts.all().items()
-        house.service.store.local.drafts.save(place, "A" + kept.text[1:], 2.0)
+        ((place, kept),) = site.service.store.local.drafts.all().items()
+        site.service.store.local.drafts.save(place, "A" + kept.text[1:], 2.0)
         assert private.drafts.all() == []
         assert private.drafts.get("private a") is None
-        house.service.store.local.drafts.save(place, "no base64", 2.0)
+        site.service.store.local.drafts.save(place, "no base64", 2.0)
         assert private.drafts.all() == []
 
     visit(scene)
 
 
 def test_only_a_signed_in_browser_gets_the_draft_key(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        given = await house.get("/private/key")
+    async def scene(site: Any) -> None:
+        given = await site.get("/private/key")
         assert len(given.content) == 32
         assert given.headers["cache-control"] == "no-store"
-        await house.post("/leave", {})
-        house.browser.cookies.clear()
-        refused = await house.get("/private/key")
+        await site.post("/leave", {})
+        site.browser.cookies.clear()
+        refused = await site.get("/private/key")
         assert refused.status_code == 401
         assert given.content not in refused.content
 

@@ -17,18 +17,18 @@ def path_of(*people: str) -> str:
     return "/private/" + ".".join(map(segment_of, sorted(people)))
 
 
-async def say(house: Any, path: str, text: str, **fields: str) -> Any:
-    return await house.post(path, {"text": text, "act": "send", **fields})
+async def say(site: Any, path: str, text: str, **fields: str) -> Any:
+    return await site.post(path, {"text": text, "act": "send", **fields})
 
 
-async def messages(house: Any, *people: str) -> list[Any]:
-    items = OfflineClient(house.service).source("private.messages", {"people": list(people)})
+async def messages(site: Any, *people: str) -> list[Any]:
+    items = OfflineClient(site.service).source("private.messages", {"people": list(people)})
     return [item async for item in items]
 
 
 def test_the_compose_page_explains_what_private_means(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        page = (await house.get("/private")).text
+    async def scene(site: Any) -> None:
+        page = (await site.get("/private")).text
         assert "only you and the people you choose" in page
         assert "Everybody can see that you wrote an encrypted message" in page
         assert "Nobody can take a message back" in page
@@ -39,24 +39,24 @@ def test_the_compose_page_explains_what_private_means(visit: Visit) -> None:
 def test_a_message_goes_to_the_people_of_the_page_and_to_nobody_named_in_it(
     visit: Visit, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         anna.write(type="about", about=anna.id, name="Anna")
         bert.write(type="about", about=bert.id, name="Bert")
-        await house.receive(anna, bert)
+        await site.receive(anna, bert)
         path = path_of(anna.id)
-        assert "To <bdi>Anna</bdi>" in (await house.get(path)).text
-        answer = await say(house, path, f"{SECRET} [@Bert]({bert.id})")
+        assert "To <bdi>Anna</bdi>" in (await site.get(path)).text
+        answer = await say(site, path, f"{SECRET} [@Bert]({bert.id})")
         assert urlsplit(answer.headers["location"]).path == path
-        (sealed,) = house.own_messages()
+        (sealed,) = site.own_messages()
         assert isinstance(sealed, str)
-        opened = house.service.peer_for("private").private.get(
-            house.service.store.log.at(house.own, 1).key
+        opened = site.service.peer_for("private").private.get(
+            site.service.store.log.at(site.own, 1).key
         )
-        assert set(opened.content["recps"]) == {house.own, anna.id}
-        page = (await house.get(path)).text
+        assert set(opened.content["recps"]) == {site.own, anna.id}
+        page = (await site.get(path)).text
         assert SECRET in page
-        assert SECRET not in (await house.get(path_of(bert.id))).text
+        assert SECRET not in (await site.get(path_of(bert.id))).text
 
     visit(scene)
 
@@ -64,20 +64,20 @@ def test_a_message_goes_to_the_people_of_the_page_and_to_nobody_named_in_it(
 def test_a_reply_shows_its_recipients_and_goes_to_the_same_people(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
-        root = seal(anna, [house.own, bert.id], text="Supper at eight?")
-        await house.receive(anna)
+        root = seal(anna, [site.own, bert.id], text="Supper at eight?")
+        await site.receive(anna)
         path = path_of(anna.id, bert.id)
-        page = (await house.get(f"{path}?answer={segment_of(root)}")).text
+        page = (await site.get(f"{path}?answer={segment_of(root)}")).text
         assert f'name="answers" value="{root}"' in page
-        await say(house, path, "Gladly", answers=root)
-        last = (await messages(house, anna.id, bert.id))[-1]
-        assert (last["text"], last["root"], last["author"]) == ("Gladly", root, house.own)
-        elsewhere = await say(house, path_of(anna.id), "Gladly", answers=root)
+        await say(site, path, "Gladly", answers=root)
+        last = (await messages(site, anna.id, bert.id))[-1]
+        assert (last["text"], last["root"], last["author"]) == ("Gladly", root, site.own)
+        elsewhere = await say(site, path_of(anna.id), "Gladly", answers=root)
         assert elsewhere.status_code == 400
         assert ">\nGladly</textarea>" in elsewhere.text
-        assert await messages(house, anna.id) == []
+        assert await messages(site, anna.id) == []
 
     visit(scene)
 
@@ -85,21 +85,21 @@ def test_a_reply_shows_its_recipients_and_goes_to_the_same_people(
 def test_unread_conversations_come_first_and_are_counted_until_they_are_read(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
-        seal(anna, [house.own], text="from anna")
-        await house.receive(anna)
-        seal(bert, [house.own], text="from bert")
-        await house.receive(bert)
-        assert count_in(await house.get("/people")) == "2"
-        await house.get(path_of(bert.id))
-        page = (await house.get("/private")).text
+        seal(anna, [site.own], text="from anna")
+        await site.receive(anna)
+        seal(bert, [site.own], text="from bert")
+        await site.receive(bert)
+        assert count_in(await site.get("/people")) == "2"
+        await site.get(path_of(bert.id))
+        page = (await site.get("/private")).text
         assert page.index("from anna") < page.index("from bert")
-        assert count_in(await house.get("/people")) == "1"
-        await house.get(path_of(anna.id))
-        page = (await house.get("/private")).text
+        assert count_in(await site.get("/people")) == "1"
+        await site.get(path_of(anna.id))
+        page = (await site.get("/private")).text
         assert page.index("from bert") < page.index("from anna")
-        assert 'data-watch="private.unread" hidden' in (await house.get("/people")).text
+        assert 'data-watch="private.unread" hidden' in (await site.get("/people")).text
 
     visit(scene)
 
@@ -112,14 +112,14 @@ def count_in(page: Any) -> str | None:
 def test_omitting_the_reader_from_recps_starts_no_other_conversation(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        seal(anna, [house.own], text="first")
-        seal(anna, [house.own], text="second", recps=[anna.id])
-        seal(anna, [house.own], text="third", recps=None)
-        await house.receive(anna)
-        assert (await house.get("/private")).text.count('class="private-end"') == 1
-        assert [each["text"] for each in await messages(house, anna.id)] == [
+        seal(anna, [site.own], text="first")
+        seal(anna, [site.own], text="second", recps=[anna.id])
+        seal(anna, [site.own], text="third", recps=None)
+        await site.receive(anna)
+        assert (await site.get("/private")).text.count('class="private-end"') == 1
+        assert [each["text"] for each in await messages(site, anna.id)] == [
             *("first", "second", "third")
         ]
 
@@ -129,56 +129,54 @@ def test_omitting_the_reader_from_recps_starts_no_other_conversation(
 def test_undecryptable_messages_and_other_types_are_not_listed(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         seal(anna, [bert.id], text="for bert alone")
-        seal(anna, [house.own], type="contact", contact=bert.id, following=True)
+        seal(anna, [site.own], type="contact", contact=bert.id, following=True)
         anna.write("bm9ib2R5IGNhbiBvcGVuIHRoaXM=.box")
-        await house.receive(anna)
-        assert "No private messages yet" in (await house.get("/private")).text
-        assert await house.call("private.conversations") == []
+        await site.receive(anna)
+        assert "No private messages yet" in (await site.get("/private")).text
+        assert await site.call("private.conversations") == []
 
     visit(scene)
 
 
 def test_people_are_chosen_by_name_and_no_more_than_six(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         people = [writer(number) for number in range(1, 9)]
         for number, each in enumerate(people):
             each.write(type="about", about=each.id, name=f"Neighbour {number}")
-        await house.receive(*people)
+        await site.receive(*people)
         segments = [segment_of(each.id) for each in people]
-        found = (await house.get("/private/new?act=find&name=neighbour 3")).text
+        found = (await site.get("/private/new?act=find&name=neighbour 3")).text
         assert f'name="to-{segments[3]}" value="yes">' in found
-        kept = (
-            await house.get(f"/private/new?act=find&name=Neighbour 3&to-{segments[1]}=yes")
-        ).text
+        kept = (await site.get(f"/private/new?act=find&name=Neighbour 3&to-{segments[1]}=yes")).text
         assert f'name="to-{segments[1]}" value="yes" checked>' in kept
-        assert "Nobody is selected yet" in (await house.get("/private/new?act=write")).text
+        assert "Nobody is selected yet" in (await site.get("/private/new?act=write")).text
         six = "&".join(f"to-{each}=yes" for each in segments[:6])
-        led = await house.get(f"/private/new?act=write&{six}")
+        led = await site.get(f"/private/new?act=write&{six}")
         assert led.headers["location"] == path_of(*(each.id for each in people[:6]))
-        many = (await house.get(f"/private/new?act=write&{six}&to-{segments[6]}=yes")).text
+        many = (await site.get(f"/private/new?act=write&{six}&to-{segments[6]}=yes")).text
         assert "A group can have more people" in many
-        refused = await say(house, path_of(*(each.id for each in people[:7])), "hello")
+        refused = await say(site, path_of(*(each.id for each in people[:7])), "hello")
         assert refused.status_code == 400
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)
 
 
 def test_private_text_is_escaped(visit: Visit, writer: Any, seal: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         seal(
             anna,
-            [house.own],
+            [site.own],
             text="<script>alert(1)</script> [x](javascript:alert(1)) ![y](https://example.org/y)",
             contentWarning='"><script>alert(2)</script>',
         )
-        await house.receive(anna)
+        await site.receive(anna)
         for path in ("/private", path_of(anna.id)):
-            page = (await house.get(path)).text
+            page = (await site.get(path)).text
             assert "<script>alert" not in page
             assert 'href="javascript' not in page
             assert 'src="https://example.org' not in page
@@ -187,14 +185,14 @@ def test_private_text_is_escaped(visit: Visit, writer: Any, seal: Any) -> None:
 
 
 def test_a_resubmitted_form_publishes_only_once(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         path = path_of(writer(1).id)
-        first = await say(house, path, "Once", since="0", once="a")
-        again = await say(house, path, "Once", since="0", once="b")
+        first = await say(site, path, "Once", since="0", once="a")
+        again = await say(site, path, "Once", since="0", once="b")
         assert first.headers["location"] == again.headers["location"]
-        assert len(house.own_messages()) == 1
-        await say(house, path, "Once", since="1", once="c")
-        assert len(house.own_messages()) == 2
+        assert len(site.own_messages()) == 1
+        await say(site, path, "Once", since="1", once="c")
+        assert len(site.own_messages()) == 2
 
     visit(scene)
 
@@ -202,16 +200,16 @@ def test_a_resubmitted_form_publishes_only_once(visit: Visit, writer: Any) -> No
 def test_private_text_is_stored_in_no_other_file(
     visit: Visit, writer: Any, seal: Any, tmp_path: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        seal(anna, [house.own], text=SECRET)
-        await house.receive(anna)
+        seal(anna, [site.own], text=SECRET)
+        await site.receive(anna)
         path = path_of(anna.id)
-        await house.get(path)
-        await house.post(path, {"text": SECRET, "act": "preview"})
-        await say(house, path, SECRET)
-        assert (await house.get(path)).text.count(SECRET) >= 2
-        await house.post(f"{path}/draft", {"text": f"{SECRET}, still", "draft": "a"})
+        await site.get(path)
+        await site.post(path, {"text": SECRET, "act": "preview"})
+        await say(site, path, SECRET)
+        assert (await site.get(path)).text.count(SECRET) >= 2
+        await site.post(f"{path}/draft", {"text": f"{SECRET}, still", "draft": "a"})
 
     visit(scene)
     holding = [
@@ -223,16 +221,16 @@ def test_private_text_is_stored_in_no_other_file(
 
 
 def test_messages_of_blocked_people_are_left_out(visit: Visit, writer: Any, seal: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
-        seal(anna, [house.own, bert.id], text="from anna")
-        seal(bert, [house.own, anna.id], text="from bert")
-        seal(bert, [house.own], text="alone from bert")
-        await house.receive(anna, bert)
-        await house.call("social.block", {"id": bert.id})
-        listed = (await house.get("/private")).text
+        seal(anna, [site.own, bert.id], text="from anna")
+        seal(bert, [site.own, anna.id], text="from bert")
+        seal(bert, [site.own], text="alone from bert")
+        await site.receive(anna, bert)
+        await site.call("social.block", {"id": bert.id})
+        listed = (await site.get("/private")).text
         assert "from bert" not in listed
-        page = (await house.get(path_of(anna.id, bert.id))).text
+        page = (await site.get(path_of(anna.id, bert.id))).text
         assert "from anna" in page
         assert "from bert" not in page
         assert "1 message is hidden" in page
@@ -243,27 +241,27 @@ def test_messages_of_blocked_people_are_left_out(visit: Visit, writer: Any, seal
 def test_threads_are_in_order_and_older_messages_are_paginated(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        bread = seal(anna, [house.own], text="About bread")
-        seal(anna, [house.own], text="About bees")
-        seal(anna, [house.own], text="More of the first", root=bread, branch=bread)
+        bread = seal(anna, [site.own], text="About bread")
+        seal(anna, [site.own], text="About bees")
+        seal(anna, [site.own], text="More of the first", root=bread, branch=bread)
         elsewhere = anna.write(type="post", text="For everybody")
-        seal(anna, [house.own], text="Between us", root=elsewhere, branch=elsewhere)
-        await house.receive(anna)
-        page = (await house.get(path_of(anna.id))).text
+        seal(anna, [site.own], text="Between us", root=elsewhere, branch=elsewhere)
+        await site.receive(anna)
+        page = (await site.get(path_of(anna.id))).text
         assert f'#m-{segment_of(bread)}" dir="auto">About bread</a>' in page
         assert f'<a href="/thread/{segment_of(elsewhere)}">In a thread that started' in page
         assert page.index(">About bees<") < page.index("More of the first")
         for number in range(MESSAGES_MAX):
-            seal(anna, [house.own], text=f"Number {number}.")
-        await house.receive(anna)
-        page = (await house.get(path_of(anna.id))).text
+            seal(anna, [site.own], text=f"Number {number}.")
+        await site.receive(anna)
+        page = (await site.get(path_of(anna.id))).text
         assert "Number 0." in page
         assert "Between us" not in page
         before = re.search(r'href="([^"]+before=\d+)">Earlier messages', page)
         assert before is not None
-        earlier = (await house.get(before[1])).text
+        earlier = (await site.get(before[1])).text
         assert "Between us" in earlier
         assert "Number 0." not in earlier
 
@@ -271,9 +269,9 @@ def test_threads_are_in_order_and_older_messages_are_paginated(
 
 
 def test_a_browser_caches_no_private_page(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        for path in ("/private", path_of(house.own)):
-            assert (await house.get(path)).headers["cache-control"] == "no-store"
-        assert (await house.get("/people")).headers["cache-control"] == "private, no-cache"
+    async def scene(site: Any) -> None:
+        for path in ("/private", path_of(site.own)):
+            assert (await site.get(path)).headers["cache-control"] == "no-store"
+        assert (await site.get("/people")).headers["cache-control"] == "private, no-cache"
 
     visit(scene)

@@ -21,23 +21,23 @@ from lichen.store.views.rows import log_rows
 DROP = "drop-content-request"
 
 
-async def streamed(house: Any, method: str, *args: Any) -> list[Any]:
-    return [each async for each in OfflineClient(house.service).source(method, *args)]
+async def streamed(site: Any, method: str, *args: Any) -> list[Any]:
+    return [each async for each in OfflineClient(site.service).source(method, *args)]
 
 
-async def found(house: Any, query: str) -> list[str]:
-    answer = await house.call("social.search", {"query": query})
+async def found(site: Any, query: str) -> list[str]:
+    answer = await site.call("social.search", {"query": query})
     return [each["message"]["key"] for each in answer["found"]]
 
 
 def test_only_the_current_text_shows_anywhere(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
-        key = anna.write(type="post", text="firstword", channel="moss", mentions=[house.own])
+        key = anna.write(type="post", text="firstword", channel="moss", mentions=[site.own])
         bert.write(type="post", text="answer", root=key, branch=key)
-        await house.receive(anna, bert)
-        await house.call("social.follow", {"id": anna.id})
-        await house.call("bookmarks.set", {"id": key})
+        await site.receive(anna, bert)
+        await site.call("social.follow", {"id": anna.id})
+        await site.call("bookmarks.set", {"id": key})
         thread, message = f"/thread/{segment_of(key)}", f"/message/{segment_of(key)}"
         paths = [
             "/", "/index.json", thread, f"{thread}.json", f"{thread}?answer={segment_of(key)}",
@@ -46,17 +46,17 @@ def test_only_the_current_text_shows_anywhere(visit: Any, writer: Any) -> None:
         ]  # fmt: skip
 
         async def expect(*words: str) -> None:
-            await house.receive(anna, bert)
-            shown = {"method": str(await streamed(house, "social.thread", key))}
+            await site.receive(anna, bert)
+            shown = {"method": str(await streamed(site, "social.thread", key))}
             for path in paths:
-                page = await house.get(path)
+                page = await site.get(path)
                 assert page.status_code == 200, path
                 shown[path] = page.text
             all_words = ("firstword", "secondword", "lateword", "forged")
             for path, text in shown.items():
                 assert tuple(word for word in all_words if word in text) == words, path
             for word in all_words:
-                assert await found(house, word) == ([key] if word in words else [])
+                assert await found(site, word) == ([key] if word in words else [])
 
         bert.write(type="edit", original=key, text="forged")
         bert.write(type=DROP, sequence=1, hash=key)
@@ -66,8 +66,8 @@ def test_only_the_current_text_shows_anywhere(visit: Any, writer: Any) -> None:
         await expect("firstword")
         edit = anna.write(type="edit", original=key, text="secondword \ud800")
         await expect("secondword")
-        assert await found(house, "secondword #moss type:post") == [key]
-        history = (await house.get(f"{message}/history")).text
+        assert await found(site, "secondword #moss type:post") == [key]
+        history = (await site.get(f"{message}/history")).text
         assert history.index("secondword") < history.index("firstword")
 
         anna.write(type=DROP, sequence=1, hash=key)
@@ -75,25 +75,25 @@ def test_only_the_current_text_shows_anywhere(visit: Any, writer: Any) -> None:
         for path in (message, f"{message}/history", f"/message/{segment_of(edit)}"):
             paths += [path, f"{path}.json"]
         await expect()
-        page = (await house.get(thread)).text
+        page = (await site.get(thread)).text
         assert "Other apps may still show it." in page
         assert "<p>answer</p>" in page
-        assert (await house.call("get", key))["content"]["text"] == "firstword"
-        log = gzip.decompress((await house.get("/settings/data/messages.jsonl.gz")).content)
+        assert (await site.call("get", key))["content"]["text"] == "firstword"
+        log = gzip.decompress((await site.get("/settings/data/messages.jsonl.gz")).content)
         assert all(each.data in log for each in anna.messages)
 
     visit(scene)
 
 
 def test_the_index_is_the_same_in_any_order(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        anna, log = writer(1), house.service.store.log
+    async def scene(site: Any) -> None:
+        anna, log = writer(1), site.service.store.log
         keys = [anna.write(type="post", text="old") for _ in range(3)]
         anna.write(type=DROP, sequence=1, hash=keys[0])
         for text, claimed_ms in (("between", 9e12), ("new", 1)):
             for key in keys[:2]:
                 anna.add({"type": "edit", "original": key, "text": text}, claimed_ms)
-        await house.receive(anna)
+        await site.receive(anna)
         rows = log_rows(log, (1, log.last_no), None).result() * 2
         for dice in map(random.Random, range(40)):
             db, view, step = apsw.Connection(":memory:"), SearchView(), dice.randint(1, 8)
@@ -109,25 +109,25 @@ def test_the_index_is_the_same_in_any_order(visit: Any, writer: Any) -> None:
 
 
 def test_a_deleted_post_leaves_its_channels(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        anna, log = writer(1), house.service.store.log
+    async def scene(site: Any) -> None:
+        anna, log = writer(1), site.service.store.log
         anna.write(type="post", text="stays #bread: so", mentions=[{"link": "#bread:"}])
         tags = [{"link": "#bread"}, {"link": "#lawyers"}]
         key = anna.write(type="post", text="gone", channel="divorce", mentions=tags)
-        await house.receive(anna)
-        assert "lawyers" in (await house.get("/channels")).text
+        await site.receive(anna)
+        assert "lawyers" in (await site.get("/channels")).text
         anna.write(type=DROP, sequence=2, hash=key)
-        await house.receive(anna)
+        await site.receive(anna)
 
         thread = f"/thread/{segment_of(key)}"
         for path in ("/channels", thread, f"{thread}.json", f"/atom/people/{segment_of(anna.id)}"):
-            page = await house.get(path)
+            page = await site.get(path)
             assert (page.status_code, re.findall("divorce|lawyers", page.text)) == (200, []), path
-        assert "<entry>" not in (await house.get("/atom/channel/divorce")).text
-        listed = (await house.call("social.channels", {}))["others"]
+        assert "<entry>" not in (await site.get("/atom/channel/divorce")).text
+        listed = (await site.call("social.channels", {}))["others"]
         assert [(each["name"], each["posts"]) for each in listed] == [("bread", 1)]
-        assert "stays" in (await house.get("/channel/bread")).text
-        assert len(await found(house, "#bread")) == 1
+        assert "stays" in (await site.get("/channel/bread")).text
+        assert len(await found(site, "#bread")) == 1
 
         for rows in permutations(log_rows(log, (1, log.last_no), None).result()):
             db, view = apsw.Connection(":memory:"), ChannelsView()
@@ -141,36 +141,36 @@ def test_a_deleted_post_leaves_its_channels(visit: Any, writer: Any) -> None:
 
 
 def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         theirs = anna.write(type="post", text="v0")
         for number in range(1, 21):
             anna.write(type="edit", original=theirs, text=f"v{number}")
-        await house.receive(anna)
-        versions = await streamed(house, "social.history", {"id": theirs})
+        await site.receive(anna)
+        versions = await streamed(site, "social.history", {"id": theirs})
         assert [each["text"] for each in versions] == [f"v{n}" for n in range(20, -1, -1)]
-        private = await house.call("private.write", {"people": [anna.id], "text": "secret"})
+        private = await site.call("private.write", {"people": [anna.id], "text": "secret"})
         for key, why in ((theirs, "Only the author"), (private["message"]["key"], "Only public")):
             for method in ("social.edit", "social.delete"):
                 with pytest.raises(ApiError, match=why):
-                    await house.call(method, {"id": key, "text": "x"})
+                    await site.call(method, {"id": key, "text": "x"})
 
         kept, gone = [
-            "/message/" + segment_of((await house.call("social.post", post))["message"]["key"])
+            "/message/" + segment_of((await site.call("social.post", post))["message"]["key"])
             for post in ({"text": "oldword"}, {"text": "goneword"})
         ]
         form = {"act": "publish", "draft": "edit " + "a" * 16, "text": "long " * 2000}
-        assert "too long" in (await house.post(f"{kept}/edit", form)).text
-        assert form["text"] in (await house.get(f"{kept}/edit")).text
+        assert "too long" in (await site.post(f"{kept}/edit", form)).text
+        assert form["text"] in (await site.get(f"{kept}/edit")).text
         form["text"] = "newword"
         for path in (f"{kept}/edit", f"{gone}/delete") * 2:
-            assert (await house.post(path, form)).status_code == 303
-        assert [each["type"] for each in house.own_messages()[3:]] == ["edit", DROP]
-        assert house.service.store.local.drafts.all() == {}
-        late = await house.post(f"{gone}/edit", form)
+            assert (await site.post(path, form)).status_code == 303
+        assert [each["type"] for each in site.own_messages()[3:]] == ["edit", DROP]
+        assert site.service.store.local.drafts.all() == {}
+        late = await site.post(f"{gone}/edit", form)
         assert (late.status_code, "newword</textarea>" in late.text) == (400, True)
 
-        archive = zipfile.ZipFile(io.BytesIO((await house.get("/settings/data/feed.zip")).content))
+        archive = zipfile.ZipFile(io.BytesIO((await site.get("/settings/data/feed.zip")).content))
         words = [re.findall(rb"\w+word", archive.read(name)) for name in archive.namelist()]
         assert words == [[b"newword"], [b"oldword", b"goneword", b"newword"], [b"newword"]]
 
@@ -179,16 +179,16 @@ def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
 
 @pytest.mark.usefixtures("paused_audit")
 def test_an_unchecked_edit_makes_its_post_unchecked(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         key = anna.write(type="post", text="old", channel="käse")
-        await house.receive(anna)
+        await site.receive(anna)
         edit = anna.write(type="edit", original=key, text="new")
         for _ in range(100):
             anna.write(type="other")
-        await house.receive_unfolded(anna, verifies_all=False)
-        await house.receive()
-        (item,) = await streamed(house, "social.thread", key)
+        await site.receive_unfolded(anna, verifies_all=False)
+        await site.receive()
+        (item,) = await streamed(site, "social.thread", key)
         assert (item["edited"], item["audited"]) == (edit, False)
 
     visit(scene)

@@ -10,10 +10,10 @@ from lichen.apps.social.queries.timeline import count_fresh
 from lichen.node.paths import segment_of
 
 
-async def threads_of(house: Any, **options: Any) -> list[str]:
+async def threads_of(site: Any, **options: Any) -> list[str]:
     found: list[str] = []
     while True:
-        page = await house.call("social.home", options)
+        page = await site.call("social.home", options)
         found += [each["thread"] for each in page["threads"]]
         options["before"] = page["olderBefore"]
         if options["before"] is None:
@@ -21,34 +21,32 @@ async def threads_of(house: Any, **options: Any) -> list[str]:
 
 
 def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert, carl = map(writer, (1, 2, 3))
-        await house.call("social.follow", anna.id)
+        await site.call("social.follow", anna.id)
         anna.write(type="contact", contact=bert.id, following=True)
         anna.write(type="unknown", title="No card")
         party = anna.write(type="gathering", title="Oven party")
         near = bert.write(type="post", text="Two steps")
         tagged = carl.write(type="post", text="Rye", channel="Bread")
-        await house.receive(anna, bert, carl)
+        await site.receive(anna, bert, carl)
         for typed in ("#Bread:", "#Bread"):
-            await house.post("/channels", {"channel": typed})
+            await site.post("/channels", {"channel": typed})
         subscription = {"type": "channel", "channel": "bread", "subscribed": True}
-        assert house.own_messages()[1:] == [subscription]
+        assert site.own_messages()[1:] == [subscription]
         for show, keys, said in (
             ("all", [tagged, near, party], "Whom to follow"),
             ("following", [party], "You follow the author"),
             ("nearby", [near], "The author is followed by"),
             ("channels", [tagged], "You subscribe to"),
         ):
-            assert await threads_of(house, show=show) == keys
-            assert said in (await house.get(f"/?show={show}")).text
-            assert count_fresh(house.service.peer_for("social"), house.own, 0, show=show) == len(
-                keys
-            )
-        assert "Oven party" in (await house.get(f"/people/{segment_of(anna.id)}")).text
-        assert (await house.post("/channels", {"channel": "#"})).status_code == 400
-        await house.post("/channels?channel=bread", {"subscribed": ""})
-        assert await threads_of(house) == [near, party]
+            assert await threads_of(site, show=show) == keys
+            assert said in (await site.get(f"/?show={show}")).text
+            assert count_fresh(site.service.peer_for("social"), site.own, 0, show=show) == len(keys)
+        assert "Oven party" in (await site.get(f"/people/{segment_of(anna.id)}")).text
+        assert (await site.post("/channels", {"channel": "#"})).status_code == 400
+        await site.post("/channels?channel=bread", {"subscribed": ""})
+        assert await threads_of(site) == [near, party]
 
     visit(scene)
 
@@ -60,7 +58,7 @@ def test_pages_hold_each_thread_and_channel_once(
     monkeypatch.setattr(cards, "THREADS_LOOKED_AT_MAX", 3)
     monkeypatch.setattr(channels, "PAGE_CHANNELS", 2)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         early, stranger, late = map(writer, (1, 2, 3))
         chance = random.Random(1)
         roots = [late.write(type="gathering", title="x") for _ in range(4)]
@@ -68,15 +66,15 @@ def test_pages_hold_each_thread_and_channel_once(
         for channel in "abcde" * 8:
             author = chance.choice([early, stranger])
             author.write(type="post", text="y", root=chance.choice(roots), channel=channel)
-        await house.receive(early, stranger, late)
+        await site.receive(early, stranger, late)
         for each, channel in ((early, "a"), (late, "b")):
-            await house.call("social.follow", each.id)
-            await house.call("social.subscribe", {"channel": channel})
-        await house.call("moderation.mute", {"word": "finale"})
-        assert sorted(await threads_of(house, limit=2)) == sorted(roots[:10])
-        pages = [await house.call("social.channels")]
+            await site.call("social.follow", each.id)
+            await site.call("social.subscribe", {"channel": channel})
+        await site.call("moderation.mute", {"word": "finale"})
+        assert sorted(await threads_of(site, limit=2)) == sorted(roots[:10])
+        pages = [await site.call("social.channels")]
         while before := pages[-1]["olderBefore"]:
-            pages.append(await house.call("social.channels", {"before": before}))
+            pages.append(await site.call("social.channels", {"before": before}))
         listed = [each for page in pages for each in page["subscribed"] + page["others"]]
         assert sorted((each["name"], each["posts"]) for each in listed) == [(n, 8) for n in "abcde"]
 

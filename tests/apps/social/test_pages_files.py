@@ -33,28 +33,28 @@ def typed_in(page: str) -> str:
     return found[1].replace("&amp;", "&").replace("&#34;", '"')
 
 
-async def wanted(house: Any) -> set[str]:
+async def wanted(site: Any) -> set[str]:
     await asyncio.sleep(0)  # let a thread's request reach the event loop
-    return set(house.service.shell.core._state.blobs.wants)
+    return set(site.service.shell.core._state.blobs.wants)
 
 
 def test_the_form_warns_while_a_film_with_a_location_is_attached(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for beside in (b"", PLACE):
             files = [("files", ("a.mp4", mp4(b"vide", beside=beside)))]
-            page = (await house.post("/write", {"text": "", "act": "publish"}, files=files)).text
+            page = (await site.post("/write", {"text": "", "act": "publish"}, files=files)).text
             assert ('data-located="" hidden' in page) == (not beside)
             assert ('data-located="&amp;' in page) == bool(beside)
-        assert house.own_messages() == []
+        assert site.own_messages() == []
 
     visit(scene)
 
 
 def test_voice_notes_get_a_player_and_rare_ones_a_link_too(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         notes = {"a.m4a": mp4(b"soun"), "b.aac": b"\xff\xf1\x60\x40", "c.amr": b"#!AMR\n"}
         files = [("files", each) for each in notes.items()]
-        page = (await house.post("/write", {"text": "", "act": "preview"}, files=files)).text
+        page = (await site.post("/write", {"text": "", "act": "preview"}, files=files)).text
         assert re.findall(r'<audio [^>]*aria-label="(.*?)"', page) == list(notes)
         assert re.findall(r'download="(.*?)"', page) == ["c.amr"]
 
@@ -62,22 +62,22 @@ def test_voice_notes_get_a_player_and_rare_ones_a_link_too(visit: Visit) -> None
 
 
 def test_files_come_with_the_form_and_are_described_before_they_are_published(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         files = [("files", ("a.png", picture())), ("files", ("b.pdf", PDF))]
-        answer = await house.post("/write", {"text": "Look", "act": "publish"}, files=files)
+        answer = await site.post("/write", {"text": "Look", "act": "publish"}, files=files)
         assert answer.status_code == 200
         assert "nothing is published yet" in answer.text
-        assert house.own_messages() == []
+        assert site.own_messages() == []
         text = typed_in(answer.text)
         found = re.search(r'name="(describe &amp;[^"]+)"', answer.text)
         assert found is not None
         field = found[1].replace("&amp;", "&").replace("&#43;", "+")
-        answer = await house.post("/write", {"text": text, "act": "publish", field: "A square"})
+        answer = await site.post("/write", {"text": text, "act": "publish", field: "A square"})
         assert answer.status_code == 303
-        (post,) = house.own_messages()
+        (post,) = site.own_messages()
         assert post["text"].startswith("Look\n\n![A square](&")
         assert [each["type"] for each in post["mentions"]] == ["image/png", "application/pdf"]
-        thread = await house.get(answer.headers["location"])
+        thread = await site.get(answer.headers["location"])
         assert 'alt="A square"' in thread.text
         assert 'download="b.pdf"' in thread.text
 
@@ -85,41 +85,39 @@ def test_files_come_with_the_form_and_are_described_before_they_are_published(vi
 
 
 def test_a_picture_alone_is_a_post_and_nothing_is_none(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        answer = await house.post("/write", {"text": "", "act": "publish"})
+    async def scene(site: Any) -> None:
+        answer = await site.post("/write", {"text": "", "act": "publish"})
         assert answer.status_code == 400
-        answer = await house.post(
+        answer = await site.post(
             "/write", {"text": "", "act": "preview"}, files={"files": ("a.png", picture())}
         )
-        answer = await house.post("/write", {"text": typed_in(answer.text), "act": "publish"})
+        answer = await site.post("/write", {"text": typed_in(answer.text), "act": "publish"})
         assert answer.status_code == 303
-        assert len(house.own_messages()) == 1
+        assert len(site.own_messages()) == 1
 
     visit(scene)
 
 
 def test_a_private_file_is_opened_for_the_owner_alone(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         files = {"files": ("b.pdf", PDF)}
-        answer = await house.post("/files", {"private": "1"}, files=files)
+        answer = await site.post("/files", {"private": "1"}, files=files)
         link = json.loads(answer.text)["markdown"].partition("](")[2].rstrip(")")
         blob, _, unbox = link.partition("?unbox=")
         path = f"/blob/{segment_of(blob)}"
-        boxed = await house.get(path)
+        boxed = await site.get(path)
         assert PDF not in boxed.content
-        opened = await house.browser.get(path, params={"unbox": unbox})
+        opened = await site.browser.get(path, params={"unbox": unbox})
         assert opened.content == PDF
         assert opened.headers["cache-control"] == "no-store"
         assert opened.headers["content-disposition"] == "attachment"
-        part = await house.browser.get(
-            path, params={"unbox": unbox}, headers={"range": "bytes=0-4"}
-        )
+        part = await site.browser.get(path, params={"unbox": unbox}, headers={"range": "bytes=0-4"})
         assert (part.status_code, part.content) == (206, b"%PDF-")
         assert part.headers["content-range"] == f"bytes 0-4/{len(PDF)}"
         for key in ("A" * 43 + "=.boxs", "", "x"):
-            assert (await house.browser.get(path, params={"unbox": key})).status_code == 404
-        transport = httpx.ASGITransport(house.server.application.asgi)
-        async with httpx.AsyncClient(transport=transport, base_url=house.server.origin) as stranger:
+            assert (await site.browser.get(path, params={"unbox": key})).status_code == 404
+        transport = httpx.ASGITransport(site.server.application.asgi)
+        async with httpx.AsyncClient(transport=transport, base_url=site.server.origin) as stranger:
             refused = await stranger.get(path, params={"unbox": unbox})
             assert refused.status_code == 401
             assert b"PDF" not in refused.content
@@ -131,27 +129,27 @@ def test_a_private_file_is_opened_for_the_owner_alone(visit: Visit) -> None:
 def test_only_what_friends_show_is_asked_for(
     visit: Visit, writer: Callable[[int], Any], is_followed: bool
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         other = writer(1)
         key = other.write(type="post", text=f"![A heron]({MISSING}) [list]({MISSING})")
         if is_followed:
-            await house.call("publish", {"type": "contact", "contact": other.id, "following": True})
-        await house.receive(other)
-        shown = await house.get(f"/thread/{segment_of(key)}")
+            await site.call("publish", {"type": "contact", "contact": other.id, "following": True})
+        await site.receive(other)
+        shown = await site.get(f"/thread/{segment_of(key)}")
         assert "A heron" in shown.text
         assert '<img src="/blob' not in shown.text
         assert ("Connected peers are being asked" in shown.text) is is_followed
         assert ("Get it" in shown.text) is not is_followed
-        assert await wanted(house) == ({MISSING} if is_followed else set())
+        assert await wanted(site) == ({MISSING} if is_followed else set())
 
     visit(scene)
 
 
 def test_file_errors_are_explained(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        answer = await house.post("/files", {}, files={"files": ("a\u202eb.txt", b"")})
+    async def scene(site: Any) -> None:
+        answer = await site.post("/files", {}, files={"files": ("a\u202eb.txt", b"")})
         assert json.loads(answer.text) == {"fault": "The file ab.txt is empty."}
-        answer = await house.post("/files", {})
+        answer = await site.post("/files", {})
         assert json.loads(answer.text) == {"markdown": ""}
 
     visit(scene)

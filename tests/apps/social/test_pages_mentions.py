@@ -10,24 +10,24 @@ from lichen.node.paths import segment_of
 Visit = Callable[[Any], None]
 
 
-async def meet(house: Any, *people: tuple[Any, str]) -> None:
+async def meet(site: Any, *people: tuple[Any, str]) -> None:
     for person, name in people:
         person.write(type="about", about=person.id, name=name)
-    await house.receive(*(person for person, _ in people))
+    await site.receive(*(person for person, _ in people))
     for person, _ in people:
-        await house.call("social.follow", {"id": person.id})
+        await site.call("social.follow", {"id": person.id})
 
 
-def posts(house: Any) -> list[Any]:
-    return [content for content in house.own_messages() if content["type"] == "post"]
+def posts(site: Any) -> list[Any]:
+    return [content for content in site.own_messages() if content["type"] == "post"]
 
 
 def test_the_preview_says_who_is_named_and_who_is_not(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        await meet(house, (anna, "Anna"))
+        await meet(site, (anna, "Anna"))
         fields = {"text": "@Anna and @<b>Zoe @Zoe", "act": "preview"}
-        page = (await house.post("/write", fields)).text
+        page = (await site.post("/write", fields)).text
         assert re.search(rf'<a [^>]*href="/people/{segment_of(anna.id)}"[^>]*>@Anna</a>', page)
         assert "You mention <a" in page
         assert "You know nobody called <bdi>@Zoe</bdi>" in page
@@ -38,15 +38,15 @@ def test_the_preview_says_who_is_named_and_who_is_not(visit: Visit, writer: Any)
 
 
 def test_an_ambiguous_name_prompts_and_loses_nothing(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, other = writer(1), writer(2)
-        await meet(house, (anna, 'Anna "A"'), (other, 'Anna "A"'))
+        await meet(site, (anna, 'Anna "A"'), (other, 'Anna "A"'))
         root = anna.write(type="post", text="root")
-        await house.receive(anna)
+        await site.receive(anna)
         fields = {"text": 'hi @Anna "A"', "root": root, "answers": root}
-        asked = await house.post("/write", {**fields, "act": "publish"})
+        asked = await site.post("/write", {**fields, "act": "publish"})
         assert asked.status_code == 200
-        assert posts(house) == []
+        assert posts(site) == []
         assert "This is not published yet." in asked.text
         assert asked.text.count(" autofocus") == 1
         assert " checked" not in asked.text
@@ -55,27 +55,27 @@ def test_an_ambiguous_name_prompts_and_loses_nothing(visit: Visit, writer: Any) 
         radios = re.findall(r'type="radio" name="([^"]+)" value="([^"]+)"', asked.text)
         assert {value for _, value in radios} == {anna.id, other.id, "nobody"}
         (field,) = {html.unescape(name) for name, _ in radios}
-        unsure = await house.post("/write", {**fields, field: ""})
+        unsure = await site.post("/write", {**fields, field: ""})
         assert "This is not published yet." in unsure.text
-        look = (await house.post("/write", {**fields, field: other.id, "act": "preview"})).text
+        look = (await site.post("/write", {**fields, field: other.id, "act": "preview"})).text
         assert f'value="{other.id}" checked' in look
-        assert (await house.post("/write", {**fields, field: other.id})).status_code == 303
-        (post,) = posts(house)
+        assert (await site.post("/write", {**fields, field: other.id})).status_code == 303
+        (post,) = posts(site)
         assert post["text"] == f'hi [@Anna "A"]({other.id})'
         assert post["reply"] == {root: anna.id}
-        await house.post("/write", {"text": '@Anna "A"', field: "nobody"})
-        assert posts(house)[-1] == {"type": "post", "text": '@Anna "A"'}
+        await site.post("/write", {"text": '@Anna "A"', field: "nobody"})
+        assert posts(site)[-1] == {"type": "post", "text": '@Anna "A"'}
 
     visit(scene)
 
 
 def test_a_resubmitted_form_mentions_nobody_twice(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        await meet(house, (writer(1), "Anna"))
+    async def scene(site: Any) -> None:
+        await meet(site, (writer(1), "Anna"))
         fields = {"text": "hi @Anna", "since": "1"}
         for once in ("one", "two"):
-            sent = await house.post("/write", {**fields, "once": once})
+            sent = await site.post("/write", {**fields, "once": once})
             assert sent.status_code == 303
-        assert len(posts(house)) == 1
+        assert len(posts(site)) == 1
 
     visit(scene)

@@ -34,26 +34,26 @@ def link_to_answer(page: str, key: str) -> str:
 def test_the_answered_message_is_in_branch(
     answered: str, branch: str | list[str], visit: Visit, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         root = anna.write(type="post", text="root")
         early = anna.write(type="post", text="an *early* question", root=root, branch=root)
         late = bert.write(type="post", text="late", root=root, branch=early)
-        await house.receive(anna, bert)
+        await site.receive(anna, bert)
         keys = {"root": root, "early": early, "late": late}
-        thread = (await house.get(f"/thread/{segment_of(root)}")).text
+        thread = (await site.get(f"/thread/{segment_of(root)}")).text
         assert "Replying to" not in thread
-        page = (await house.get(link_to_answer(thread, keys[answered]))).text
+        page = (await site.get(link_to_answer(thread, keys[answered]))).text
         fields = form_of(page)
         assert (fields["root"], fields["answers"]) == (root, keys[answered])
-        look = (await house.post("/write", {**fields, "text": "hello", "act": "preview"})).text
+        look = (await site.post("/write", {**fields, "text": "hello", "act": "preview"})).text
         for each in (page, look):
             assert "Replying to <a" in each
             if answered == "early":
                 assert ">an early question</blockquote>" in each
-        sent = await house.post("/write", {**form_of(look), "text": "hello"})
+        sent = await site.post("/write", {**form_of(look), "text": "hello"})
         assert sent.status_code == 303
-        (post,) = house.own_messages()
+        (post,) = site.own_messages()
         named = keys[branch] if isinstance(branch, str) else [keys[name] for name in branch]
         assert (post["root"], post["branch"]) == (root, named)
 
@@ -61,57 +61,57 @@ def test_the_answered_message_is_in_branch(
 
 
 def test_switching_to_a_thread_reply_keeps_the_text(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
         one = anna.write(type="post", text="one", root=root, branch=root)
         two = anna.write(type="post", text="two", root=root, branch=one)
-        await house.receive(anna)
+        await site.receive(anna)
         fields = form_of(
-            (await house.get(f"/thread/{segment_of(one)}?answer={segment_of(one)}")).text
+            (await site.get(f"/thread/{segment_of(one)}?answer={segment_of(one)}")).text
         )
-        back = await house.post("/write", {**fields, "text": "half a thought", "act": "thread"})
-        assert house.own_messages() == []
-        page = (await house.get(back.headers["location"])).text
+        back = await site.post("/write", {**fields, "text": "half a thought", "act": "thread"})
+        assert site.own_messages() == []
+        page = (await site.get(back.headers["location"])).text
         assert ">\nhalf a thought</textarea>" in page
         assert "Replying to" not in page
         assert "answers" not in form_of(page)
-        await house.post("/write", {**form_of(page), "text": "half a thought"})
-        assert house.own_messages()[-1]["branch"] == two
+        await site.post("/write", {**form_of(page), "text": "half a thought"})
+        assert site.own_messages()[-1]["branch"] == two
 
     visit(scene)
 
 
 def test_a_draft_remembers_whom_it_answers(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
         one = anna.write(type="post", text="one", root=root, branch=root)
-        await house.receive(anna)
+        await site.receive(anna)
         path = f"/thread/{segment_of(root)}"
-        fields = form_of((await house.get(f"{path}?answer={segment_of(one)}")).text)
-        await house.post("/draft", {**fields, "text": "to one"})
-        assert form_of((await house.get(path)).text)["answers"] == one
-        other = form_of((await house.get(f"{path}?answer={segment_of(root)}")).text)
+        fields = form_of((await site.get(f"{path}?answer={segment_of(one)}")).text)
+        await site.post("/draft", {**fields, "text": "to one"})
+        assert form_of((await site.get(path)).text)["answers"] == one
+        other = form_of((await site.get(f"{path}?answer={segment_of(root)}")).text)
         assert other["answers"] == root, "what was pressed last counts"
         for wrong in ("x", "%", segment_of(one)[:-1]):
-            assert "answers" not in form_of((await house.get(f"{path}?answer={wrong}")).text)
+            assert "answers" not in form_of((await site.get(f"{path}?answer={wrong}")).text)
 
     visit(scene)
 
 
 def test_an_answer_in_a_side_thread_stays_there(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
         aside = anna.write(type="post", text="aside", root=root, branch=root)
         inner = anna.write(type="post", text="inner", root=aside, fork=root, branch=aside)
-        await house.receive(anna)
-        page = (await house.get(f"/thread/{segment_of(aside)}?side")).text
+        await site.receive(anna)
+        page = (await site.get(f"/thread/{segment_of(aside)}?side")).text
         for answered, branch in ((inner, inner), (aside, None)):
-            fields = form_of((await house.get(link_to_answer(page, answered))).text)
-            await house.post("/write", {**fields, "text": "here"})
-            post = house.own_messages()[-1]
+            fields = form_of((await site.get(link_to_answer(page, answered))).text)
+            await site.post("/write", {**fields, "text": "here"})
+            post = site.own_messages()[-1]
             assert (post["root"], post["fork"]) == (aside, root)
             assert post["branch"] == branch or post["branch"][0] == answered
 
@@ -119,17 +119,17 @@ def test_an_answer_in_a_side_thread_stays_there(visit: Visit, writer: Any) -> No
 
 
 def test_a_thread_with_many_heads_can_be_answered(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
         # An author's second reply follows their first, so each head needs another author.
         others = [writer(number) for number in range(2, 2 * BRANCH_MAX + 5)]
         ends = [each.write(type="post", text="end", root=root, branch=root) for each in others]
-        await house.receive(anna, *others)
+        await site.receive(anna, *others)
         for asked in ("", f"?answer={segment_of(ends[0])}"):
-            fields = form_of((await house.get(f"/thread/{segment_of(root)}{asked}")).text)
-            assert (await house.post("/write", {**fields, "text": "all"})).status_code == 303
-        whole, one = house.own_messages()
+            fields = form_of((await site.get(f"/thread/{segment_of(root)}{asked}")).text)
+            assert (await site.post("/write", {**fields, "text": "all"})).status_code == 303
+        whole, one = site.own_messages()
         assert sorted(whole["branch"]) == sorted(ends[-BRANCH_MAX:])
         assert one["branch"][0] == ends[0]
         assert len(one["branch"]) == BRANCH_MAX

@@ -32,29 +32,29 @@ EVIL = [
 ]
 
 
-async def page_of(house: Any, query: str, more: str = "") -> str:
-    answer = await house.get(f"/search?q={quote(query, safe='')}{more}")
+async def page_of(site: Any, query: str, more: str = "") -> str:
+    answer = await site.get(f"/search?q={quote(query, safe='')}{more}")
     assert answer.status_code == 200
     return str(answer.text)
 
 
 def test_messages_are_found_by_their_words(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="about", about=anna.id, name="Anna Ofen")
         root = anna.write(type="post", text="The wall\n\nEvery **stone** counts", channel="stones")
         anna.write(type="post", text="stone upon stone", root=root)
-        await house.receive(anna)
-        page = await page_of(house, "stone")
+        await site.receive(anna)
+        page = await page_of(site, "stone")
         assert page.count("<mark>stone</mark>") == 3
         assert "in “The wall”" in page
         assert f"/thread/{segment_of(root)}" in page
         assert '<a class="chip" href="/channel/stones">' in page
-        people = await page_of(house, "ofen")
+        people = await page_of(site, "ofen")
         assert "<h2>People</h2>" in people
         assert "Anna Ofen" in people
-        assert "No results" in await page_of(house, "unheard")
-        assert "No results" in await page_of(house, "author:anna unheard")
+        assert "No results" in await page_of(site, "unheard")
+        assert "No results" in await page_of(site, "author:anna unheard")
 
     visit(scene)
 
@@ -62,15 +62,15 @@ def test_messages_are_found_by_their_words(visit: Visit, writer: Any) -> None:
 def test_results_are_not_called_complete_while_indexing(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="stone")
-        await house.receive(anna)
-        assert "No post that you have" in await page_of(house, "unheard")
+        await site.receive(anna)
+        assert "No post that you have" in await page_of(site, "unheard")
         behind = ViewProgress(SearchView.name, 7, 12_345)
-        views = house.service.store.views.__class__
+        views = site.service.store.views.__class__
         monkeypatch.setattr(views, "progress", lambda _views: [behind])
-        page = await page_of(house, "unheard")
+        page = await page_of(site, "unheard")
         assert "No results so far" in page
         assert "No post that you have" not in page
         watched = re.search(r'data-watch="(web.folding[^"]*)">', page)
@@ -78,7 +78,7 @@ def test_results_are_not_called_complete_while_indexing(
         assert "7 of 12,345 messages are indexed." in page
         views_asked = parse_qs(watched[1].partition("?")[2])["views"][0]
         monkeypatch.setattr(views, "progress", lambda _views: [ViewProgress("index", 7, 12_345)])
-        assert folding_state(house.service, words_for("en"), *views_asked.split(",")) is None, (
+        assert folding_state(site.service, words_for("en"), *views_asked.split(",")) is None, (
             "what the search is not read from may be behind"
         )
 
@@ -86,20 +86,20 @@ def test_results_are_not_called_complete_while_indexing(
 
 
 def test_found_text_is_inert(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="about", about=anna.id, name="<b onclick=x>stone")
         for text in EVIL:
             anna.write(type="post", text=text, channel='<i>"stone')
             anna.write(type="<u>stone", title=text, contentWarning=text)
-        await house.receive(anna)
+        await site.receive(anna)
         for query in ("stone", '"stone script"', "stone <script>", "<i>", "author:<b", "OR <mark>"):
-            page = await page_of(house, query)
+            page = await page_of(site, query)
             main = page[page.index("<main") :]
             assert not re.search(r"<(script|img (?!class)|b onclick|i>|u>)", main), query
             assert "javascript:" not in re.sub(r">[^<]*<", "><", main)
             assert main.count("<mark>") == main.count("</mark>")
-        page = await page_of(house, "stone")
+        page = await page_of(site, "stone")
         assert html.escape("<script>alert(1)</script>") in page
         assert "{{ 7 * 7 }}" in page
         assert "\u202e" not in page
@@ -111,62 +111,62 @@ def test_found_text_is_inert(visit: Visit, writer: Any) -> None:
 def test_no_text_breaks_a_page(visit: Visit, writer: Any) -> None:
     half = "a" * 29 + "🌿"
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         # Cut to thirty UTF-16 units, as channels are, its last character is half of one.
         key = anna.write(type="post", text="hello there", channel=half)
-        await house.receive(anna)
-        await house.call("social.follow", {"id": anna.id})
+        await site.receive(anna)
+        await site.call("social.follow", {"id": anna.id})
         thread = f"/thread/{segment_of(key)}"
         for path in ("/", thread, f"/channel/{quote(half)}", "/search?q=hello"):
-            page = await house.get(path)
+            page = await site.get(path)
             assert page.status_code == 200, path
             assert "hello" in page.text
         for query in (half, f"channel:{half}", "a\0b", 'author:"a\0b"', "author:a\0b", "\0"):
-            await page_of(house, query)
-        moved = await house.get(f"/search?q={quote('#' + half)}")
+            await page_of(site, query)
+        moved = await site.get(f"/search?q={quote('#' + half)}")
         assert moved.headers["location"] == f"/channel/{'a' * 29}"
 
     visit(scene)
 
 
 def test_a_short_word_is_no_beginning_of_an_id(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         keys = [anna.write(type="post", text=f"oh {n}") for n in range(3)]
-        await house.receive(anna)
+        await site.receive(anna)
         for key in keys:
-            assert "Ids that begin like this" not in await page_of(house, key[1:3])
-            assert "Ids that begin like this" in await page_of(house, key[:3])
-            assert "Ids that begin like this" in await page_of(house, key[1:5])
-        assert "<h2>People</h2>" not in await page_of(house, anna.id[1:4])
-        assert "<h2>People</h2>" in await page_of(house, anna.id[:4])
+            assert "Ids that begin like this" not in await page_of(site, key[1:3])
+            assert "Ids that begin like this" in await page_of(site, key[:3])
+            assert "Ids that begin like this" in await page_of(site, key[1:5])
+        assert "<h2>People</h2>" not in await page_of(site, anna.id[1:4])
+        assert "<h2>People</h2>" in await page_of(site, anna.id[:4])
 
     visit(scene)
 
 
 def test_the_nearest_stand_first_among_people(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         people = [writer(number) for number in range(1, 14)]
         for person in people:
             person.write(type="about", about=person.id, name="Kim")
-        await house.receive(*people)
+        await site.receive(*people)
         friend = max(people, key=lambda person: person.id)
-        await house.call("social.follow", {"id": friend.id})
-        shown = re.findall(r'class="name" href="/people/([^"]+)"', await page_of(house, "kim"))
+        await site.call("social.follow", {"id": friend.id})
+        shown = re.findall(r'class="name" href="/people/([^"]+)"', await page_of(site, "kim"))
         assert shown[0] == segment_of(friend.id)
 
     visit(scene)
 
 
 def test_added_operators_are_outside_an_unclosed_phrase(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="two bales")
-        await house.receive(anna)
+        await site.receive(anna)
         closed = quote('"two bales" is:reply')
-        assert f"/search?q={closed}" in await page_of(house, '"two bales')
-        page = await page_of(house, "🌱")
+        assert f"/search?q={closed}" in await page_of(site, '"two bales')
+        page = await page_of(site, "🌱")
         assert "You can only search for words and numbers" in page
         assert "contains all of this" not in page
 
@@ -174,57 +174,57 @@ def test_added_operators_are_outside_an_unclosed_phrase(visit: Visit, writer: An
 
 
 def test_pages_are_links(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         keys = [anna.write(type="post", text=f"stone {n}") for n in range(45)]
-        await house.receive(anna)
+        await site.receive(anna)
         seen: list[str] = []
         path = "/search?q=stone"
         while path:
-            page = (await house.get(path)).text
+            page = (await site.get(path)).text
             seen += re.findall(r'class="time" href="/thread/([^#"]+)#', page)
             more = re.search(r'href="([^"]+)" rel="next"', page)
             path = html.unescape(more[1]) if more else ""
         assert seen == [segment_of(key) for key in reversed(keys)]
         for after in ("x", "n1-0-0", "%00"):
-            assert (await house.get(f"/search?q=stone&after={after}")).status_code == 200
-        assert "No more results" in await page_of(house, "stone", "&after=n0-0-0")
+            assert (await site.get(f"/search?q=stone&after={after}")).status_code == 200
+        assert "No more results" in await page_of(site, "stone", "&after=n0-0-0")
 
     visit(scene)
 
 
 def test_an_invalid_query_is_explained(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        page = await page_of(house, "-stone")
+    async def scene(site: Any) -> None:
+        page = await page_of(site, "-stone")
         assert "only says what to exclude" in page
         assert 'role="alert"' in page
         assert 'value="-stone"' in page
         assert "No results" not in page
-        assert "Private messages" in await page_of(house, "stone is:private")
+        assert "Private messages" in await page_of(site, "stone is:private")
         for query in ("author:", "a*", '"', "OR", "*", "-", "x " * 90, "type:<b>", "after:2025-99"):
-            await page_of(house, query)
+            await page_of(site, query)
 
     visit(scene)
 
 
 def test_a_private_match_is_pointed_out(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        await house.call("publish", {"type": "post", "text": "marzipan pig", "recps": [house.own]})
-        await house.call("publish", {"type": "post", "text": "rye"})
-        page = await page_of(house, "marzipan")
+    async def scene(site: Any) -> None:
+        await site.call("publish", {"type": "post", "text": "marzipan pig", "recps": [site.own]})
+        await site.call("publish", {"type": "post", "text": "rye"})
+        page = await page_of(site, "marzipan")
         assert "No post that you have" not in page
         assert "There are results in your private messages." in page
         assert "pig" not in page
         link = re.search(r'href="([^"]*)">(?:<svg.*?</svg>)?Show private results', page)
         assert link is not None
-        assert " pig" in (await house.get(link[1])).text
-        assert "No private post or issue" in await page_of(house, "rye is:private")
+        assert " pig" in (await site.get(link[1])).text
+        assert "No private post or issue" in await page_of(site, "rye is:private")
         for query, has_private in (("marzipan", True), ("rye", False), ("marzipan -pig", False)):
-            answer = await house.call("social.search", {"query": query})
+            answer = await site.call("social.search", {"query": query})
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
 
-        app = next(each for each in house.service.apps if each.name == "social")
-        seen = await search_messages(PublicScriptPeer(house.service, app), "marzipan")
+        app = next(each for each in site.service.apps if each.name == "social")
+        seen = await search_messages(PublicScriptPeer(site.service, app), "marzipan")
         assert isinstance(seen, SearchResult)
         assert seen.has_private is None, "a token for public data learns nothing"
 
@@ -232,24 +232,24 @@ def test_a_private_match_is_pointed_out(visit: Visit) -> None:
 
 
 def test_hidden_matches_are_pointed_out(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="marzipan")
-        await house.receive(anna)
-        await house.call("social.block", anna.id)
-        assert "unless it is hidden" in await page_of(house, "marzipan")
+        await site.receive(anna)
+        await site.call("social.block", anna.id)
+        assert "unless it is hidden" in await page_of(site, "marzipan")
 
     visit(scene)
 
 
 def test_an_id_in_a_query_does_not_redirect(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         key = anna.write(type="post", text="stone")
-        await house.receive(anna)
-        assert segment_of(key) in await page_of(house, f"author:{anna.id} stone")
-        assert "No results" in await page_of(house, "#bread stone")
-        assert (await house.get(f"/search?q={quote('#bread')}")).status_code == 303
+        await site.receive(anna)
+        assert segment_of(key) in await page_of(site, f"author:{anna.id} stone")
+        assert "No results" in await page_of(site, "#bread stone")
+        assert (await site.get(f"/search?q={quote('#bread')}")).status_code == 303
 
     visit(scene)
 
@@ -261,13 +261,13 @@ def test_slow_prefix_matching_does_not_delay_the_page(
         await asyncio.Event().wait()
         raise AssertionError
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="stone")
-        await house.receive(anna)
+        await site.receive(anna)
         monkeypatch.setattr(search, "SLOW_S_MAX", 0.5)
         monkeypatch.setattr(search, "_ids_with_prefix", never)
-        assert "<mark>stone</mark>" in await page_of(house, "stone")
+        assert "<mark>stone</mark>" in await page_of(site, "stone")
 
     visit(scene)
 
@@ -281,16 +281,16 @@ def test_what_takes_long_can_be_waited_for(
         await asyncio.sleep(0.2)
         return await real(*args, **options)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="stone")
-        await house.receive(anna)
+        await site.receive(anna)
         monkeypatch.setattr(search, "search_messages", slow)
         monkeypatch.setattr(search, "SLOW_S_MAX", 0.01)
-        page = await page_of(house, "stone")
+        page = await page_of(site, "stone")
         assert "This is taking a while." in page
         (path,) = re.findall(r'href="([^"]+&amp;wait)"', page)
-        assert "<mark>stone</mark>" in (await house.get(html.unescape(path))).text
+        assert "<mark>stone</mark>" in (await site.get(html.unescape(path))).text
 
     visit(scene)
 

@@ -40,24 +40,24 @@ REFUSED = [
 
 
 def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for method, members, named in REFUSED:
             with pytest.raises(ApiError, match=named):
-                await house.call(method, members)
-        assert house.own_messages() == []
+                await site.call(method, members)
+        assert site.own_messages() == []
 
     visit(scene)
 
 
 def test_loose_forms_are_accepted(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        await house.call("social.follow", FEED)
-        await house.call("social.post", {"text": 7, "dryRun": 0, "root": None, "people": None})
-        await house.call("social.setProfile", {"name": "a", "description": "b"})
-        await house.call("social.setProfile", {"name": None})
-        follow, post, _, removal = house.own_messages()
+    async def scene(site: Any) -> None:
+        await site.call("social.follow", FEED)
+        await site.call("social.post", {"text": 7, "dryRun": 0, "root": None, "people": None})
+        await site.call("social.setProfile", {"name": "a", "description": "b"})
+        await site.call("social.setProfile", {"name": None})
+        follow, post, _, removal = site.own_messages()
         assert (follow["contact"], post) == (FEED, {"type": "post", "text": "7"})
-        assert removal == {"type": "about", "about": house.own, "name": {"remove": True}}
+        assert removal == {"type": "about", "about": site.own, "name": {"remove": True}}
 
     visit(scene)
 
@@ -65,12 +65,12 @@ def test_loose_forms_are_accepted(visit: Any) -> None:
 def test_a_lone_surrogate_in_a_post_reaches_the_caller_and_the_json_output(
     visit: Any, writer: Any
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, text = writer(1), "heron \ud83d"
         anna.write(type="post", text=text)
-        await house.call("social.follow", anna.id)
-        await house.receive(anna)
-        home, found = await Home().call(house), await Search("heron").call(house)
+        await site.call("social.follow", anna.id)
+        await site.receive(anna)
+        home, found = await Home().call(site), await Search("heron").call(site)
         assert json.loads(json_line(home))["threads"][0]["root"]["value"]["content"]["text"] == text
         assert (
             json.loads(json_line(found))["found"][0]["message"]["value"]["content"]["text"] == text
@@ -81,24 +81,24 @@ def test_a_lone_surrogate_in_a_post_reaches_the_caller_and_the_json_output(
 
 @pytest.mark.parametrize("odd", [1e300, -(2.0**70), 1.5, True, None, "\ud83d", {"\udc00": [[]]}])
 def test_odd_values_of_a_stranger_fit_the_results(odd: Any, visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         members = "title summary contentWarning channel blog thumbnail name root mentions reason"
         strange = dict.fromkeys(members.split(), odd)
         post = anna.write(type="post", text="heron", **strange)
-        anna.write(type="post", text=odd, root=post, mentions=[{"link": house.own, "name": odd}])
+        anna.write(type="post", text=odd, root=post, mentions=[{"link": site.own, "name": odd}])
         anna.write(type="blog", **strange)
-        anna.write(type="about", about=house.own, name=odd)
+        anna.write(type="about", about=site.own, name=odd)
         anna.write(type="about", about=anna.id, name=odd, image=odd)
         anna.write(type="contact", contact=FEED, blocking=True, reason=odd)
-        await house.call("social.follow", anna.id)
-        await house.receive(anna)
-        await SetBookmark(post).call(house)
+        await site.call("social.follow", anna.id)
+        await site.receive(anna)
+        await SetBookmark(post).call(site)
         calls: list[Request[Any]] = [Home(), Search("heron"), ListPeople(), NamesOf(anna.id)]
         calls += [ListChannels(), ListActivity()]
         streams: list[StreamRequest[Any]] = [Thread(post), History(post), ListArticles()]
         streams += [ListBookmarks(), PreviewList(anna.id)]
-        client = OfflineClient(house.service)
+        client = OfflineClient(site.service)
         results = [await each.call(client) for each in calls]
         for stream in streams:
             items = [item async for item in stream.stream(client)]

@@ -13,8 +13,8 @@ from lichen.text.markdown import links_in
 Visit = Callable[[Any], None]
 
 
-async def offered(house: Any, typed: str, present: str = "") -> list[str]:
-    answer = await house.post("/suggest", {"typed": typed, "present": present})
+async def offered(site: Any, typed: str, present: str = "") -> list[str]:
+    answer = await site.post("/suggest", {"typed": typed, "present": present})
     assert answer.headers["cache-control"] == "no-store"
     return [each["text"] for each in answer.json()]
 
@@ -41,49 +41,49 @@ def test_other_colons_stay(text: str) -> None:
 
 
 def test_people_channels_and_emoji_are_offered(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         people = friend, stranger, blocked, hostile = [writer(n) for n in (1, 2, 3, 4)]
         names = ("Anna Lee", "Anders", "Anton", "Eve](https://example.org) `<b>\\")
         for person, name in zip(people, names, strict=True):
             person.write(type="about", about=person.id, name=name)
         friend.write(type="post", text="x", channel="garden")
         blocked.write(type="post", text="x", channel="garbage")
-        await house.call("social.follow", {"id": friend.id})
-        await house.call("social.block", {"id": blocked.id})
-        await house.receive(*people)
+        await site.call("social.follow", {"id": friend.id})
+        await site.call("social.block", {"id": blocked.id})
+        await site.receive(*people)
         anna, anders = f"[@Anna Lee]({friend.id})", f"[@Anders]({stranger.id})"
-        assert await offered(house, "@an") == [anna, anders]
-        assert await offered(house, "@", f"x {segment_of(stranger.id)}") == [anders, anna]
-        assert await offered(house, "@LEE") == [anna]
-        (text,) = await offered(house, "@eve")
+        assert await offered(site, "@an") == [anna, anders]
+        assert await offered(site, "@", f"x {segment_of(stranger.id)}") == [anders, anna]
+        assert await offered(site, "@LEE") == [anna]
+        (text,) = await offered(site, "@eve")
         assert [(link.href, link.label) for link in links_in(text)] == [
             (hostile.id, f"@{names[3]}")
         ]
-        assert await offered(house, "#Gar") == ["#garden"]
-        assert await offered(house, ":seedl") == ["🌱"]
+        assert await offered(site, "#Gar") == ["#garden"]
+        assert await offered(site, ":seedl") == ["🌱"]
         for typed in ("", "#", "an", '@"*\0', "@" + "x" * 100_000):
-            assert await offered(house, typed) == []
+            assert await offered(site, typed) == []
 
-        await house.call("social.setPrivateName", {"id": friend.id, "name": "Landlady"})
-        await house.receive()
-        assert await offered(house, "@landl") == [anna], "the viewer's name for her is not written"
+        await site.call("social.setPrivateName", {"id": friend.id, "name": "Landlady"})
+        await site.receive()
+        assert await offered(site, "@landl") == [anna], "the viewer's name for her is not written"
 
     visit(scene)
 
 
 def test_the_last_word_of_a_search_may_be_unfinished(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="about", about=anna.id, name="Gareth")
         key = anna.write(type="post", text="My garlic", channel="garden")
-        await house.receive(anna)
+        await site.receive(anna)
         for typed in ("gar", "#gar"):
-            page = (await house.post("/search", {"q": typed})).text
+            page = (await site.post("/search", {"q": typed})).text
             for shown in ("<mark>gar", "<h2>People</h2>", "<h2>Channels</h2>"):
                 assert shown in page
         for typed in ("", "g", "gar ", "my OR", "my -gar", '"my gar', "is:reply", "it's", "gar*"):
-            page = html.unescape((await house.post("/search", {"q": typed})).text)
+            page = html.unescape((await site.post("/search", {"q": typed})).text)
             assert f'name="q" value="{typed.strip()}"' in page
-        assert (await house.post("/search", {"q": key})).status_code == 303
+        assert (await site.post("/search", {"q": key})).status_code == 303
 
     visit(scene)

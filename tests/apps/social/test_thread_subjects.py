@@ -18,14 +18,14 @@ def text_in(page: str, tag: str) -> str:
     return unescape(found[1]).replace("\u2068", "").replace("\u2069", "")
 
 
-async def thread_page(house: Any, root: str) -> str:
-    answer = await house.get(f"/thread/{segment_of(root)}?answer={segment_of(root)}")
+async def thread_page(site: Any, root: str) -> str:
+    answer = await site.get(f"/thread/{segment_of(root)}?answer={segment_of(root)}")
     assert answer.status_code == 200
     return str(answer.text)
 
 
 def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         named = anna.write(type="about", about=anna.id, name="Anna")
         bert.write(type="about", about=bert.id, name="<b>Bert")
@@ -44,9 +44,9 @@ def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> No
             "A message of the type “chess_invite”": {"type": "chess_invite"},
         }
         roots = {said: anna.write(content) for said, content in contents.items()}
-        await house.receive(anna, bert)
+        await site.receive(anna, bert)
         for said, root in {**roots, "Anna chose the name Anna": named}.items():
-            page = await thread_page(house, root)
+            page = await thread_page(site, root)
             assert (text_in(page, "h1"), text_in(page, "blockquote")) == (said, said)
             assert "<b>Bert" not in page
 
@@ -54,37 +54,37 @@ def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> No
 
 
 def test_a_card_names_whom_a_follow_is_about(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         bert.write(type="about", about=bert.id, name="Bert")
         root = anna.write(type="contact", contact=bert.id, following=False)
-        await house.receive(anna, bert)
-        await house.call("social.post", {"text": "Why?", "root": root})
+        await site.receive(anna, bert)
+        await site.call("social.post", {"text": "Why?", "root": root})
         assert f'blocking <a class="name" href="/people/{segment_of(bert.id)}"><bdi>Bert' in (
-            (await house.get("/")).text
+            (await site.get("/")).text
         )
 
     visit(scene)
 
 
 def test_a_gathering_has_the_title_that_its_host_gave_last(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         root = anna.write(type="gathering")
         anna.write(type="about", about=root, title="Oven party")
         anna.write(type="about", about=root, title="Oven supper")
         anna.write(type="about", about=root, location="Yard")
         bert.write(type="about", about=root, title="Cancelled")
-        await house.receive(anna, bert)
-        await house.call("social.post", {"text": "I bring rye", "root": root})
-        assert text_in(await thread_page(house, root), "h1") == "Oven supper"
-        assert ">Oven supper</a>" in (await house.get("/")).text
+        await site.receive(anna, bert)
+        await site.call("social.post", {"text": "I bring rye", "root": root})
+        assert text_in(await thread_page(site, root), "h1") == "Oven supper"
+        assert ">Oven supper</a>" in (await site.get("/")).text
 
     visit(scene)
 
 
 def test_a_malformed_root_is_shown_by_its_type(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
         members = ("contact", "about", "vote", "channel", "address", "alias", "name", "attendee")
         roots = [
@@ -92,10 +92,10 @@ def test_a_malformed_root_is_shown_by_its_type(visit: Visit, writer: Any) -> Non
             for kind in ("contact", "about", "vote", "channel", "pub", "room/alias")
             for value in (None, [1], {"link": 1, "host": []}, {"link": "@<i>"}, "@<i>")
         ]
-        await house.receive(anna)
+        await site.receive(anna)
         with capture_logs() as told:
             for root in roots:
-                page = await thread_page(house, root)
+                page = await thread_page(site, root)
                 assert text_in(page, "h1")
                 assert "<i>" not in page
         assert not told

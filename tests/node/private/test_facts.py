@@ -24,8 +24,8 @@ SECRET = "the word for home"
 
 
 def test_a_fact_is_published_once_and_forgotten(visit: Visit, tmp_path: Path) -> None:
-    async def scene(house: Any) -> None:
-        facts = house.service.peer_for("social").private.facts
+    async def scene(site: Any) -> None:
+        facts = site.service.peer_for("social").private.facts
         assert facts.get("wish", "tomato") is None
         assert await facts.set("wish", "tomato", {"of": SECRET, "count": 3})
         assert facts.get("wish", "tomato") == {"of": SECRET, "count": 3}
@@ -39,9 +39,9 @@ def test_a_fact_is_published_once_and_forgotten(visit: Visit, tmp_path: Path) ->
         assert not await facts.set("wish", "never", None)
         assert list(facts.all("wish")) == ["tomato"]
         assert facts.all("other") == {}
-        assert len(house.own_messages()) == 4
-        assert SECRET not in str(house.own_messages())
-        assert await house.call("private.conversations") == []
+        assert len(site.own_messages()) == 4
+        assert SECRET not in str(site.own_messages())
+        assert await site.call("private.conversations") == []
         with pytest.raises(ApiError):
             await facts.set("wish", "long", "a" * 9000)
         with pytest.raises(ApiError):
@@ -57,20 +57,20 @@ def test_a_fact_is_published_once_and_forgotten(visit: Visit, tmp_path: Path) ->
 
 
 def test_what_somebody_else_notes_for_the_owner_is_no_fact(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna = writer(1)
-        for recps in ([anna.id], [house.own], None):
+        for recps in ([anna.id], [site.own], None):
             content = {"type": TYPE, "kind": "wish", "name": "a", "value": 1, "recps": recps}
             box = box1(
                 json.dumps(content).encode(),
-                [anna.id, house.own],
+                [anna.id, site.own],
                 nonce=b"\1" * 24,
                 one_time_secret=b"\2" * 32,
                 body_key=b"\3" * 32,
             )
             anna.write(json.loads(encode_boxed(Boxed(BoxKind.BOX1, box))))
-        await house.receive(anna)
-        private = house.service.peer_for("social").private
+        await site.receive(anna)
+        private = site.service.peer_for("social").private
         await private.folded()
         assert private.facts.all("wish") == {}
 

@@ -14,23 +14,23 @@ from lichen.web.data.atom import ENTRIES_MAX
 HOSTILE = '<script>alert(1)</script>]]>&"\x01\uffff\ud800'
 
 
-async def address_of(house: Any, path: str) -> str:
-    return str(re.findall('id="address" value="(.*?)"', (await house.get(path)).text)[0])
+async def address_of(site: Any, path: str) -> str:
+    return str(re.findall('id="address" value="(.*?)"', (await site.get(path)).text)[0])
 
 
-async def read(house: Any, address: str) -> Any:
-    return await house.get(address, {"cookie": ""})
+async def read(site: Any, address: str) -> Any:
+    return await site.get(address, {"cookie": ""})
 
 
-async def entries(house: Any, path: str, part: str = "title") -> list[str]:
-    answer = await read(house, await address_of(house, f"/subscribe{path}"))
+async def entries(site: Any, path: str, part: str = "title") -> list[str]:
+    answer = await read(site, await address_of(site, f"/subscribe{path}"))
     assert answer.headers["content-type"].startswith("application/atom+xml")
     feed = ET.fromstring(answer.content)
     return [each.text or "" for each in feed.findall(f"{{*}}entry/{{*}}{part}")]
 
 
 def test_person_channel_and_thread(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         first, second, blocked = writer(1), writer(2), writer(3)
         root = first.write(type="post", text="root", channel="Käse%41&")
         first.write(type="post", text="own reply", root=root)
@@ -39,55 +39,55 @@ def test_person_channel_and_thread(visit: Any, writer: Any) -> None:
             second.write(type="post", text=f"n{number}")
         second.write(type="post", text="reply", root=root)
         blocked.write(type="post", text="noise", root=root, channel="Käse%41&")
-        await house.receive(first, second, blocked)
-        await house.call("social.block", {"id": blocked.id})
+        await site.receive(first, second, blocked)
+        await site.call("social.block", {"id": blocked.id})
         person = f"/people/{segment_of(first.id)}"
-        assert await entries(house, person) == ["spoiler", "own reply", "root"]
-        assert "the ending" not in str(await entries(house, person, "content"))
-        assert await entries(house, f"/thread/{segment_of(root)}") == ["reply", "own reply", "root"]
-        assert await entries(house, f"/channel/{quote('KÄSE%41&')}") == ["root"]
-        assert await entries(house, f"/people/{segment_of(blocked.id)}") == []
-        many = await entries(house, f"/people/{segment_of(second.id)}")
+        assert await entries(site, person) == ["spoiler", "own reply", "root"]
+        assert "the ending" not in str(await entries(site, person, "content"))
+        assert await entries(site, f"/thread/{segment_of(root)}") == ["reply", "own reply", "root"]
+        assert await entries(site, f"/channel/{quote('KÄSE%41&')}") == ["root"]
+        assert await entries(site, f"/people/{segment_of(blocked.id)}") == []
+        many = await entries(site, f"/people/{segment_of(second.id)}")
         assert (len(many), many[0], many[-1]) == (ENTRIES_MAX, "reply", "n1")
         for wrong in ("people/x", "thread/x", "channel/%23"):
-            assert (await house.get(f"/subscribe/{wrong}")).status_code == 404
+            assert (await site.get(f"/subscribe/{wrong}")).status_code == 404
 
     visit(scene)
 
 
 def test_hostile_text_stays_text_and_pictures_load(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         stranger, missing = writer(1), blob_id_from_bytes(bytes(32))
-        blob = await house.service.blobs.add(b"GIF89a")
+        blob = await site.service.blobs.add(b"GIF89a")
         stranger.write(type="about", about=stranger.id, name=HOSTILE)
         stranger.write(type="post", text=f"{HOSTILE} ![]({blob}) ![]({missing})", channel=HOSTILE)
-        await house.receive(stranger)
-        (content,) = await entries(house, f"/people/{segment_of(stranger.id)}", "content")
+        await site.receive(stranger)
+        (content,) = await entries(site, f"/people/{segment_of(stranger.id)}", "content")
         assert "&lt;script&gt;" in content
         here, absent = re.findall('src="(.*?)"', content)
-        assert (await read(house, here)).content == b"GIF89a"
-        assert (await read(house, absent)).status_code == 401, "a stranger causes no request"
+        assert (await read(site, here)).content == b"GIF89a"
+        assert (await read(site, absent)).status_code == 401, "a stranger causes no request"
 
     visit(scene)
 
 
 @pytest.mark.usefixtures("paused_audit")
 def test_unchecked_posts_wait(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         author = writer(1)
         for number in range(ENTRIES_MAX):
             author.write(type="post", text=f"n{number}")
-        await house.receive_unfolded(author, verifies_all=False)
-        await house.receive()
-        assert await entries(house, f"/people/{segment_of(author.id)}") == [f"n{ENTRIES_MAX - 1}"]
+        await site.receive_unfolded(author, verifies_all=False)
+        await site.receive()
+        assert await entries(site, f"/people/{segment_of(author.id)}") == [f"n{ENTRIES_MAX - 1}"]
 
     visit(scene)
 
 
 def test_an_address_opens_one_feed_until_it_is_revoked(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        address = await address_of(house, "/subscribe/channel/moss")
-        opened = await read(house, address)
+    async def scene(site: Any) -> None:
+        address = await address_of(site, "/subscribe/channel/moss")
+        opened = await read(site, address)
         assert (opened.status_code, opened.headers.get("set-cookie")) == (200, None)
         for other in (
             "/atom/channel/fern",
@@ -96,11 +96,11 @@ def test_an_address_opens_one_feed_until_it_is_revoked(visit: Any) -> None:
             "/settings/data/feed.zip",
         ):
             assert (
-                await read(house, address.replace("/atom/channel/moss", other))
+                await read(site, address.replace("/atom/channel/moss", other))
             ).status_code == 401
-        assert (await read(house, f"{address}ä")).status_code == 401
-        await house.post("/settings/data", {"act": "feeds"})
-        assert (await read(house, address)).status_code == 401
-        assert await entries(house, "/channel/moss") == []
+        assert (await read(site, f"{address}ä")).status_code == 401
+        await site.post("/settings/data", {"act": "feeds"})
+        assert (await read(site, address)).status_code == 401
+        assert await entries(site, "/channel/moss") == []
 
     visit(scene)

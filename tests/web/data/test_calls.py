@@ -13,22 +13,22 @@ from lichen.node.app import answer as method_of
 from lichen.web.server import open_web
 
 
-async def bearer(house: Any, *scopes: str) -> dict[str, str]:
-    made = await house.call("lichen.createToken", {"name": scopes[0], "scopes": [*scopes]})
-    house.browser.cookies.clear()
+async def bearer(site: Any, *scopes: str) -> dict[str, str]:
+    made = await site.call("lichen.createToken", {"name": scopes[0], "scopes": [*scopes]})
+    site.browser.cookies.clear()
     return {"authorization": f"Bearer {made['token']}"}
 
 
 def test_each_scope_allows_its_calls_and_no_others(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        letter = {"type": "post", "text": "unsaid", "recps": [house.own]}
-        key = (await house.call("publish", letter))["key"]
+    async def scene(site: Any) -> None:
+        letter = {"type": "post", "text": "unsaid", "recps": [site.own]}
+        key = (await site.call("publish", letter))["key"]
         readers = {"read", "read-private"}
         calls = [
             ("get", key, readers),
             ("get", {"id": key, "meta": True, "original": False}, readers),
             ("createLogStream", {"private": False, "original": False}, readers),
-            ("createUserStream", {"id": house.own}, readers),
+            ("createUserStream", {"id": site.own}, readers),
             ("get", {"id": key, "private": True}, set()),
             ("createLogStream", {"private": {}}, set()),
             ("lichen.tokens", [], set()),
@@ -37,22 +37,22 @@ def test_each_scope_allows_its_calls_and_no_others(visit: Any) -> None:
             ("publish", [{"content": {"type": "about"}}, {"type": "post"}], {"publish"}),
         ]
         for scope in (*tokens.SCOPES, "publish:post"):
-            headers = await bearer(house, scope)
+            headers = await bearer(site, scope)
             for name, body, allowed in calls:
-                answer = await house.browser.post(f"/api/v1/{name}", json=body, headers=headers)
+                answer = await site.browser.post(f"/api/v1/{name}", json=body, headers=headers)
                 status = 200 if scope in {"admin", *allowed} else 403
                 assert answer.status_code == status, (scope, name, body)
                 assert scope == "admin" or "unsaid" not in answer.text
-            page = await house.get("/people.json", headers)
+            page = await site.get("/people.json", headers)
             assert page.status_code == (403 if "publish" in scope else 200)
 
     visit(scene)
 
 
 def test_a_call_says_what_is_wrong(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        assert (await house.post("/api/v1/whoami", {})).status_code == 401, "a session is no token"
-        headers, post = await bearer(house, "admin"), '{"type":"post","text":"grün"}\r\n'
+    async def scene(site: Any) -> None:
+        assert (await site.post("/api/v1/whoami", {})).status_code == 401, "a session is no token"
+        headers, post = await bearer(site, "admin"), '{"type":"post","text":"grün"}\r\n'
         for name, body, status in (
             ("whoami", b"", 200),
             ("publish", post.encode("utf-8-sig"), 200),
@@ -65,31 +65,31 @@ def test_a_call_says_what_is_wrong(visit: Any) -> None:
             ("blobs.get", b'"&%b=.sha256"' % (b"A" * 43), 404),
             ("nothing", b"", 404),
         ):
-            answer = await house.browser.post(f"/api/v1/{name}", content=body, headers=headers)
+            answer = await site.browser.post(f"/api/v1/{name}", content=body, headers=headers)
             assert (answer.status_code, "error" in answer.json()) == (status, status != 200), body
-        assert (await house.get("/api/v1/whoami", headers)).status_code == 405
-        assert len(house.own_messages()) == 2
-        assert (await house.browser.post("/write", headers=headers)).status_code == 401
-        expired, _ = await tokens.create_token(house.service.store.local, "old", 0, ["admin"], 60)
-        assert (await house.get(f"/people.json?token={expired}")).status_code == 401
+        assert (await site.get("/api/v1/whoami", headers)).status_code == 405
+        assert len(site.own_messages()) == 2
+        assert (await site.browser.post("/write", headers=headers)).status_code == 401
+        expired, _ = await tokens.create_token(site.service.store.local, "old", 0, ["admin"], 60)
+        assert (await site.get(f"/people.json?token={expired}")).status_code == 401
 
     visit(scene)
 
 
 def test_a_live_stream_gives_nothing_after_its_token_is_revoked(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        headers, path = await bearer(house, "read"), "/api/v1/createLogStream"
+    async def scene(site: Any) -> None:
+        headers, path = await bearer(site, "read"), "/api/v1/createLogStream"
         async with (
-            open_web(house.service, 0) as server,
+            open_web(site.service, 0) as server,
             httpx.AsyncClient(base_url=server.origin, timeout=60, trust_env=False) as client,
             client.stream("POST", path, json={"live": True}, headers=headers) as got,
         ):
             lines = got.aiter_lines()
             assert json.loads(await anext(lines)) == {"sync": True}
-            await house.call("publish", {"type": "post", "text": "before"})
+            await site.call("publish", {"type": "post", "text": "before"})
             assert "before" in await anext(lines)
-            await house.call("lichen.revokeToken", {"name": "read"})
-            await house.call("publish", {"type": "post", "text": "after"})
+            await site.call("lichen.revokeToken", {"name": "read"})
+            await site.call("publish", {"type": "post", "text": "after"})
             assert [json.loads(line)["error"] async for line in lines] == ["refused"]
 
     visit(scene)
@@ -99,7 +99,7 @@ def test_silent_calls_end_with_caller_token_or_peer(visit: Any, monkeypatch: Any
     monkeypatch.setattr("lichen.web.data.api.SILENCE_S", 0.01)
     monkeypatch.setattr("lichen.web.limits.SHUTDOWN_S_MAX", 0.01)
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         steps: asyncio.Queue[str] = asyncio.Queue()
 
         async def wait(_call: object) -> None:
@@ -109,17 +109,17 @@ def test_silent_calls_end_with_caller_token_or_peer(visit: Any, monkeypatch: Any
             finally:
                 steps.put_nowait("ended")
 
-        house.service.methods["wait"] = method_of(wait)
-        admin, reader = await bearer(house, "admin"), await bearer(house, "read")
+        site.service.methods["wait"] = method_of(wait)
+        admin, reader = await bearer(site, "admin"), await bearer(site, "read")
         async with httpx.AsyncClient(headers=admin, timeout=60, trust_env=False) as client:
-            async with asyncio.timeout(60), open_web(house.service, 0) as server:
+            async with asyncio.timeout(60), open_web(site.service, 0) as server:
                 server._server.config.timeout_graceful_shutdown = None
                 client.base_url = f"{server.origin}/api/v1"
                 asked = client.stream(
                     "POST", "createLogStream", json={"old": False}, headers=reader
                 )
                 async with asked as got:
-                    await house.call("lichen.revokeToken", {"name": "read"})
+                    await site.call("lichen.revokeToken", {"name": "read"})
                     assert json.loads(await got.aread())["error"] == "refused"
                 leaving, staying = (asyncio.create_task(client.post("wait")) for _ in range(2))
                 assert [await steps.get(), await steps.get()] == ["begun"] * 2
@@ -133,12 +133,12 @@ def test_silent_calls_end_with_caller_token_or_peer(visit: Any, monkeypatch: Any
 
 
 def test_the_page_says_which_tokens_do_more_than_read(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for scope in ("admin", "publish:post", "read-private"):
-            secret, token = await tokens.create_token(house.service.store.local, scope, 0, [scope])
-        page = (await house.get("/settings/data")).text
+            secret, token = await tokens.create_token(site.service.store.local, scope, 0, [scope])
+        page = (await site.get("/settings/data")).text
         assert (page.count("Full control"), page.count("Publishes as you")) == (1, 1)
-        assert token.digest not in (await house.get(f"/settings/data.json?token={secret}")).text
+        assert token.digest not in (await site.get(f"/settings/data.json?token={secret}")).text
 
     visit(scene)
 
@@ -150,14 +150,12 @@ def test_tokens_stored_without_scopes_keep_their_rights() -> None:
 
 
 def test_health_follows_the_store(visit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async def states() -> list[tuple[int, str]]:
-            answers = [
-                await house.get(f"/-/{each}", {"cookie": ""}) for each in ("health", "ready")
-            ]
+            answers = [await site.get(f"/-/{each}", {"cookie": ""}) for each in ("health", "ready")]
             return [(each.status_code, each.json()["status"]) for each in answers]
 
-        store = house.service.store
+        store = site.service.store
         assert await states() == [(200, "ok")] * 2
         monkeypatch.setattr(type(store.views), "behind", lambda _: SimpleNamespace(messages=201))
         assert await states() == [(200, "ok"), (503, "indexing")]

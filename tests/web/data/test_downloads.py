@@ -17,28 +17,28 @@ from lichen.web.data.archive import RUN_MESSAGES, feed_pieces
 from lichen.words import words_for
 
 
-async def download(house: Any) -> dict[str, bytes]:
-    answer = await house.get("/settings/data/feed.zip")
+async def download(site: Any) -> dict[str, bytes]:
+    answer = await site.get("/settings/data/feed.zip")
     with zipfile.ZipFile(io.BytesIO(answer.content)) as archive:
         return {name: archive.read(name) for name in archive.namelist()}
 
 
 def test_own_feed_in_three_forms(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        assert json.loads((await download(house))["messages.json"]) == []
+    async def scene(site: Any) -> None:
+        assert json.loads((await download(site))["messages.json"]) == []
         picture, page, secret = [
-            await house.service.blobs.add(data) for data in (b"GIF89a", b"<html>", b"unsaid")
+            await site.service.blobs.add(data) for data in (b"GIF89a", b"<html>", b"unsaid")
         ]
         lost = blob_id_from_bytes(bytes(32))
         text = f"**Moss** <script> ![a]({picture}) ![b][1] ![c]({lost})\n\n[1]: {page}"
-        await house.service.publish(
+        await site.service.publish(
             [
-                {"type": "about", "about": house.own, "name": "<script>"},
+                {"type": "about", "about": site.own, "name": "<script>"},
                 {"type": "post", "text": text, "contentWarning": "<script>"},
-                {"type": "post", "text": f"unsaid ![]({secret})", "recps": [house.own]},
+                {"type": "post", "text": f"unsaid ![]({secret})", "recps": [site.own]},
             ]
         )
-        files = await download(house)
+        files = await download(site)
         assert not any(b"unsaid" in data for data in files.values())
         html = files["index.html"].decode()
         assert "<strong>Moss</strong>" in html
@@ -58,8 +58,8 @@ def test_own_feed_in_three_forms(visit: Any) -> None:
 
 
 def test_an_archive_is_made_in_pieces(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        service, size = house.service, 100_000
+    async def scene(site: Any) -> None:
+        service, size = site.service, 100_000
         blobs = [await service.blobs.add(os.urandom(size)) for _ in range(8)]
         await service.publish([{"type": "album", "pictures": blobs}])
         asked = OwnVisit(service.peer_for(""), words_for("en"), 0.0, service=service)
@@ -71,36 +71,36 @@ def test_an_archive_is_made_in_pieces(visit: Any) -> None:
 
 
 def test_all_messages(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         author = writer(1)
         keys = [author.write(type="post", text="ä") for _ in range(RUN_MESSAGES + 1)]
-        await house.receive(author)
-        lines = gzip.decompress((await house.get("/settings/data/messages.jsonl.gz")).content)
+        await site.receive(author)
+        lines = gzip.decompress((await site.get("/settings/data/messages.jsonl.gz")).content)
         assert [json.loads(line)["key"] for line in lines.splitlines()] == keys
 
     visit(scene)
 
 
 def test_a_backup_from_the_page_can_be_restored(visit: Any, tmp_path: Path) -> None:
-    async def scene(house: Any) -> None:
-        await house.call("social.post", {"text": "moss"})
+    async def scene(site: Any) -> None:
+        await site.call("social.post", {"text": "moss"})
         stick = tmp_path / "my stick"
         stick.mkdir()
         for typed, cause in {
             "stick": "full path",
             f"{stick}/gone": "There is no folder",
             f"/{'x' * 300}\0": "There is no folder",
-            str(house.service.home.directory): "would be lost",
+            str(site.service.home.directory): "would be lost",
         }.items():
-            answer = await house.post("/settings/data", {"act": "backup", "folder": typed})
+            answer = await site.post("/settings/data", {"act": "backup", "folder": typed})
             assert cause in answer.text
             assert f'value="{typed}"' in answer.text
         form = {"act": "backup", "folder": f' "{stick}" ', "once": "a"}
         for fields in (form, form, form | {"folder": stick.as_uri(), "secret": "1"}):
-            assert (await house.post("/settings/data", fields)).status_code == 303
+            assert (await site.post("/settings/data", fields)).status_code == 303
         first, second = sorted(stick.iterdir())
         assert [(each / "secret").exists() for each in (first, second)] == [False, True]
-        assert str(second) in (await house.get("/settings/data")).text
+        assert str(second) in (await site.get("/settings/data")).text
         records: Any = [each async for each in restore(second, Home(tmp_path / "again"))]
         assert records[-1]["manifest"]["own_sequence"] == 1
 
@@ -108,10 +108,10 @@ def test_a_backup_from_the_page_can_be_restored(visit: Any, tmp_path: Path) -> N
 
 
 def test_an_article_is_in_the_archive_with_its_text(visit: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         text = "Clay and straw.\n\n" * 600 + "*Dry*"
-        await house.call("articles.publish", {"title": "An oven", "text": text})
-        files = await download(house)
+        await site.call("articles.publish", {"title": "An oven", "text": text})
+        files = await download(site)
         assert b"<em>Dry</em>" in files["index.html"]
         (post,) = (data for name, data in files.items() if name.startswith("posts/"))
         assert post.decode().endswith(f"# An oven\n\n{text}\n")

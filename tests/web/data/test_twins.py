@@ -15,8 +15,8 @@ from lichen.web.data.twins import json_response
 from lichen.words import N_, words_for
 
 
-async def make_token(house: Any, **fields: str) -> str:
-    page = await house.post("/settings/data", {"act": "create", "name": "script", **fields})
+async def make_token(site: Any, **fields: str) -> str:
+    page = await site.post("/settings/data", {"act": "create", "name": "script", **fields})
     assert page.headers["cache-control"] == "no-store"
     return str(re.findall('id="token" value="(.*?)"', page.text)[0])
 
@@ -26,62 +26,62 @@ def bearing(token: str) -> dict[str, str]:
 
 
 def test_a_twin_has_the_data_and_marks_nothing_as_read(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        author, marks = writer(1), house.service.store.local.read_marks
+    async def scene(site: Any) -> None:
+        author, marks = writer(1), site.service.store.local.read_marks
         key = author.write(type="post", text="moss \ud800")
-        await house.receive(author)
-        path, headers = f"/thread/{segment_of(key)}", bearing(await make_token(house))
+        await site.receive(author)
+        path, headers = f"/thread/{segment_of(key)}", bearing(await make_token(site))
         for asking in (headers, None):
-            root = (await house.get(f"{path}.json", asking)).json()["page"]["root"]
+            root = (await site.get(f"{path}.json", asking)).json()["page"]["root"]
             assert (root["text"], root["stored"]["value"]["author"]) == ("moss \ufffd", author.id)
         assert marks.read_to(key) == 0
-        await house.get(path)
-        assert (await house.get(f"{path}.json", headers)).json()["page"]["read_to_no"] == 1
-        assert key in (await house.get("/search.json?q=moss", headers)).text
+        await site.get(path)
+        assert (await site.get(f"{path}.json", headers)).json()["page"]["read_to_no"] == 1
+        assert key in (await site.get("/search.json?q=moss", headers)).text
         for wrong in ("/thread/x.json", "/nowhere.json"):
-            answer = await house.get(wrong, headers)
+            answer = await site.get(wrong, headers)
             assert (answer.status_code, answer.json()["error"]) == (404, "not-found")
 
     visit(scene)
 
 
 def test_a_token_only_reads_twins_until_it_is_revoked(visit: Any) -> None:
-    async def scene(house: Any) -> None:
-        token, other = await make_token(house), await make_token(house, name="other")
-        local, headers = house.service.store.local, bearing(token)
+    async def scene(site: Any) -> None:
+        token, other = await make_token(site), await make_token(site, name="other")
+        local, headers = site.service.store.local, bearing(token)
         assert token not in str(local.settings())
-        moved = await house.get(f"/index.json?token={token}", {"cookie": ""})
+        moved = await site.get(f"/index.json?token={token}", {"cookie": ""})
         assert moved.headers["location"] == f"/welcome.json?token={token}"
         for path in ("/people", "/settings/data/feed.zip", "/live"):
-            assert (await house.get(path, headers)).status_code == 401
-        form = await house.browser.post("/write", headers=headers | {"origin": house.server.origin})
+            assert (await site.get(path, headers)).status_code == 401
+        form = await site.browser.post("/write", headers=headers | {"origin": site.server.origin})
         assert form.status_code == 401
         for name in (" ", "other"):
-            refused = await house.post("/settings/data", {"act": "create", "name": name})
+            refused = await site.post("/settings/data", {"act": "create", "name": name})
             assert refused.status_code == 400
         first, _ = tokens.all_tokens(local)
-        await house.post("/settings/data", {"act": "scripts", "digest": first.digest})
-        assert (await house.get("/people.json", headers)).status_code == 401
-        assert (await house.get("/people.json", bearing(other))).status_code == 200
+        await site.post("/settings/data", {"act": "scripts", "digest": first.digest})
+        assert (await site.get("/people.json", headers)).status_code == 401
+        assert (await site.get("/people.json", bearing(other))).status_code == 200
 
     visit(scene)
 
 
 def test_no_token_gets_drafts_links_or_keys(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        friend, headers = writer(1).id, bearing(await make_token(house, private="1"))
-        house.service.friend_links.given[friend] = IssuedLink(friend, "ssb:unsaid", "", 0, 1e12)
+    async def scene(site: Any) -> None:
+        friend, headers = writer(1).id, bearing(await make_token(site, private="1"))
+        site.service.friend_links.given[friend] = IssuedLink(friend, "ssb:unsaid", "", 0, 1e12)
         private, link = f"/private/{segment_of(friend)}", f"/network/invite/{segment_of(friend)}"
         for path in ("/write", private):
-            await house.post(path, {"text": "unsaid", "act": "preview", "draft": "new"})
+            await site.post(path, {"text": "unsaid", "act": "preview", "draft": "new"})
         hidden = dict.fromkeys(("/write", private, link), "unsaid")
         for path, text in (hidden | {"/subscribe/channel/moss": "token="}).items():
-            assert text in (await house.get(path)).text, path
-            twin = await house.get(f"{path}.json", headers)
+            assert text in (await site.get(path)).text, path
+            twin = await site.get(f"{path}.json", headers)
             assert twin.status_code == 200
             assert text not in twin.text, path
         for path in ("/private/key.json", f"{link}/invite.txt.json"):
-            assert (await house.get(path, headers)).status_code == 404
+            assert (await site.get(path, headers)).status_code == 404
 
     visit(scene)
 

@@ -135,7 +135,7 @@ async def delete(call: OwnCall) -> JsonValue:
     service, (target,) = call.service, arguments(call, "id")
     store = service.store
     message = find_message(call, target) if is_msg_id(target) else None
-    feed = message.feed if message else parse_feed(target)
+    feed = message.author if message else parse_feed(target)
     _refuse_own(service, feed)
     call.peer.storage.refuse_wanted(feed)
     if message and message.sequence < store.log.received(feed):

@@ -109,7 +109,7 @@ class _OwnFeed:
     def _note_gathering(self, row: FoldRow) -> list[MsgId]:
         if row.type == GATHERING:
             self.attended[row.key] = 0
-        elif answer := rules.answer_of(row.content, row.feed):
+        elif answer := rules.answer_of(row.content, row.author):
             key, is_attending = answer
             if is_attending:
                 self.attended.setdefault(key, believable_ms(row.timestamp, row.received_ms))
@@ -197,16 +197,16 @@ class _Collector:
             ]
 
     def _event_of(self, stored: Stored) -> Event | None:
-        if stored.feed == self._owner or stored.feed in self.basis.network.hidden:
+        if stored.author == self._owner or stored.feed in self.basis.network.hidden:
             return None
         row = decode_row(stored)
         if isinstance(row.content, str):
             return None
         concern = rules.concern_of(row.key, row.content, row.received_ms, self._interests)
-        if concern is None or self.basis.network.cause_of(row.feed, row.content, concern.thread):
+        if concern is None or self.basis.network.cause_of(row.author, row.content, concern.thread):
             return None
         shown_ms = believable_ms(row.timestamp, row.received_ms)
-        return Event(row.received_no, row.feed, shown_ms, concern)
+        return Event(row.received_no, row.author, shown_ms, concern)
 
 
 def announcement_of(peer: Peer, key: MsgId | None) -> list[FoldRow]:
@@ -214,7 +214,7 @@ def announcement_of(peer: Peer, key: MsgId | None) -> list[FoldRow]:
     root = None if key is None else peer.log.get(key)
     if root is None or (first := decode_row(root)).type != GATHERING:
         return []
-    following = peer.log.at(root.feed, root.sequence + 1)
+    following = peer.log.at(root.author, root.sequence + 1)
     second = None if following is None else decode_row(following)
     if second and isinstance(second.content, dict) and second.content.get("about") == key:
         return [first, second]

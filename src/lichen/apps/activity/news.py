@@ -86,6 +86,6 @@ def _private_posts(peer: Peer, part: LogPage, oldest_ms: float) -> list[Opened]:
     opened = (
         peer.private.get(stored.key)
         for stored in peer.log.at_numbers(peer.private.numbers(part))
-        if stored.feed not in left_out and decode_row(stored).timestamp > oldest_ms
+        if stored.author not in left_out and decode_row(stored).timestamp > oldest_ms
     )
     return [each for each in opened if each and each.content.get("type") == "post"]

@@ -102,7 +102,7 @@ def causes_of(peer: Peer, items: Sequence[Item]) -> dict[MsgId, Cause]:
         row.key: why
         for row in map(decode_row, peer.log.with_keys(threads).values())
         if isinstance(row.content, dict)
-        and (why := network.cause_of(row.feed, row.content, threads[row.key]))
+        and (why := network.cause_of(row.author, row.content, threads[row.key]))
     }
 
 
@@ -115,7 +115,7 @@ def excerpts(
         row.key: excerpt_of(row.content)
         or (_title_of(peer, row.key) if row.type == GATHERING else "")
         for row in map(decode_row, peer.log.with_keys(keys).values())
-        if not network.cause_of(row.feed, row.content if isinstance(row.content, dict) else None)
+        if not network.cause_of(row.author, row.content if isinstance(row.content, dict) else None)
     }
 
 

@@ -103,7 +103,7 @@ def _form(visit: Visit) -> TextForm:
 
 async def _show_form(visit: Visit, typed: FormState) -> Shown:
     data = await _form(visit).shown(typed) | {"path": WRITE}
-    return Shown("articles/write.html", data, 400 if typed.fault else 200)
+    return Shown("articles/write.html", data, 400 if typed.error else 200)
 
 
 PAGES = (

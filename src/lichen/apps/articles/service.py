@@ -54,7 +54,7 @@ def list_articles(
     messages = peer.views.by_type(TYPE, LogPage(LOOKED_AT_MAX, before=before or EVERYTHING))
     found: list[api.Article] = []
     for entry in map(read_entry, messages):
-        is_shown = shows_hidden or not network.cause_of(entry.feed, entry.content)
+        is_shown = shows_hidden or not network.cause_of(entry.author, entry.content)
         if is_shown and entry.change != "deleted":
             if len(found) == PAGE_ARTICLES:
                 return found, entry.received_no + 1
@@ -78,7 +78,7 @@ async def read_text(
         return "large", ""
     data = await peer.blobs.read(article.blob, 0, TEXT_BYTES_MAX)
     if data is None:
-        if not (asks or peer.is_kept(article.author)):
+        if not (asks or peer.replicates(article.author)):
             return "unasked", ""
         peer.blobs.want(article.blob)
         return "asked", ""
@@ -91,7 +91,7 @@ async def read_text(
 def _article(peer: Peer, entry: Entry) -> api.Article:
     return api.Article(
         entry.key,
-        entry.feed,
+        entry.author,
         entry.shown_ms,
         line_of(entry.content, "title"),
         line_of(entry.content, "summary"),
@@ -106,21 +106,21 @@ def _article(peer: Peer, entry: Entry) -> api.Article:
 async def publish_article(peer: Peer, request: api.PublishArticle) -> api.PublishedArticle:
     """Store the text durably, then publish its message, unless it equals the owner's last one."""
     linked = await link_text(peer, _checked_text(request), request)
-    data = _encode(linked.said.text)
+    data = _encode(linked.text)
     blob = blob_id_from_bytes(hashlib.sha256(data).digest())
     mentions = linked.mentions[:MENTIONS_MAX]
     content: dict[str, JsonValue] = {
         "type": TYPE,
         "title": clean_line(request.title, LINES["title"]),
-        "summary": clean_line(request.summary, LINES["summary"]) or first_words(linked.said.text),
+        "summary": clean_line(request.summary, LINES["summary"]) or first_words(linked.text),
         "blog": blob,
         "mentions": mentions,
     }
     while mentions and draft_units(encode_compact(content).encode(), 10**9) > TEXT_UNITS_MAX:
         mentions.pop()
-    has_key = peer.key_guard.check([content, linked.said.text])
+    has_key = peer.key_guard.check([content, linked.text])
     if request.dry_run:
-        people, unknown = describe_names(linked.said)
+        people, unknown = describe_names(linked.resolved)
         return api.PublishedArticle(content=content, people=people, unknown=unknown)
     async with peer.lock("articles"):
         await peer.blobs.add(data, is_shared=False)

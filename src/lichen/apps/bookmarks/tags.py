@@ -142,12 +142,14 @@ def lines_of(peer: Peer, keys: Sequence[MsgId]) -> list[Line]:
     lines = {key: Line(key, "missing") for key in keys}
     for key, stored in peer.log.with_keys(lines).items():
         entry = read_entry(stored)
-        if entry.feed in hidden:
+        if entry.author in hidden:
             lines[key] = Line(key, "hidden")
         elif entry.is_private or entry.change == "deleted":
             lines[key] = Line(
-                key, "private" if entry.is_private else "deleted", entry.feed, entry.shown_ms
+                key, "private" if entry.is_private else "deleted", entry.author, entry.shown_ms
             )
         else:
-            lines[key] = Line(key, "shown", entry.feed, entry.shown_ms, entry.type, title_of(entry))
+            lines[key] = Line(
+                key, "shown", entry.author, entry.shown_ms, entry.type, title_of(entry)
+            )
     return list(lines.values())

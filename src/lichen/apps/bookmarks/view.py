@@ -43,4 +43,4 @@ class TagsView:
             content = row.content if isinstance(row.content, dict) else {}
             message, tag, is_tagged = map(content.get, ("message", "root", "tagged"))
             if is_msg_id(message) and is_msg_id(tag) and isinstance(is_tagged, bool):
-                db.execute(_SET, (message, feed_mark(row.feed), tag, row.received_no, is_tagged))
+                db.execute(_SET, (message, feed_mark(row.author), tag, row.received_no, is_tagged))

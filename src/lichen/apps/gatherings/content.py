@@ -11,7 +11,7 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.people.abouts import link_of
+from lichen.sdk import link_of
 from lichen.text.lines import clean_line
 
 START, END = "startDateTime", "endDateTime"

@@ -131,7 +131,7 @@ def _picture(visit: Visit, one: Gathering) -> str:
     if one.image is None:
         return ""
     peer, source = visit.peer, visit.peer.log.get(one.sources["image"])
-    if peer.blobs.size(one.image) is None and not (source and peer.is_kept(source.feed)):
+    if peer.blobs.size(one.image) is None and not (source and peer.replicates(source.author)):
         return ""
     label = label_of(one.image_name or visit.words.gettext("Picture"), LINE_CHARACTERS_MAX)
     return f"![{label}]({one.image})"

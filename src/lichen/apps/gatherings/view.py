@@ -60,7 +60,7 @@ class GatheringsView:
             if isinstance(row.content, str):
                 continue
             if row.type == "gathering":
-                db.execute(_ADD, (row.key, row.feed, row.received_no))
+                db.execute(_ADD, (row.key, row.author, row.received_no))
                 _fold_details(db, row.key, row, row.content)
             elif row.type == "about" and is_msg_id(key := row.content.get("about")):
                 _fold_details(db, key, row, row.content)
@@ -68,9 +68,9 @@ class GatheringsView:
 
 def _fold_details(db: apsw.Connection, key: MsgId, row: FoldRow, content: Content) -> None:
     # Capped at the time of receipt: a change dated in the future would override all later ones.
-    source = (row.feed, row.sequence, row.key, believable_ms(row.timestamp, row.received_ms))
+    source = (row.author, row.sequence, row.key, believable_ms(row.timestamp, row.received_ms))
     for field, value in parse_fields(content):
         db.execute(_SET_FIELD, (key, field, *source, value.epoch_ms, value.link, value.text))
-    is_attending = parse_answer(content, row.feed)
+    is_attending = parse_answer(content, row.author)
     if is_attending is not None:
-        db.execute(_SET_ANSWER, (key, row.feed, row.sequence, is_attending))
+        db.execute(_SET_ANSWER, (key, row.author, row.sequence, is_attending))

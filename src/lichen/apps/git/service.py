@@ -19,8 +19,7 @@ from lichen.apps.git.repos.status import encode_phrases, progress_of, warnings_o
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.people.abouts import link_of
-from lichen.sdk import EVERYTHING, ApiError, Peer, method_table
+from lichen.sdk import EVERYTHING, ApiError, Peer, link_of, method_table
 from lichen.words import N_
 
 PROGRESS_S = 1.0

@@ -149,7 +149,7 @@ def summaries(peer: Peer) -> list[Summary]:
     last = {
         stored.received_no: stored
         for stored in peer.log.at_numbers([number for _ms, number in places.values()])
-        if stored.feed not in blocks
+        if stored.author not in blocks
     }
     found = []
     for group in groups:

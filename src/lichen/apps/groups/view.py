@@ -84,9 +84,9 @@ class GroupsView:
             said, name = parse_post_content(row.content), parse_name(row.content, row.group)
             if said is not None:
                 thread = msg_key_bytes(said.root or row.key)
-                db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, feed_mark(row.feed)))
+                db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, feed_mark(row.author)))
                 db.execute(_ADD_THREAD, (mark, thread, at_ms, row.received_no))
             if name is not None:
-                db.execute(_SET_NAME, (mark, feed_mark(row.feed), row.sequence, at_ms, name))
+                db.execute(_SET_NAME, (mark, feed_mark(row.author), row.sequence, at_ms, name))
             for feed in parse_added(row.content, row.group):
-                db.execute(_ADD_MEMBER, (mark, feed, row.feed, at_ms, row.received_no))
+                db.execute(_ADD_MEMBER, (mark, feed, row.author, at_ms, row.received_no))

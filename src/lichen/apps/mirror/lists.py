@@ -69,7 +69,7 @@ def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Clai
         claim
         for claim in _claims(peer, "feed = ? AND held > 0 AND said_ms > ?", feed, since_ms)
         if claim.owner not in (feed, peer.id)
-        and (claim.owner in chosen or peer.is_kept(claim.owner))
+        and (claim.owner in chosen or peer.replicates(claim.owner))
         and not is_blocked(peer, claim.owner)
     ]
 

@@ -10,8 +10,8 @@ from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.sdk import ApiError, feeds_named, to_json
-from lichen.sdk.forms import NAME_TYPED_MAX, number_in
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at, query_number
+from lichen.sdk.forms import NAME_TYPED_MAX
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at, number_in, query_number
 from lichen.words import N_
 
 PAGE_FEEDS = 40

@@ -250,7 +250,7 @@ class Replicator:
     def former_bytes(self) -> int:
         """Return the size of the feeds that are stored only because they were once mirrored."""
         former = self.tallies.keys() - self.kept.keys()
-        return sum(self.tallies[feed].size for feed in former if not self._peer.is_kept(feed))
+        return sum(self.tallies[feed].size for feed in former if not self._peer.replicates(feed))
 
     def used_bytes(self) -> int:
         """Return the bytes that count against the total quota."""

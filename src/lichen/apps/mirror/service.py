@@ -168,7 +168,7 @@ def _copies(
 ) -> api.Copies:
     claims, here = lists.claims_on(peer, feed, chosen), peer.log.received(feed)
     holders = [api.Holder(claim.owner, claim.held, claim.claimed_ms) for claim in claims]
-    if here and feed != peer.id and (is_mirrored or peer.is_kept(feed)):
+    if here and feed != peer.id and (is_mirrored or peer.replicates(feed)):
         holders.insert(0, api.Holder(peer.id, here, round(time.time() * 1000)))
     newest = here if feed == peer.id else max([here, *(claim.held for claim in claims)])
     return api.Copies(len(holders), sum(holder.messages >= newest for holder in holders), holders)

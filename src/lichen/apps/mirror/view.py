@@ -62,4 +62,4 @@ class ListsView:
         for row in rows:
             claimed_ms = believable_ms(row.timestamp, row.received_ms)
             for change in changes_in(row.content) if isinstance(row.content, dict) else ():
-                db.execute(_SET, (row.feed, *change, row.sequence, claimed_ms))
+                db.execute(_SET, (row.author, *change, row.sequence, claimed_ms))

@@ -71,7 +71,7 @@ async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
         "next_first": part.stop if part.stop < len(effects) else None,
         "is_subscribed": feed in network.choices.lists,
         "is_blocked": feed in network.blocks,
-        "is_kept": peer.is_kept(feed),
+        "is_kept": peer.replicates(feed),
         "faces": await peer.faces([feed, *(each.feed for each in listed)]),
     }
     return _shown(visit, "moderation/list.html", data, error)

@@ -81,7 +81,7 @@ def muted_threads(peer: Peer, network: SocialNetwork) -> list[tuple[MsgId, str, 
     titles = {}
     for key, stored in peer.log.with_keys(network.choices.threads).items():
         content = decode_row(stored).content
-        if isinstance(content, dict) and not network.cause_of(stored.feed, content):
+        if isinstance(content, dict) and not network.cause_of(stored.author, content):
             texts = map(content.get, ("contentWarning", "title", "text"))
             title = next((each for each in texts if isinstance(each, str) and each), "")
             titles[key] = clean_line(title, TITLE_CHARACTERS_MAX)

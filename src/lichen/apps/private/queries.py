@@ -83,7 +83,7 @@ def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None
     said = None if opened is None else parse_post_content(opened.content)
     if opened is None or said is None or opened.group is not None:
         return None
-    readers = parse_people(opened.content, opened.stored.feed)
+    readers = parse_people(opened.content, opened.stored.author)
     if readers is None or (people is not None and readers | {peer.id} != people):
         return None
     return Message.of(opened.stored, said)
@@ -166,7 +166,9 @@ def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:
     stored = peer.log.at_numbers([each.last_no for each in found])
     blocks = network_of(peer, peer.id).blocks
     last = {
-        each.received_no: read_message(peer, each.key) for each in stored if each.feed not in blocks
+        each.received_no: read_message(peer, each.key)
+        for each in stored
+        if each.author not in blocks
     }
     return [msgspec.structs.replace(each, last=last.get(each.last_no)) for each in found]
 

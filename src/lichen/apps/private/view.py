@@ -47,12 +47,14 @@ class ConversationsView:
         conversations, messages = [], []
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
-            people = parse_people(content, row.feed)
+            people = parse_people(content, row.author)
             if content.get("type") == TYPE and people is not None and row.group is None:
                 conversation = conversation_id(people)
                 listed = orjson.dumps(sorted(people)).decode()
                 conversations.append((conversation, listed, row.received_no))
-                messages.append((conversation, row.received_no, feed_mark(row.feed), row.timestamp))
+                messages.append(
+                    (conversation, row.received_no, feed_mark(row.author), row.timestamp)
+                )
         if messages:
             db.executemany(_ADD_CONVERSATION, conversations)
             db.executemany(_ADD_MESSAGE, messages)

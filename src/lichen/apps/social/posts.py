@@ -89,7 +89,7 @@ def post_content(
             fork=place.fork,
             channel=channel,
             mentions=mentions,
-            reply=() if answered is None else ((answered.key, answered.feed),),
+            reply=() if answered is None else ((answered.key, answered.author),),
         )
     )
     if warning:

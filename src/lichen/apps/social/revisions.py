@@ -17,7 +17,7 @@ PAGE_VERSIONS = 10
 
 def check_revisable(peer: Peer, entry: Entry, kind: str) -> None:
     """Raise ApiError unless the owner may publish this ``kind`` of revision for a message."""
-    if entry.feed != peer.id:
+    if entry.author != peer.id:
         raise ApiError("refused", N_("Only the author can edit or delete a message."))
     if entry.type not in REVISES[kind]:
         raise ApiError(
@@ -38,13 +38,13 @@ async def edit(peer: Peer, request: Edit) -> Published:
         entry = await find_entry(peer, request.id)
         check_revisable(peer, entry, EDIT)
         linked = await link_text(peer, request.text, request)
-        content: Content = {"type": EDIT, "original": entry.key, "text": linked.said.text}
+        content: Content = {"type": EDIT, "original": entry.key, "text": linked.text}
         if linked.mentions:
             content["mentions"] = linked.mentions
-        result = await publish(peer, content, request, is_already=linked.said.text == entry.text)
+        result = await publish(peer, content, request, is_already=linked.text == entry.text)
     if result.message:
         linked.share(peer)
-    return result if result.message or result.already else with_names(result, linked.said)
+    return result if result.message or result.already else with_names(result, linked.resolved)
 
 
 async def delete(peer: Peer, request: Delete) -> Published:

@@ -47,15 +47,15 @@ async def _thread(peer: Peer, request: api.Thread) -> AsyncIterator[dict[str, Js
     if not entries:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
     network = network_of(peer, peer.id)
-    seen = faces(peer, peer.id, {each.feed for each in entries}, network=network)
+    seen = faces(peer, peer.id, {each.author for each in entries}, network=network)
     for item in threads.with_gaps(peer, root, entries):
         if isinstance(item, Gap):
             yield {"key": item.key, "isMissing": True}
-        elif not (why := network.cause_of(item.feed, item.content)) or request.hidden:
+        elif not (why := network.cause_of(item.author, item.content)) or request.hidden:
             title = item.key == root and later_title(peer, item)
-            added = {"looksLike": seen[item.feed].looks_like, "title": title}
+            added = {"looksLike": seen[item.author].looks_like, "title": title}
             yield _with_members(encode_for_program(peer.log, item.stored), added)
-        elif item.feed not in network.blocks:
+        elif item.author not in network.blocks:
             yield {"key": item.key, "hidden": to_json(why)}
 
 
@@ -72,7 +72,7 @@ async def _timeline(peer: Peer, request: api.Timeline) -> AsyncIterator[Encoded]
     if request.lt is not None:
         last_no = peer.log.last_no_at(math.nextafter(request.lt, -math.inf))
     hidden = network_of(peer, peer.id).hidden
-    roots = (each for each in threads.newest_roots(peer, last_no) if each.feed not in hidden)
+    roots = (each for each in threads.newest_roots(peer, last_no) if each.author not in hidden)
     for stored in islice(roots, request.limit):
         yield Encoded(encode_for_program(peer.log, stored))
 

@@ -97,7 +97,7 @@ class ThreadsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add messages to their threads."""
         places = [
-            (message_mark(thread), row.received_no, feed_mark(row.feed), role, row.type == "post")
+            (message_mark(thread), row.received_no, feed_mark(row.author), role, row.type == "post")
             for row in rows
             if isinstance(row.content, dict) and row.type != "vote"
             for thread, role in _places(row, row.content)
@@ -105,7 +105,7 @@ class ThreadsView:
         if places:
             db.executemany(_ADD_PLACE, places)
         starts = [
-            (row.type, feed_mark(row.feed), row.received_no, message_mark(row.key))
+            (row.type, feed_mark(row.author), row.received_no, message_mark(row.key))
             for row in rows
             if row.type not in NO_STARTS
             and isinstance(row.content, dict)
@@ -150,7 +150,7 @@ class ChannelsView:
                 _fold_deletion(db, row.original)
             elif isinstance(row.content, dict) and (channels := _channels_in(row.content)):
                 root = parse_place({"root": row.content.get("root")}).root
-                thread, feed = message_mark(root or row.key), feed_mark(row.feed)
+                thread, feed = message_mark(root or row.key), feed_mark(row.author)
                 found += [(channel, row.received_no, thread, feed) for channel in channels]
         if found := _not_deleted(db, found):
             db.executemany(_ADD_TO_CHANNEL, found)
@@ -178,7 +178,7 @@ class VotesView:
             vote = parse_vote(row.content)
             if vote is not None:
                 expression = vote.expression[:EXPRESSION_CHARACTERS_MAX]
-                target, author = message_mark(vote.link), feed_mark(row.feed)
+                target, author = message_mark(vote.link), feed_mark(row.author)
                 votes.append((target, author, row.sequence, vote.value, expression))
         if votes:
             db.executemany(_SET_VOTE, votes)
@@ -187,7 +187,7 @@ class VotesView:
 def _fold_subscription(db: apsw.Connection, row: FoldRow) -> None:
     match row.content:
         case {"channel": str(text), "subscribed": bool(is_on)} if name := channel_meant(text):
-            db.execute(_SET_SUBSCRIPTION, (feed_mark(row.feed), name, row.sequence, is_on))
+            db.execute(_SET_SUBSCRIPTION, (feed_mark(row.author), name, row.sequence, is_on))
 
 
 def _fold_deletion(db: apsw.Connection, post: FoldRow) -> None:

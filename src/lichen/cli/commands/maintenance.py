@@ -130,7 +130,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     options: dict[str, JsonValue] = {"depth": depth or "chain", "heal": heal}
     if blobs is not None:
         options["blobs"] = blobs
-    async with session.maintenance_client(heals=heal) as client:
+    async with session.maintenance_client(repairs=heal) as client:
         last = await _watch(session.out, client.source("lichen.fsck", options))
     report, healed = member(last, "report"), member(last, "healed")
     if not session.out.is_json:

@@ -172,7 +172,7 @@ async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
     for stored in sorted(found, key=lambda stored: stored.sequence):
         with suppress(ValueError, RecursionError):
             claim = msgspec.json.decode(stored.data, type=_AliasMessage).content
-            links[stored.feed, claim.room, claim.alias] = (
+            links[stored.author, claim.room, claim.alias] = (
                 claim.action == "registered" and claim.link
             )
     return {alias: link for alias, link in links.items() if link}

@@ -217,7 +217,7 @@ class Pubs:
             pub = pub_address_of(content) if isinstance(content, dict) else None
             if pub is None or pub.seed is not None:
                 continue
-            named = self._by_author.setdefault(stored.feed, {})
+            named = self._by_author.setdefault(stored.author, {})
             named.pop(pub.key, None)
             named[pub.key] = pub
             if len(named) > PER_AUTHOR_MAX:

@@ -225,7 +225,7 @@ def _numbers_of(context: Context, feed: FeedId) -> frozenset[int]:
 def _feeds(context: Context, numbers: Sequence[int]) -> Iterator[tuple[int, FeedId]]:
     for start in range(0, len(numbers), _PAGE):
         for stored in context.store.log.at_numbers(numbers[start : start + _PAGE]):
-            yield stored.received_no, stored.feed
+            yield stored.received_no, stored.author
 
 
 def _private(context: Context) -> dict[int, list[int]]:

@@ -65,7 +65,7 @@ def missing_blobs(context: Context, feeds: frozenset[FeedId]) -> Iterator[BlobId
     before = log.last_no + 1
     while page := log.before(before, _PAGE):
         before = page[-1].received_no
-        for stored in (each for each in page if each.feed in feeds):
+        for stored in (each for each in page if each.author in feeds):
             opened = unseal(context.keyring, stored)
             for blob in blobs_in(stored.data if opened is None else opened.content.data):
                 if blob not in seen and context.shell.blobs.size(blob) is None:

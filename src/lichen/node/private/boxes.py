@@ -30,7 +30,9 @@ def unseal(keyring: Keyring, stored: Stored) -> Unsealed | None:
         return None
     text = stored.data[start + 1 : end].decode("utf-8", "replace")
     previous = decode_value(stored.data).get("previous") if text.endswith(".box2") else None
-    return keyring.unseal(text, stored.feed, MsgId(previous) if isinstance(previous, str) else None)
+    return keyring.unseal(
+        text, stored.author, MsgId(previous) if isinstance(previous, str) else None
+    )
 
 
 def open_stored(keyring: Keyring, stored: Stored) -> Stored:

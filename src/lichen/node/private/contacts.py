@@ -49,7 +49,7 @@ def _contacts_in(keyring: Keyring, messages: Iterable[Stored]) -> Iterator[Conta
     for stored in messages:
         unsealed = unseal(keyring, stored)
         content = {} if unsealed is None else unsealed.content.value
-        contact = contact_of(stored.feed, stored.sequence, content)
+        contact = contact_of(stored.author, stored.sequence, content)
         if contact is not None and set(read_recps(content.get("recps"))) <= {keyring.id}:
             yield contact
 

@@ -61,10 +61,10 @@ class FactsView:
             content = row.content if isinstance(row.content, dict) else {}
             kind, name = content.get("kind"), content.get("name")
             recps = read_recps(content.get("recps"))
-            is_fact = content.get("type") == TYPE and recps == (row.feed,)
+            is_fact = content.get("type") == TYPE and recps == (row.author,)
             if is_fact and isinstance(kind, str) and isinstance(name, str):
                 value = _encode(content.get("value"))
-                found.append((feed_mark(row.feed), kind, name, row.sequence, value))
+                found.append((feed_mark(row.author), kind, name, row.sequence, value))
         db.executemany(_SET, found)
 
 

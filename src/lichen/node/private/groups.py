@@ -125,7 +125,7 @@ class Groups:
                     group.id,
                     group.root,
                     offer.creator,
-                    stored.feed,
+                    stored.author,
                     offer.text,
                     stored.key,
                     is_declined,
@@ -257,11 +257,11 @@ class Groups:
                 await self._own_group(group)
                 return self._info(found)
             offer = await self._offer(group)
-            await self._answer(Join(offer.group, offer.creator, offer.stored.feed))
+            await self._answer(Join(offer.group, offer.creator, offer.stored.author))
             self._context.keyring.add_group(offer.group)
             self.memberships.refresh()
         await self.memberships.caught_up()
-        return self._info(Membership(offer.group, offer.creator, offer.stored.feed))
+        return self._info(Membership(offer.group, offer.creator, offer.stored.author))
 
     async def decline(self, group: str) -> None:
         """Decline the open invitations to a group, for all own devices. Raises ApiError."""
@@ -373,7 +373,7 @@ class Groups:
         found = [
             (offer, self.memberships.is_declined(offer))
             for offer in self.memberships.offers(OFFERS_MAX)
-            if graph.value(own, offer.stored.feed) != BLOCK
+            if graph.value(own, offer.stored.author) != BLOCK
         ]
         return sorted(found, key=lambda pair: pair[1])
 

@@ -86,7 +86,7 @@ class Memberships:
                 found.setdefault(content.group.id, membership)
             elif isinstance(content, AddMember):
                 root = self._context.store.log.get(content.group.root)
-                creator = self._context.keyring.id if root is None else root.feed
+                creator = self._context.keyring.id if root is None else root.author
                 found.setdefault(content.group.id, Membership(content.group, creator, None))
         return found
 
@@ -135,7 +135,7 @@ class Memberships:
 
     def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
         own = self._context.keyring.id
-        unsealed = unseal(self._context.keyring, stored) if stored.feed == own else None
+        unsealed = unseal(self._context.keyring, stored) if stored.author == own else None
         if unsealed is None:
             return None
         if (answer := parse_answer(unsealed.content.value)) is not None:
@@ -180,13 +180,13 @@ class Memberships:
             return None
         if identify_group(init, content.group.key) != content.group:
             return None
-        return Offer(stored, content.group, root.feed, content.text or "")
+        return Offer(stored, content.group, root.author, content.text or "")
 
     def _parse_offer(self, stored: Stored) -> AddMember | None:
         own = self._context.keyring.id
         unsealed = unseal(self._context.keyring, stored)
         content = None if unsealed is None else parse_group_content(unsealed.content.value)
-        if stored.feed != own and isinstance(content, AddMember) and own in content.members:
+        if stored.author != own and isinstance(content, AddMember) and own in content.members:
             return content
         return None
 

@@ -94,7 +94,7 @@ class PrivateMessages:
             return None
         content = decode_value(unsealed.content.data)
         named = (each for each in read_recps(content.get("recps")) if is_feed_id(each))
-        recps = dict.fromkeys([*named, stored.feed, self._context.keyring.id])
+        recps = dict.fromkeys([*named, stored.author, self._context.keyring.id])
         return Opened(stored, content, tuple(recps), unsealed.group)
 
     async def path_of(self, key: MsgId) -> str | None:

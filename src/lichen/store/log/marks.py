@@ -28,7 +28,7 @@ def message_mark(key: str) -> bytes:
 
 @lru_cache(maxsize=20_000)
 def feed_mark(feed: FeedId) -> int:
-    """Return the mark of a feed."""
+    """Return a feed's mark: the start of its key as an integer, which is smaller than the id."""
     return int.from_bytes(a2b_base64(feed[1:45])[:NUMBER_BYTES], signed=True)
 
 

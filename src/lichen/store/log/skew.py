@@ -95,8 +95,8 @@ def own_from_future(log: Log, own: FeedId, now_ms: float) -> int:
 def _lately(log: Log, own: FeedId | None) -> Iterator[tuple[FeedId, float, float]]:
     """Yield feed, claimed time and time of receipt of the newest messages of others."""
     for stored in log.before(log.last_no + 1, MESSAGES_MAX):
-        if stored.feed != own:
-            yield stored.feed, _claimed_ms(stored.data), stored.received_ms
+        if stored.author != own:
+            yield stored.author, _claimed_ms(stored.data), stored.received_ms
 
 
 def _claimed_ms(data: bytes) -> float:

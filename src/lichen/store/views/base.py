@@ -89,7 +89,7 @@ class ContactsView:
             (feed_mark(each.source), each.target, each.value, each.sequence, row.received_no)
             for row in rows
             if not isinstance(row.content, str)
-            and (each := contact_of(row.feed, row.sequence, row.content)) is not None
+            and (each := contact_of(row.author, row.sequence, row.content)) is not None
         ]
         db.executemany(
             "INSERT INTO contacts VALUES(?,?,?,?,?) ON CONFLICT DO UPDATE SET"

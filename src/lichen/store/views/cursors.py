@@ -183,7 +183,7 @@ def _are_held(log: Log, keys: Keys) -> bool:
     held = {stored.received_no: stored for stored in log.at_numbers(list(keys))}
     for number, key in keys.items():
         stored = held.get(number)
-        if not key and stored is not None and stored.sequence > log.audited(stored.feed):
+        if not key and stored is not None and stored.sequence > log.audited(stored.author):
             continue
         if key != (b"" if stored is None else msg_key_bytes(stored.key)):
             return False

@@ -76,13 +76,13 @@ class GroupsView:
             parsed = parse_group_content(row.content)
             if not isinstance(parsed, AddMember):
                 return
-            is_answer = row.feed in parsed.members
-            is_offer = row.group is None and parsed.members != (row.feed,)
+            is_answer = row.author in parsed.members
+            is_offer = row.group is None and parsed.members != (row.author,)
         if is_answer or is_offer or row.type == "group/add-member":
             db.execute(
                 "INSERT INTO group_notes VALUES(?,?,?,?) ON CONFLICT DO UPDATE"
                 " SET is_offer = min(is_offer, excluded.is_offer)",
-                (row.received_no, feed_mark(row.feed), is_answer, is_offer),
+                (row.received_no, feed_mark(row.author), is_answer, is_offer),
             )
 
 

@@ -69,7 +69,7 @@ class PrivateView:
         )
         db.executemany(
             "INSERT OR IGNORE INTO private_contacts VALUES(?,?)",
-            [(feed_mark(row.feed), row.received_no) for row in rows if row.type == "contact"],
+            [(feed_mark(row.author), row.received_no) for row in rows if row.type == "contact"],
         )
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:

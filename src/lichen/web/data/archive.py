@@ -205,7 +205,7 @@ class _Archive:
             head.append(f"<bdi>#{escape(post.channel)}</bdi>")
         if post.place.root:
             root = self._peer.log.get(post.place.root)
-            is_here = root and root.feed == post.feed and _is_shown(read_entry(root))
+            is_here = root and root.author == post.author and _is_shown(read_entry(root))
             to = f"#post-{root.sequence}" if root and is_here else to_uri(post.place.root)
             head.append(f'<a href="{to}">{escape(self._words.gettext("Reply in a thread"))}</a>')
         text, warning = self._text(post.text), post.content.get("contentWarning")

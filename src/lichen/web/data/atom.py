@@ -77,7 +77,7 @@ async def show_subscription(visit: OwnVisit) -> Answer:
 async def send_atom(visit: OwnVisit) -> Answer:
     """Send the newest posts."""
     subject = await _find_subject(visit)
-    kept = set(filter(visit.peer.is_kept, {stored.feed for stored in subject.posts}))
+    kept = set(filter(visit.peer.is_kept, {stored.author for stored in subject.posts}))
     body = await asyncio.to_thread(_encode_feed, visit, subject, kept)
     return Sent(body, "application/atom+xml; charset=utf-8")
 
@@ -97,7 +97,7 @@ def _read_subject(visit: OwnVisit) -> _Subject:
     if "message" in visit.path:
         key = message_at(visit)
         root = peer.log.get(key)
-        title = title_of(read_entry(root)) if root and root.feed not in network.hidden else ""
+        title = title_of(read_entry(root)) if root and root.author not in network.hidden else ""
         posts = _newest(visit, key)
         return _Subject(PATHS.message(key), title or short_id(key), posts)
     name = channel_meant(visit.path["channel"])
@@ -128,7 +128,7 @@ def _names(visit: Visit, feeds: Iterable[FeedId]) -> dict[FeedId, str]:
 def _encode_feed(visit: Visit, subject: _Subject, kept: set[FeedId]) -> bytes:
     entries = [read_entry(each) for each in subject.posts if visit.peer.log.is_checked(each)]
     entries.sort(key=lambda entry: entry.shown_ms, reverse=True)
-    names = _names(visit, (entry.feed for entry in entries))
+    names = _names(visit, (entry.author for entry in entries))
     updated_ms = max((_last_change(entry).received_ms for entry in entries), default=0)
     lines = [
         '<?xml version="1.0" encoding="utf-8"?>',
@@ -140,7 +140,7 @@ def _encode_feed(visit: Visit, subject: _Subject, kept: set[FeedId]) -> bytes:
         f'<link rel="self" href="{visit.feed_url(f"/atom{subject.path}")}"/>',
         "<generator>Lichen</generator>",
         *(
-            _encode_entry(entry, names[entry.feed], _ReaderLinks(visit, entry.feed in kept))
+            _encode_entry(entry, names[entry.author], _ReaderLinks(visit, entry.feed in kept))
             for entry in entries
         ),
         "</feed>\n",
@@ -162,7 +162,7 @@ def _encode_entry(entry: Entry, author: str, links: _ReaderLinks) -> str:
     category = f'<category term="{_line(entry.channel)}"/>' if entry.channel else ""
     return (
         f"<entry><id>{to_uri(entry.key)}</id><title>{_line(title_of(entry) or author)}</title>"
-        f"<author><name>{_line(author)}</name><uri>{links.feed(entry.feed)}</uri></author>"
+        f"<author><name>{_line(author)}</name><uri>{links.feed(entry.author)}</uri></author>"
         f"<published>{time}</published><updated>{updated}</updated>"
         f'<link href="{links.message(entry.key)}"/>{category}'
         f'<content type="html">{escape(content, quote=False)}</content></entry>'

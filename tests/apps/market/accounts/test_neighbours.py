@@ -71,22 +71,22 @@ async def agreed(ada: Neighbour, bo: Neighbour) -> Any:
 def play(visit: Any, tmp_path: Path) -> Play:
     """Return a function that runs a scene with the owner's peer and some neighbours."""
 
-    async def among(house: Any, scene: Any, count: int) -> None:
+    async def among(site: Any, scene: Any, count: int) -> None:
         async with AsyncExitStack() as stack:
-            people = [Neighbour(house.service)]
+            people = [Neighbour(site.service)]
             for number in range(count):
                 settings = Settings(port=0, host="127.0.0.1")
                 service = Service(Home(tmp_path / str(number)), settings, all_apps(), LOCAL_API)
                 await service.open()
                 stack.push_async_callback(service.close)
                 people.append(Neighbour(service))
-            await scene(house, *people)
+            await scene(site, *people)
 
-    return lambda scene, count=1: visit(lambda house: among(house, scene, count))
+    return lambda scene, count=1: visit(lambda site: among(site, scene, count))
 
 
 def test_credit_cannot_be_used_twice_while_apart(play: Play) -> None:
-    async def scene(_house: Any, ada: Neighbour, bo: Neighbour) -> None:
+    async def scene(_site: Any, ada: Neighbour, bo: Neighbour) -> None:
         account = await agreed(ada, bo)
         for amount, why in {"6": "limit", "-1": "zero", "0": "zero", "½ kg": "counted in"}.items():
             await ada.cannot(why, "pay", account, amount=amount)
@@ -109,7 +109,7 @@ def test_credit_cannot_be_used_twice_while_apart(play: Play) -> None:
 
 
 def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Play) -> None:
-    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour) -> None:
         account = await agreed(ada, bo)
         paid = await ada.do("pay", account, amount="3")
         await ada.cannot("cannot be corrected", "correct", paid, amount="2")
@@ -119,7 +119,7 @@ def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Pla
         written = {await each.do("correct", paid, amount="2"): each for each in (ada, bo)}
         (low, winner), (high, loser) = sorted(written.items())
         await meet(ada, bo)
-        page = (await house.get(f"/market/accounts/{segment_of(account)}")).text
+        page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
         assert "Only the other entry can be confirmed" in page
         assert ('value="confirm"' in page) == (loser is ada)
         await winner.do("dispute", low)
@@ -136,7 +136,7 @@ def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Pla
 
 
 def test_a_payment_that_both_entered_is_marked_and_undone_on_the_page(play: Play) -> None:
-    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour) -> None:
         account = await agreed(ada, bo)
         path = f"/market/accounts/{segment_of(account)}"
         hers = await ada.do("pay", account, amount="20 min")
@@ -145,15 +145,15 @@ def test_a_payment_that_both_entered_is_marked_and_undone_on_the_page(play: Play
         await ada.do("confirm", his)
         await bo.do("confirm", hers)
         await meet(ada, bo)
-        page = (await house.get(path)).text
+        page = (await site.get(path)).text
         assert all(text in page for text in ("40 min", "may have been entered twice", "0 min"))
         form = {"act": "correct", "amount": "0 min"}
-        await house.post(f"/market/entries/{segment_of(max(hers, his))}", form)
+        await site.post(f"/market/entries/{segment_of(max(hers, his))}", form)
         await meet(ada, bo)
         await bo.do("confirm", (await bo.ask("statement", account))["waiting"][0]["id"])
         await meet(ada, bo)
         assert await ada.balance(account) == "-20"
-        assert "entered twice" not in (await house.get(path)).text
+        assert "entered twice" not in (await site.get(path)).text
 
     play(scene)
 
@@ -174,7 +174,7 @@ def test_balances_that_differ_because_of_a_block_have_a_warning(play: Play) -> N
     async def gaps(who: Neighbour, account: str) -> Any:
         return [tuple(each.values()) for each in (await who.ask("statement", account))["gaps"]]
 
-    async def scene(house: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
         _group, account = await common_account(ada, bo, cy)
         assert await gaps(ada, account) == []
         await cy.service.publish([{"type": "contact", "contact": ada.id, "blocking": True}])
@@ -186,8 +186,8 @@ def test_balances_that_differ_because_of_a_block_have_a_warning(play: Play) -> N
         await meet(ada, bo)  # she gets nothing more from Cy, not even the block
         assert await gaps(ada, account) == [("missing", bo.id, None), ("unanswered", cy.id, None)]
         assert await gaps(bo, account) == await gaps(cy, account) == [("block", cy.id, ada.id)]
-        assert "Check the balances" in (await house.get("/market/accounts")).text
-        page = (await house.get(f"/market/accounts/{segment_of(account)}")).text
+        assert "Check the balances" in (await site.get("/market/accounts")).text
+        page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
         assert "balances here are incomplete" in page
         await cy.service.publish([{"type": "contact", "contact": ada.id, "blocking": False}])
         await meet(ada, bo, cy)
@@ -200,7 +200,7 @@ def test_a_debtor_who_leaves_the_group_is_warned_and_can_settle(play: Play) -> N
     async def kept(who: Neighbour) -> Any:
         return await request_feeds(who.service.peer_for("market"))
 
-    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour) -> None:
         group, account = await common_account(ada, bo)
         assert await open_in_group(bo.service.peer_for("market"), group) == []
         paid = await bo.do("pay", account, amount="2:20")
@@ -213,12 +213,12 @@ def test_a_debtor_who_leaves_the_group_is_warned_and_can_settle(play: Play) -> N
         await bo.service.groups.leave(group)
         await meet(ada, bo)
         path = f"/market/accounts/{segment_of(account)}"
-        assert "has left the group with an open balance" in (await house.get(path)).text
+        assert "has left the group with an open balance" in (await site.get(path)).text
         assert (await kept(ada), await kept(bo)) == ({bo.id}, {ada.id})
         assert bo.id in ada.service.shell.core.wanted()
         await bo.cannot("nearer to zero", "pay", account, amount="1")
         await ada.cannot("nearer to zero", "pay", account, amount="3")
-        await house.post(path, {"act": "pay", "person": bo.id, "amount": "2"})
+        await site.post(path, {"act": "pay", "person": bo.id, "amount": "2"})
         rest = await bo.do("charge", account, amount="20 min")
         await meet(ada, bo)
         await ada.do("confirm", rest)
@@ -231,7 +231,7 @@ def test_a_debtor_who_leaves_the_group_is_warned_and_can_settle(play: Play) -> N
 
 
 def test_a_claim_binds_its_author_after_leaving(play: Play) -> None:
-    async def scene(_house: Any, ada: Neighbour, bo: Neighbour) -> None:
+    async def scene(_site: Any, ada: Neighbour, bo: Neighbour) -> None:
         group, account = await common_account(ada, bo)
         paid = await bo.do("pay", account, amount="2")
         (warning,) = await open_in_group(bo.service.peer_for("market"), group)
@@ -245,11 +245,11 @@ def test_a_claim_binds_its_author_after_leaving(play: Play) -> None:
 
 
 def test_a_late_member_gets_the_same_balances(play: Play) -> None:
-    async def scene(house: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
-        await house.post("/groups/new", {"act": "begin", "name": "Allotments"})
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        await site.post("/groups/new", {"act": "begin", "name": "Allotments"})
         (group,) = ada.service.groups.all()
         await ada.service.groups.invite(group.id, [bo.id, cy.id])
-        assert ">Allotments</option>" in (await house.get("/market/accounts/new")).text
+        assert ">Allotments</option>" in (await site.get("/market/accounts/new")).text
         account = await ada.do("propose", group=group.id, limit="100 credit")
         await meet(ada, bo)
         await bo.service.groups.accept(group.id)
@@ -264,18 +264,18 @@ def test_a_late_member_gets_the_same_balances(play: Play) -> None:
         await cy.cannot("between you and", "dispute", paid)
         (books,) = {json.dumps(await each.ask("list")) for each in (ada, bo, cy)}
         assert json.loads(books)[0]["balances"] == {ada.id: "30", bo.id: "-30", cy.id: "0"}
-        assert "You are owed" in (await house.get(f"/market/accounts/{segment_of(account)}")).text
+        assert "You are owed" in (await site.get(f"/market/accounts/{segment_of(account)}")).text
 
     play(scene, 2)
 
 
 def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play) -> None:
-    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
-        assert "No accounts yet" in (await house.get("/market/accounts")).text
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour) -> None:
+        assert "No accounts yet" in (await site.get("/market/accounts")).text
         form = {"act": "propose", f"to-{segment_of(bo.id)}": "yes", "limit": "10"}
-        refused = await house.post("/market/accounts/new", form)
+        refused = await site.post("/market/accounts/new", form)
         assert (refused.status_code, 'value="yes" checked' in refused.text) == (400, True)
-        sent = await house.post("/market/accounts/new", form | {"limit": "10 €"})
+        sent = await site.post("/market/accounts/new", form | {"limit": "10 €"})
         path = sent.headers["location"]
         await meet(ada, bo)
         (account,) = [each["id"] for each in await bo.ask("list")]
@@ -283,19 +283,19 @@ def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play
         charged = await bo.do("charge", account, amount="3", note="<b>Quinces")
         entry = f"/market/entries/{segment_of(charged)}"
         await meet(ada, bo)
-        assert "Your turn" in (await house.get("/market/accounts")).text
-        await house.post(entry, {"act": "dispute", "note": "Too few"})
-        page = (await house.get(path)).text
+        assert "Your turn" in (await site.get("/market/accounts")).text
+        await site.post(entry, {"act": "dispute", "note": "Too few"})
+        page = (await site.get(path)).text
         assert all(text in page for text in ("&lt;b&gt;Quinces", "Too few", ">disputed<"))
-        await house.post(entry, {"act": "confirm"})
-        assert "You owe" in (await house.get(path)).text
-        await house.post(entry, {"act": "correct", "amount": "0"})
-        assert "+3 EUR" in (await house.get(entry)).text
-        unclear = await house.post(path, {"act": "pay", "person": bo.id, "amount": "1,5"})
+        await site.post(entry, {"act": "confirm"})
+        assert "You owe" in (await site.get(path)).text
+        await site.post(entry, {"act": "correct", "amount": "0"})
+        assert "+3 EUR" in (await site.get(entry)).text
+        unclear = await site.post(path, {"act": "pay", "person": bo.id, "amount": "1,5"})
         assert all(text in unclear.text for text in ("Do you mean", 'value="1,5"'))
         for missing in ("/market/accounts/x", "/market/entries/x", f"{path}?after=x"):
-            assert (await house.get(missing)).status_code == 404
-        assert all(isinstance(each, str) for each in house.own_messages())
+            assert (await site.get(missing)).status_code == 404
+        assert all(isinstance(each, str) for each in site.own_messages())
 
     play(scene)
 

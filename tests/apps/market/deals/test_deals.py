@@ -28,44 +28,44 @@ def kilos(value: str) -> dict[str, str]:
     return {"value": value, "unit": "kg"}
 
 
-async def says(house: Any, who: Any, act: str, **content: Any) -> Any:
+async def says(site: Any, who: Any, act: str, **content: Any) -> Any:
     """Receive a private market message from a neighbour; return its id."""
-    people = [who.id, house.own]
+    people = [who.id, site.own]
     text = json.dumps({"type": f"market/{act}", "recps": people, **content}).encode()
     box = box1(
         text, people, nonce=os.urandom(24), one_time_secret=os.urandom(32), body_key=os.urandom(32)
     )
     key = who.write(json.loads(encode_boxed(Boxed(BoxKind.BOX1, box))))
-    await house.receive(who)
+    await site.receive(who)
     return key
 
 
-async def asks(house: Any, who: Any, offer: str, **more: Any) -> Any:
-    terms = {"giver": house.own, "taker": who.id, "title": "Thing", "mode": "give", "salt": "s"}
-    return await says(house, who, "accept", offer=offer, **terms | more)
+async def asks(site: Any, who: Any, offer: str, **more: Any) -> Any:
+    terms = {"giver": site.own, "taker": who.id, "title": "Thing", "mode": "give", "salt": "s"}
+    return await says(site, who, "accept", offer=offer, **terms | more)
 
 
-async def offers(house: Any, who: Any = None, **more: Any) -> Any:
+async def offers(site: Any, who: Any = None, **more: Any) -> Any:
     """Publish an offer as a neighbour or as the owner."""
     said = {"type": "market/offer", "side": "have", "title": "Thing", "way": "give"}
     content = {**said, "expires": 9e12, **more}
     if who is None:
-        return (await house.call("publish", content))["key"]
+        return (await site.call("publish", content))["key"]
     key = who.write(content)
-    await house.receive(who)
+    await site.receive(who)
     return key
 
 
-async def step(house: Any, deal: str, act: str) -> Any:
-    return (await house.call("market.step", {"id": deal, "act": act}))["state"]
+async def step(site: Any, deal: str, act: str) -> Any:
+    return (await site.call("market.step", {"id": deal, "act": act}))["state"]
 
 
-async def case_of(house: Any, deal: str) -> Case:
-    return await queries.open_case(house.service.peer_for("market"), deal, time.time())
+async def case_of(site: Any, deal: str) -> Case:
+    return await queries.open_case(site.service.peer_for("market"), deal, time.time())
 
 
-async def status(house: Any, deal: str) -> str:
-    offer = (await case_of(house, deal)).offer
+async def status(site: Any, deal: str) -> str:
+    offer = (await case_of(site, deal)).offer
     assert offer
     return offer.status(time.time() * 1000)
 
@@ -74,121 +74,121 @@ async def status(house: Any, deal: str) -> str:
 def test_recps_are_refused_only_in_a_public_deal(
     visit: Visit, writer: Any, is_public: bool
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         other = writer(1)
-        asked = {"offer": await offers(house, other), "public": is_public}
+        asked = {"offer": await offers(site, other), "public": is_public}
         secret = {"text": "Key under the mat", "recps": [other.id]}
         if is_public:
             with pytest.raises(ApiError, match="takes no recps"):
-                await house.call("market.accept", asked | secret)
-            deal = await house.call("market.accept", asked)
+                await site.call("market.accept", asked | secret)
+            deal = await site.call("market.accept", asked)
             with pytest.raises(ApiError, match="takes no recps"):
-                await house.call("market.step", {**deal, "act": "cancel", **secret})
+                await site.call("market.step", {**deal, "act": "cancel", **secret})
         else:
-            deal = await house.call("market.accept", asked | secret)
-            done = await house.call("market.step", {**deal, "act": "cancel", **secret})
+            deal = await site.call("market.accept", asked | secret)
+            done = await site.call("market.step", {**deal, "act": "cancel", **secret})
             assert done["state"] == "cancelled"
-        assert "under the mat" not in str(house.own_messages())
+        assert "under the mat" not in str(site.own_messages())
 
     visit(scene)
 
 
 def test_a_thing_is_lent_to_one_person_at_a_time(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        one, two, offer = writer(1), writer(2), await offers(house, way="lend")
-        first = await asks(house, one, offer, mode="lend", due="2020-01-31")
-        second = await asks(house, two, offer, mode="lend")
-        assert await step(house, first, "agree") == await step(house, first, "agree") == "agreed"
-        _offer, mark, sealed = house.own_messages()
+    async def scene(site: Any) -> None:
+        one, two, offer = writer(1), writer(2), await offers(site, way="lend")
+        first = await asks(site, one, offer, mode="lend", due="2020-01-31")
+        second = await asks(site, two, offer, mode="lend")
+        assert await step(site, first, "agree") == await step(site, first, "agree") == "agreed"
+        _offer, mark, sealed = site.own_messages()
         assert isinstance(sealed, str)
         assert set(mark) == {"type", "offer", "promise"}
         with pytest.raises(ApiError, match="already promised"):
-            await step(house, second, "agree")
-        await says(house, one, "receipt", deal=first)
-        assert await step(house, first, "handover") == "lent"
+            await step(site, second, "agree")
+        await says(site, one, "receipt", deal=first)
+        assert await step(site, first, "handover") == "lent"
 
-        await house.call("publish", {"type": "contact", "contact": one.id, "blocking": True})
-        mine = (await house.get("/market/mine")).text
+        await site.call("publish", {"type": "contact", "contact": one.id, "blocking": True})
+        mine = (await site.get("/market/mine")).text
         assert all(text in mine for text in ("<h2>Lent</h2>", "Overdue", "January 31, 2020"))
-        (held,) = (await house.call("market.thing", {"offer": offer}))["holdings"]
-        assert (held["owner"], held["holder"]) == (house.own, one.id)
-        assert await step(house, first, "returned") == "done"
-        assert await status(house, first) == "open"
-        assert "Given back" in (await house.get(f"/market/things/{segment_of(offer)}")).text
+        (held,) = (await site.call("market.thing", {"offer": offer}))["holdings"]
+        assert (held["owner"], held["holder"]) == (site.own, one.id)
+        assert await step(site, first, "returned") == "done"
+        assert await status(site, first) == "open"
+        assert "Given back" in (await site.get(f"/market/things/{segment_of(offer)}")).text
 
-        await step(house, second, "agree")
-        await says(house, two, "cancel", deal=second)
-        assert (await case_of(house, second)).is_waiting
-        await house.post(deal_path(second), {"act": "release"}, follow_redirects=True)
-        assert await status(house, second) == "open"
-        assert not (await case_of(house, second)).is_waiting
+        await step(site, second, "agree")
+        await says(site, two, "cancel", deal=second)
+        assert (await case_of(site, second)).is_waiting
+        await site.post(deal_path(second), {"act": "release"}, follow_redirects=True)
+        assert await status(site, second) == "open"
+        assert not (await case_of(site, second)).is_waiting
 
     visit(scene)
 
 
 def test_a_stock_is_shared_out_also_after_its_expiry(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        one, offer = writer(1), await offers(house, quantity=kilos("2"), expires=1e12)
+    async def scene(site: Any) -> None:
+        one, offer = writer(1), await offers(site, quantity=kilos("2"), expires=1e12)
         most, more, rest = [
-            await asks(house, one, offer, quantity=kilos(value)) for value in ("1.5", "1", "0.5")
+            await asks(site, one, offer, quantity=kilos(value)) for value in ("1.5", "1", "0.5")
         ]
-        await step(house, most, "agree")
+        await step(site, most, "agree")
         with pytest.raises(ApiError, match="more than"):
-            await step(house, more, "agree")
-        await step(house, rest, "agree")
+            await step(site, more, "agree")
+        await step(site, rest, "agree")
         for deal, after in ((most, "promised"), (rest, "closed")):
-            await step(house, deal, "handover")
-            assert await status(house, deal) == after
-            assert not (await case_of(house, deal)).warning
-        await says(house, one, "receipt", deal=most)
-        thing = await house.call("market.thing", {"offer": offer})
+            await step(site, deal, "handover")
+            assert await status(site, deal) == after
+            assert not (await case_of(site, deal)).warning
+        await says(site, one, "receipt", deal=most)
+        thing = await site.call("market.thing", {"offer": offer})
         owned = {each["owner"]: each["quantity"] for each in thing["holdings"]}
-        assert owned == {house.own: kilos("0.5"), one.id: kilos("1.5")}
+        assert owned == {site.own: kilos("0.5"), one.id: kilos("1.5")}
 
     visit(scene)
 
 
 def test_a_missing_mark_and_a_double_promise_are_noticed(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         seller = writer(1)
-        offer = await offers(house, seller)
-        deal = (await house.call("market.accept", {"offer": offer}))["id"]
-        await says(house, seller, "agree", deal=deal)
-        case = await case_of(house, deal)
+        offer = await offers(site, seller)
+        deal = (await site.call("market.accept", {"offer": offer}))["id"]
+        await says(site, seller, "agree", deal=deal)
+        case = await case_of(site, deal)
         assert (case.warning, case.is_waiting) == ("unmarked", True)
-        await house.get(deal_path(deal))
-        assert not (await case_of(house, deal)).is_waiting
+        await site.get(deal_path(deal))
+        assert not (await case_of(site, deal)).is_waiting
         for mark, warning in ((case.deal.promise, ""), ("0" * 32, "twice")):
             seller.write(type="market/promised", offer=offer, promise=mark)
-            await house.receive(seller)
-            assert (await case_of(house, deal)).warning == warning
-        assert "promised twice" in (await house.get(deal_path(deal))).text
+            await site.receive(seller)
+            assert (await case_of(site, deal)).warning == warning
+        assert "promised twice" in (await site.get(deal_path(deal))).text
 
     visit(scene)
 
 
 def test_requests_that_fit_no_own_offer_bind_nobody(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         one = writer(1)
         for offer in (
-            await offers(house, writer(2)),
-            await offers(house, way="lend"),
-            await offers(house, side="need"),
-            await offers(house, quantity=kilos("2")),
+            await offers(site, writer(2)),
+            await offers(site, way="lend"),
+            await offers(site, side="need"),
+            await offers(site, quantity=kilos("2")),
             one.write(type="post", text="No offer"),
         ):
-            deal = await asks(house, one, offer)
-            assert (await house.post(deal_path(deal), {"act": "agree"})).status_code == 400
-        assert "No deals here" in (await house.get("/market/mine")).text
-        assert (await house.get("/market/deals/x")).status_code == 404
+            deal = await asks(site, one, offer)
+            assert (await site.post(deal_path(deal), {"act": "agree"})).status_code == 400
+        assert "No deals here" in (await site.get("/market/mine")).text
+        assert (await site.get("/market/deals/x")).status_code == 404
 
     visit(scene)
 
 
 def test_an_invalid_request_shows_the_form_again(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         one, price = writer(1), {"value": "4", "unit": "EUR"}
-        offer = await offers(house, one, way="sell", quantity=kilos("2"), price=price)
+        offer = await offers(site, one, way="sell", quantity=kilos("2"), price=price)
         path = f"/market/deals/new/{segment_of(offer)}"
         for name, typed, reason in (
             ("quantity", "-1", "more than zero"),
@@ -200,65 +200,65 @@ def test_an_invalid_request_shows_the_form_again(visit: Visit, writer: Any) -> N
             ("due", "2020-01-01", "not in the past"),
             (f"to-{segment_of(one.id)}", "on", "other people as witnesses"),
         ):
-            page = (await house.post(path, {name: typed, "text": "At noon?"})).text
+            page = (await site.post(path, {name: typed, "text": "At noon?"})).text
             assert reason in page
             assert "At noon?" in page
         with pytest.raises(ApiError, match="expired"):
-            await house.call("market.accept", {"offer": await offers(house, one, expires=1e12)})
-        assert not house.own_messages()
+            await site.call("market.accept", {"offer": await offers(site, one, expires=1e12)})
+        assert not site.own_messages()
 
         form = {"quantity": "½ kg", "price": "1", "text": "🚲" * 500}
         form |= {f"to-{segment_of(writer(number).id)}": "on" for number in range(2, 7)}
-        place = (await house.post(path, form)).headers["location"]
-        assert "1 EUR" in (await house.get(place)).text
-        assert "already asked" in (await house.post(path, form)).text
-        assert (await house.get(path)).headers["location"] == place
+        place = (await site.post(path, form)).headers["location"]
+        assert "1 EUR" in (await site.get(place)).text
+        assert "already asked" in (await site.post(path, form)).text
+        assert (await site.get(path)).headers["location"] == place
 
     visit(scene)
 
 
 def test_a_need_is_met_in_public(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         one = writer(1)
-        need = await offers(house, one, side="need", way="help")
-        deal = (await house.call("market.accept", {"offer": need, "public": True}))["id"]
-        await says(house, one, "cancel", deal=deal)  # other readers could not know of it
+        need = await offers(site, one, side="need", way="help")
+        deal = (await site.call("market.accept", {"offer": need, "public": True}))["id"]
+        await says(site, one, "cancel", deal=deal)  # other readers could not know of it
         one.add({"type": "market/agree", "deal": deal, "text": ["odd"]}, 1e300)
         one.write(type="market/receipt", deal=deal)
-        await house.receive(one)
-        assert await step(house, deal, "handover") == "done"
-        assert house.own_messages()[-1] == {"type": "market/handover", "deal": deal}
-        assert "Everybody can read this deal" in (await house.get(deal_path(deal))).text
-        assert "Helped" in (await house.get(f"/market/things/{segment_of(need)}")).text
+        await site.receive(one)
+        assert await step(site, deal, "handover") == "done"
+        assert site.own_messages()[-1] == {"type": "market/handover", "deal": deal}
+        assert "Everybody can read this deal" in (await site.get(deal_path(deal))).text
+        assert "Helped" in (await site.get(f"/market/things/{segment_of(need)}")).text
 
     visit(scene)
 
 
 def test_a_witness_only_adds_evidence(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         giver, taker = writer(1), writer(2)
-        offer = await offers(house, giver)
-        deal = await asks(house, taker, offer, giver=giver.id, witnesses=[house.own])
-        agree = await says(house, giver, "agree", deal=deal)
-        assert await house.service.peer_for("market").private.path_of(agree) == deal_path(deal)
-        assert "As a witness" in (await house.get("/market/mine")).text
-        assert (await case_of(house, deal)).acts == ["seen"]
-        assert await step(house, deal, "seen") == "agreed"
-        assert "I saw the handover" in (await house.get(deal_path(deal))).text
+        offer = await offers(site, giver)
+        deal = await asks(site, taker, offer, giver=giver.id, witnesses=[site.own])
+        agree = await says(site, giver, "agree", deal=deal)
+        assert await site.service.peer_for("market").private.path_of(agree) == deal_path(deal)
+        assert "As a witness" in (await site.get("/market/mine")).text
+        assert (await case_of(site, deal)).acts == ["seen"]
+        assert await step(site, deal, "seen") == "agreed"
+        assert "I saw the handover" in (await site.get(deal_path(deal))).text
 
     visit(scene)
 
 
 def test_a_public_token_reads_no_deal(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        offer = await offers(house)
-        deal = await asks(house, writer(1), offer, text="Behind the mill")
-        page = await house.post("/settings/data", {"act": "create", "name": "script"})
+    async def scene(site: Any) -> None:
+        offer = await offers(site)
+        deal = await asks(site, writer(1), offer, text="Behind the mill")
+        page = await site.post("/settings/data", {"act": "create", "name": "script"})
         (token,) = re.findall('id="token" value="(.*?)"', page.text)
         headers = {"cookie": "", "authorization": f"Bearer {token}"}
         for path in (deal_path(deal), "/market/mine", f"/market/things/{segment_of(offer)}"):
-            assert "Behind the mill" in (await house.get(f"{path}.json")).text
-            assert (await house.get(f"{path}.json", headers)).status_code == 403
+            assert "Behind the mill" in (await site.get(f"{path}.json")).text
+            assert (await site.get(f"{path}.json", headers)).status_code == 403
 
     visit(scene)
 
@@ -266,11 +266,11 @@ def test_a_public_token_reads_no_deal(visit: Visit, writer: Any) -> None:
 def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
     offered = []
 
-    async def scene(house: Any) -> None:
-        offered.append(await offers(house, writer(1), title="Saw\x1b[2J", way="lend"))
+    async def scene(site: Any) -> None:
+        offered.append(await offers(site, writer(1), title="Saw\x1b[2J", way="lend"))
 
     def market(*arguments: str, code: int = 0) -> str:
-        done = run_command(tmp_path / "house", "market", *arguments)
+        done = run_command(tmp_path / "site", "market", *arguments)
         assert done.returncode == code, done.stderr
         assert "\x1b" not in done.stdout
         return done.stdout.strip()
@@ -286,121 +286,121 @@ def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
 
 
 def test_a_price_that_both_entered_is_paid_once(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        taker, offer = writer(1), await offers(house)
-        deal = await asks(house, taker, offer, price=kilos("2"))
-        account = await says(house, taker, "account", unit="kg", limit="10")
-        await house.call("market.accounts.agree", {"id": account, "limit": "10"})
-        await step(house, deal, "agree")
-        own = await house.call("market.pay", {"id": deal})
-        entry = {"account": account, "unit": "kg", "payer": taker.id, "payee": house.own}
-        theirs = await says(house, taker, "entry", amount="2", deal=deal, **entry)
+    async def scene(site: Any) -> None:
+        taker, offer = writer(1), await offers(site)
+        deal = await asks(site, taker, offer, price=kilos("2"))
+        account = await says(site, taker, "account", unit="kg", limit="10")
+        await site.call("market.accounts.agree", {"id": account, "limit": "10"})
+        await step(site, deal, "agree")
+        own = await site.call("market.pay", {"id": deal})
+        entry = {"account": account, "unit": "kg", "payer": taker.id, "payee": site.own}
+        theirs = await says(site, taker, "entry", amount="2", deal=deal, **entry)
         if theirs < own["id"]:
-            assert (await house.call("market.pay", {"id": deal}))["id"] == theirs
+            assert (await site.call("market.pay", {"id": deal}))["id"] == theirs
         else:
             with pytest.raises(ApiError, match="Only the other entry"):
-                await house.call("market.accounts.confirm", {"id": theirs})
-            await says(house, taker, "entry-answer", entry=own["id"], confirms=True, **entry)
-        second = await says(house, taker, "entry", amount="2", deal=deal, **entry)
+                await site.call("market.accounts.confirm", {"id": theirs})
+            await says(site, taker, "entry-answer", entry=own["id"], confirms=True, **entry)
+        second = await says(site, taker, "entry", amount="2", deal=deal, **entry)
         with pytest.raises(ApiError, match="already in an account"):
-            await house.call("market.accounts.confirm", {"id": second})
-        payments = (await house.call("market.deal", {"id": deal}))["payments"]
+            await site.call("market.accounts.confirm", {"id": second})
+        payments = (await site.call("market.deal", {"id": deal}))["payments"]
         paid = [each["id"] for each in payments if each["state"] == "confirmed"]
         assert paid == [min(own["id"], theirs)]
-        assert "confirmed meanwhile" in (await house.get(deal_path(deal))).text
+        assert "confirmed meanwhile" in (await site.get(deal_path(deal))).text
 
     visit(scene)
 
 
 def test_an_account_in_hours_asks_before_rounding(visit: Visit, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        taker, offer = writer(1), await offers(house)
-        deal = await asks(house, taker, offer, price={"value": "20", "unit": "min"})
-        account = await says(house, taker, "account", unit="h", limit="10")
-        await house.call("market.accounts.agree", {"id": account, "limit": "10"})
-        await step(house, deal, "agree")
+    async def scene(site: Any) -> None:
+        taker, offer = writer(1), await offers(site)
+        deal = await asks(site, taker, offer, price={"value": "20", "unit": "min"})
+        account = await says(site, taker, "account", unit="h", limit="10")
+        await site.call("market.accounts.agree", {"id": account, "limit": "10"})
+        await step(site, deal, "agree")
         with pytest.raises(ApiError, match=r"Round to 0\.333 h\?"):
-            await house.call("market.accounts.pay", {"id": account, "amount": "0:20"})
+            await site.call("market.accounts.pay", {"id": account, "amount": "0:20"})
         with pytest.raises(ApiError, match=r"Round it to 0\.333 h\?"):
-            await house.call("market.pay", {"id": deal})
-        assert "Round to 0.333 h" in (await house.get(deal_path(deal))).text
-        assert (await house.call("market.pay", {"id": deal, "round": True}))["amount"] == "0.333"
+            await site.call("market.pay", {"id": deal})
+        assert "Round to 0.333 h" in (await site.get(deal_path(deal))).text
+        assert (await site.call("market.pay", {"id": deal, "round": True}))["amount"] == "0.333"
 
     visit(scene)
 
 
 def test_a_lender_extends_a_loan_and_ends_it_alone(visit: Visit, writer: Any) -> None:
-    async def extend(house: Any, deal: str, due: str = "") -> Any:
-        return await house.call("market.step", {"id": deal, "act": "extend", "due": due})
+    async def extend(site: Any, deal: str, due: str = "") -> Any:
+        return await site.call("market.step", {"id": deal, "act": "extend", "due": due})
 
-    async def scene(house: Any) -> None:
-        one, offer = writer(1), await offers(house, way="lend")
-        deal = await asks(house, one, offer, mode="lend", due="2020-01-31")
-        await step(house, deal, "agree")
-        await step(house, deal, "handover")
-        await says(house, one, "extend", deal=deal, due="2931-05-17")
-        case = await case_of(house, deal)
+    async def scene(site: Any) -> None:
+        one, offer = writer(1), await offers(site, way="lend")
+        deal = await asks(site, one, offer, mode="lend", due="2020-01-31")
+        await step(site, deal, "agree")
+        await step(site, deal, "handover")
+        await says(site, one, "extend", deal=deal, due="2931-05-17")
+        case = await case_of(site, deal)
         assert (str(case.deal.due), case.urgency, case.is_new) == ("2020-01-31", "overdue", True)
-        assert "I ask to keep it until May 17, 2931" in (await house.get(deal_path(deal))).text
-        await extend(house, deal)
+        assert "I ask to keep it until May 17, 2931" in (await site.get(deal_path(deal))).text
+        await extend(site, deal)
         for typed, cause in (("1.1.2931", "after 2931-05-17"), ("30.2.2932", "no such day")):
             with pytest.raises(ApiError, match=cause):
-                await extend(house, deal, typed)
-        await house.post(deal_path(deal), {"act": "extend", "due": "31.12.2931"})
-        assert (await extend(house, deal, "2931-12-31"))["already"]
-        assert not (await case_of(house, deal)).urgency
-        assert "December 31, 2931" in (await house.get("/market/mine")).text
-        assert "DATE:29311231" in (await house.get("/market/export/due.ics")).text
+                await extend(site, deal, typed)
+        await site.post(deal_path(deal), {"act": "extend", "due": "31.12.2931"})
+        assert (await extend(site, deal, "2931-12-31"))["already"]
+        assert not (await case_of(site, deal)).urgency
+        assert "December 31, 2931" in (await site.get("/market/mine")).text
+        assert "DATE:29311231" in (await site.get("/market/export/due.ics")).text
 
-        assert await step(house, deal, "returned") == "done"
-        assert await status(house, deal) == "open"
+        assert await step(site, deal, "returned") == "done"
+        assert await status(site, deal) == "open"
 
     visit(scene)
 
 
 def test_an_offer_shows_what_is_left(visit: Visit, writer: Any) -> None:
-    async def left(house: Any, offer: str) -> Any:
-        return (await house.call("market.offer", {"id": offer}))["left"]
+    async def left(site: Any, offer: str) -> Any:
+        return (await site.call("market.offer", {"id": offer}))["left"]
 
-    async def scene(house: Any) -> None:
-        one, offer = writer(1), await offers(house, quantity=kilos("10"))
-        deal = await asks(house, one, offer, quantity=kilos("8"))
-        await step(house, deal, "agree")
-        await house.call("market.renew", {"id": offer})
-        assert "2 kg left of 10 kg" in (await house.get("/market")).text
-        assert 'value="2 kg"' in (await house.get(f"/market/offers/{segment_of(offer)}/edit")).text
-        await says(house, one, "cancel", deal=deal)
-        assert (await case_of(house, deal)).acts == ["restock"]
-        await step(house, deal, "restock")
-        assert (await left(house, offer), (await case_of(house, deal)).acts) == (None, [])
+    async def scene(site: Any) -> None:
+        one, offer = writer(1), await offers(site, quantity=kilos("10"))
+        deal = await asks(site, one, offer, quantity=kilos("8"))
+        await step(site, deal, "agree")
+        await site.call("market.renew", {"id": offer})
+        assert "2 kg left of 10 kg" in (await site.get("/market")).text
+        assert 'value="2 kg"' in (await site.get(f"/market/offers/{segment_of(offer)}/edit")).text
+        await says(site, one, "cancel", deal=deal)
+        assert (await case_of(site, deal)).acts == ["restock"]
+        await step(site, deal, "restock")
+        assert (await left(site, offer), (await case_of(site, deal)).acts) == (None, [])
 
-        theirs = await offers(house, one, quantity=kilos("10"), price={"value": "5", "unit": "EUR"})
+        theirs = await offers(site, one, quantity=kilos("10"), price={"value": "5", "unit": "EUR"})
         for told, shown in (("11", None), ("-1", None), ("2", kilos("2"))):
             state = {"offer": theirs, "state": "open", "expires": 9e12, "left": kilos(told)}
             one.write(type="market/offer-state", **state)
-            await house.receive(one)
-            assert await left(house, theirs) == shown
-        form = (await house.get(f"/market/deals/new/{segment_of(theirs)}")).text
+            await site.receive(one)
+            assert await left(site, theirs) == shown
+        form = (await site.get(f"/market/deals/new/{segment_of(theirs)}")).text
         assert all(text in form for text in ('value="2 kg"', 'value="1 EUR"'))
         with pytest.raises(ApiError, match="more than the offer"):
-            await house.call("market.accept", {"offer": theirs, "quantity": "3", "price": "1"})
-        asked = await house.call("market.accept", {"offer": theirs, "price": "1"})
-        assert (await house.call("market.deal", asked))["deal"]["terms"]["quantity"] == kilos("2")
+            await site.call("market.accept", {"offer": theirs, "quantity": "3", "price": "1"})
+        asked = await site.call("market.accept", {"offer": theirs, "price": "1"})
+        assert (await site.call("market.deal", asked))["deal"]["terms"]["quantity"] == kilos("2")
 
     visit(scene)
 
 
 def test_things_rates_and_dates_are_read_as_typed(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         soon = date.today() + timedelta(days=9)  # noqa: DTZ011 (local, as it is read)
         eggs = {"title": "Eggs", "quantity": "6 eggs", "from": f"{soon:%d.%m.%Y}"}
         for price, question in (("30m", "30 min or 30 metres"), ("0.5 € each", "mean 3 EUR")):
-            page = (await house.post("/market/add", {**eggs, "price": price})).text
+            page = (await site.post("/market/add", {**eggs, "price": price})).text
             assert question in page
-        assert not house.own_messages()
-        page = (await house.post("/market/add", eggs, follow_redirects=True)).text
+        assert not site.own_messages()
+        page = (await site.post("/market/add", eggs, follow_redirects=True)).text
         assert "6 eggs" in page
-        (offer,) = house.own_messages()
+        (offer,) = site.own_messages()
         assert offer["quantity"] == {"value": "6", "unit": "one"}
         assert day_of(offer["from"]) == soon
 
@@ -408,7 +408,7 @@ def test_things_rates_and_dates_are_read_as_typed(visit: Visit) -> None:
 
 
 def test_the_export_of_a_mistyped_account_is_not_found(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        assert (await house.get("/market/export/entries.csv?account=x")).status_code == 404
+    async def scene(site: Any) -> None:
+        assert (await site.get("/market/export/entries.csv?account=x")).status_code == 404
 
     visit(scene)

@@ -31,11 +31,11 @@ def fields_in(page: Any) -> dict[str, str]:
     return {name: html.unescape(value) for name, value in found}
 
 
-async def listed(house: Any, query: str = "") -> list[str]:
+async def listed(site: Any, query: str = "") -> list[str]:
     """Return the titles on all pages of a list."""
     titles, paths = [], [f"/market?{query}"]
     while paths:
-        page = (await house.get(html.unescape(paths[0]))).text
+        page = (await site.get(html.unescape(paths[0]))).text
         titles += re.findall(r"<h3>.*?<bdi>(.*?)</bdi>", page)
         paths = re.findall(r'href="([^"]+)" rel="next"', page)
     return titles
@@ -44,9 +44,9 @@ async def listed(house: Any, query: str = "") -> list[str]:
 def test_nearby_lists_the_current_offers_of_the_network(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         anna, stranger = writer(1), writer(2)
-        await house.call("social.follow", {"id": anna.id})
+        await site.call("social.follow", {"id": anna.id})
         for n in range(30):
             anna.write(**content(f"Jar {n}"))
         anna.write(**content("Expired", expires=days(-1)))
@@ -56,72 +56,72 @@ def test_nearby_lists_the_current_offers_of_the_network(
         stranger.write(**content("Far away"))
         stranger.write(**encode_state(key, "closed", days(9)))
         stranger.write(**encode_promise(key, "a"))
-        await house.receive(stranger, anna)
+        await site.receive(stranger, anna)
         title = "&lt;b&gt;Vélo"
-        assert await listed(house) == [title, *(f"Jar {n}" for n in reversed(range(30)))]
+        assert await listed(site) == [title, *(f"Jar {n}" for n in reversed(range(30)))]
         for query in ("list=need", "words=VELO", "area=harbour", "kind=transport"):
-            assert await listed(house, query) == [title]
-        assert "I can help" in (await house.get(offer_path(key))).text
+            assert await listed(site, query) == [title]
+        assert "I can help" in (await site.get(offer_path(key))).text
         with pytest.raises(ApiError, match="Only its author"):
-            await house.call("market.withdraw", {"id": key})
+            await site.call("market.withdraw", {"id": key})
 
-        await house.call("market.add", {"title": "Mon velo"})
-        assert "These may fit" in (await house.get("/market")).text
+        await site.call("market.add", {"title": "Mon velo"})
+        assert "These may fit" in (await site.get("/market")).text
         monkeypatch.setattr(queries, "AUTHOR_OFFERS_MAX", 1)
-        assert await listed(house) == ["Mon velo", title]
-        await house.call("social.block", {"id": anna.id})
+        assert await listed(site) == ["Mon velo", title]
+        await site.call("social.block", {"id": anna.id})
         for path in ("/market", offer_path(key)):
-            page = await house.get(path)
+            page = await site.get(path)
             assert (page.status_code, "Vélo" in page.text) == (200, False)
 
     visit(scene)
 
 
 def test_an_expired_offer_has_a_reminder_unless_it_is_promised(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
-        key = (await house.call("publish", content("Ladder", expires=days(-40))))["key"]
+    async def scene(site: Any) -> None:
+        key = (await site.call("publish", content("Ladder", expires=days(-40))))["key"]
         path = offer_path(key)
-        assert await listed(house) == []
-        assert f"{path}/renew" in (await house.get("/market")).text
+        assert await listed(site) == []
+        assert f"{path}/renew" in (await site.get("/market")).text
 
         for promise in "ab":
-            await house.call("publish", encode_promise(key, promise))
-        assert f"{path}/renew" not in (await house.get("/market")).text
-        assert "promised more than once" in (await house.get(path)).text
+            await site.call("publish", encode_promise(key, promise))
+        assert f"{path}/renew" not in (await site.get("/market")).text
+        assert "promised more than once" in (await site.get(path)).text
         with pytest.raises(ApiError, match="is promised"):
-            await house.call("market.add", {"title": "Stool", "replaces": key})
+            await site.call("market.add", {"title": "Stool", "replaces": key})
         for promise in "ab":
-            await house.call("publish", encode_promise(key, promise, is_released=True))
-        assert (await house.call("market.offer", {"id": key}))["status"] == "expired"
+            await site.call("publish", encode_promise(key, promise, is_released=True))
+        assert (await site.call("market.offer", {"id": key}))["status"] == "expired"
 
-        await house.post(f"{path}/renew", {})
-        assert await listed(house) == ["Ladder"]
-        assert f"{path}/renew" not in (await house.get("/market")).text
-        await house.call("market.renew", {"id": key, "days": 2})
-        assert "Expires soon" in (await house.get("/market")).text
-        await house.post(f"{path}/withdraw", {})
-        assert (await listed(house), await listed(house, "list=own")) == ([], ["Ladder"])
-        assert (await house.call("market.withdraw", {"id": key}))["contents"] == []
+        await site.post(f"{path}/renew", {})
+        assert await listed(site) == ["Ladder"]
+        assert f"{path}/renew" not in (await site.get("/market")).text
+        await site.call("market.renew", {"id": key, "days": 2})
+        assert "Expires soon" in (await site.get("/market")).text
+        await site.post(f"{path}/withdraw", {})
+        assert (await listed(site), await listed(site, "list=own")) == ([], ["Ladder"])
+        assert (await site.call("market.withdraw", {"id": key}))["contents"] == []
 
     visit(scene)
 
 
 def test_the_form_reports_errors_retains_the_picture_and_replaces(visit: Visit) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         file = io.BytesIO()
         Image.new("RGB", (8, 8)).save(file, "PNG")
         typed = {"title": "Honey [raw]", "price": "1,500 EUR", "quantity": "½ kg", "area": "Hill"}
         files = {"picture": ("a.png", file.getvalue())}
-        page = await house.post("/market/add", typed, files=files)
+        page = await site.post("/market/add", typed, files=files)
         assert page.status_code == 400
         assert "Do you mean 1500 EUR or 1.5 EUR?" in page.text
-        moved = await house.post("/market/add", fields_in(page) | {"price": "15 €"})
-        form = await house.get(moved.headers["location"] + "/edit")
-        moved = await house.post("/market/add", fields_in(form) | {"title": "Dark honey"})
-        shown = (await house.get(moved.headers["location"])).text
+        moved = await site.post("/market/add", fields_in(page) | {"price": "15 €"})
+        form = await site.get(moved.headers["location"] + "/edit")
+        moved = await site.post("/market/add", fields_in(form) | {"title": "Dark honey"})
+        shown = (await site.get(moved.headers["location"])).text
         assert all(each in shown for each in ("Sale", "15 EUR", "0.5 kg", '<img src="/blob/'))
-        assert await listed(house) == ["Dark honey"]
-        assert fields_in(await house.get("/market/add"))["area"] == "Hill"
+        assert await listed(site) == ["Dark honey"]
+        assert fields_in(await site.get("/market/add"))["area"] == "Hill"
 
     visit(scene)
 
@@ -144,11 +144,11 @@ def test_bad_details_publish_nothing(visit: Visit) -> None:
         ({"recps": []}, "are public"),
     ]
 
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         for details, cause in refused:
             with pytest.raises(ApiError, match=cause):
-                await house.call("market.add", {"title": "Jam", **details})
-        assert (await house.call("market.add", {"title": "Jam", "dryRun": True}))["id"] is None
-        assert await listed(house, "list=own") == []
+                await site.call("market.add", {"title": "Jam", **details})
+        assert (await site.call("market.add", {"title": "Jam", "dryRun": True}))["id"] is None
+        assert await listed(site, "list=own") == []
 
     visit(scene)

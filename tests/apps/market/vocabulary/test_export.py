@@ -40,8 +40,8 @@ FILES = ("entries.csv", "deals.csv", "due.ics", "market.jsonld")
 TITLE, PRICE = "=Ladder; groß, " + "ü" * 60, Amount(Decimal("2.5"), "h")
 
 
-async def trade(house: Any, other: Any) -> None:
-    peer, pair = house.service.peer_for("market"), [house.own, other.id]
+async def trade(site: Any, other: Any) -> None:
+    peer, pair = site.service.peer_for("market"), [site.own, other.id]
 
     async def mine(content: Any) -> Any:
         return (await peer.private.publish(content, pair)).key
@@ -69,7 +69,7 @@ async def trade(house: Any, other: Any) -> None:
     less = await mine(encode_entry(account, "h", *pair, Decimal(1), corrects=paid))
     theirs(encode_answer(account, "h", less, True))
     theirs(encode_entry(account, "h", *pair, Decimal(7), note="a\u202eb\x9b"))
-    await house.receive(other)
+    await site.receive(other)
 
 
 def terms_in(graph: Graph) -> list[str]:
@@ -90,9 +90,9 @@ def terms_in(graph: Graph) -> list[str]:
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning:rdflib")
 def test_json_ld_has_the_checked_terms_and_only_what_both_signed(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
-        await trade(house, writer(1))
-        text = (await house.get("/market/export/market.jsonld")).text
+    async def scene(site: Any) -> None:
+        await trade(site, writer(1))
+        text = (await site.get("/market/export/market.jsonld")).text
         assert r'"note":"\u009b"' in text
         graph = Graph().parse(data=text, format="json-ld")
         assert terms_in(graph) == TERMS.read_text().splitlines(), "see SOURCE.md"
@@ -101,20 +101,20 @@ def test_json_ld_has_the_checked_terms_and_only_what_both_signed(visit: Any, wri
         values = [graph.value(each, VF.resourceQuantity / VF.hasNumericalValue) for each in events]
         assert sorted(map(str, values)) == ["-1", "1", "1", "2.5"]
         balance = ~VF.primaryAccountable / VF.accountingQuantity / VF.hasNumericalValue
-        assert graph.value(URIRef(to_uri(house.own)), balance).value == Decimal("1.5")
+        assert graph.value(URIRef(to_uri(site.own)), balance).value == Decimal("1.5")
 
     visit(scene)
 
 
 def test_tables_and_calendar_are_downloaded_with_a_session_only(visit: Any, writer: Any) -> None:
-    async def scene(house: Any) -> None:
+    async def scene(site: Any) -> None:
         async def rows(file: str) -> list[dict[str, str]]:
-            data = (await house.get(f"/market/export/{file}")).content
+            data = (await site.get(f"/market/export/{file}")).content
             return list(csv.DictReader(io.StringIO(data.decode("utf-8-sig"))))
 
         assert await rows("entries.csv") == []
-        assert (await house.get("/market/export/market.jsonld")).json()["@graph"] == []
-        await trade(house, writer(1))
+        assert (await site.get("/market/export/market.jsonld")).json()["@graph"] == []
+        await trade(site, writer(1))
         entries = {each["my_change"]: each for each in await rows("entries.csv")}
         assert (entries["2.5"]["payer"], entries["2.5"]["note"]) == ("Neighbour", "'=1+1")
         assert (entries["-1"]["corrects"], entries[""]["state"]) == (
@@ -123,35 +123,35 @@ def test_tables_and_calendar_are_downloaded_with_a_session_only(visit: Any, writ
         )
         assert {each["state"] for each in await rows("deals.csv")} == {"asked", "lent", "done"}
 
-        calendar = await house.get("/market/export/due.ics")
+        calendar = await site.get("/market/export/due.ics")
         assert "no-store" in calendar.headers["cache-control"]
         assert max(map(len, calendar.content.split(b"\r\n"))) <= 75
         text = calendar.text.replace("\r\n ", "")
         assert text.count("DTSTART;VALUE=DATE:20310517") == 1
         assert rf"SUMMARY:Due: =Ladder\; groß\, {'ü' * 60}\, from Neighbour to" in text
 
-        client = OfflineClient(house.service)
+        client = OfflineClient(site.service)
         assert [each async for each in client.source("market.export", {"what": "due"})] == [
             calendar.text
         ]
         for wrong in ({}, {"what": "entries", "account": "x"}, {"what": "due", "account": "x"}):
             with pytest.raises(ApiError):
                 await anext(client.source("market.export", wrong))
-        page = (await house.get("/market/export")).text
-        house.browser.cookies.clear()
+        page = (await site.get("/market/export")).text
+        site.browser.cookies.clear()
         for file in FILES:
             assert f'href="/market/export/{file}"' in page
-            assert (await house.get(f"/market/export/{file}")).is_client_error
+            assert (await site.get(f"/market/export/{file}")).is_client_error
 
     visit(scene)
 
 
 def test_a_terminal_gets_no_direction_characters(visit: Any, writer: Any, tmp_path: Path) -> None:
-    visit(lambda house: trade(house, writer(1)))
-    assert "a\u202eb" in run_command(tmp_path / "house", "market", "export", "entries").stdout
+    visit(lambda site: trade(site, writer(1)))
+    assert "a\u202eb" in run_command(tmp_path / "site", "market", "export", "entries").stdout
     screen, terminal = os.openpty()
     command = [sys.executable, "-m", "lichen", "market", "export", "entries"]
-    with subprocess.Popen([*command, "--home", str(tmp_path / "house")], stdout=terminal):
+    with subprocess.Popen([*command, "--home", str(tmp_path / "site")], stdout=terminal):
         os.close(terminal)
         shown = b""
         with os.fdopen(screen, "rb", buffering=0) as lines, suppress(OSError):  # it has ended

@@ -77,7 +77,7 @@ class Order:
 
     def _entries(self, row: FoldRow) -> Iterable[tuple[str, bytes]]:
         value = {
-            "author": row.feed,
+            "author": row.author,
             "sequence": row.sequence,
             "timestamp": row.timestamp,
             "content": row.content,

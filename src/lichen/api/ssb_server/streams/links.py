@@ -78,7 +78,7 @@ def _pairs(row: FoldRow) -> list[tuple[str, str]]:
 
 
 def _entries(row: FoldRow) -> Iterator[tuple[str, bytes]]:
-    source = row.feed[:SOURCE_CHARACTERS]
+    source = row.author[:SOURCE_CHARACTERS]
     for rel, dest in _pairs(row):
         forward = f"{source}\0{rel}\0{dest}\0".encode()
         yield _BY_SOURCE, forward
@@ -123,7 +123,7 @@ class _Links:
         for hits in LINKS.pages(store, span, after, last):
             found = [*self._wanted(hits, is_by_dest=span.part == _BY_DEST)]
             read = store.log.at_numbers([*{number for number, _, _ in found}])
-            held = {each.received_no: each for each in read if _fits(each.feed, self.source)}
+            held = {each.received_no: each for each in read if _fits(each.author, self.source)}
             yield [self._item(held[no], rel, dest) for no, rel, dest in found if no in held]
 
     def new(self, after: int, last: int) -> Pages:
@@ -132,7 +132,7 @@ class _Links:
             yield [
                 self._item(stored, rel, dest)
                 for stored in page
-                if _fits(stored.feed, self.source)
+                if _fits(stored.author, self.source)
                 for rel, dest in _pairs(visible_row(self._service.keyring, stored))
                 if self._wants(rel, dest)
             ]
@@ -166,7 +166,9 @@ class _Links:
         data = (open_stored(self._service.keyring, stored) if self._is_private else stored).data
         if not self._has_meta and not self._has_keys:
             return Encoded(data)
-        item: Options = {"source": stored.feed, "rel": rel, "dest": dest} if self._has_meta else {}
+        item: Options = (
+            {"source": stored.author, "rel": rel, "dest": dest} if self._has_meta else {}
+        )
         if self._has_keys:
             item["key"] = stored.key
         if not self._service.store.log.is_checked(stored):

@@ -57,7 +57,7 @@ async def create(peer: Peer, request: api.Create) -> api.Published:
     async with peer.lock("git.issues"):
         if request.pulls:
             members = await _pull(peer, repo, request)
-        members["text"] = content.encode_text(request.title or "", linked.said.text)
+        members["text"] = content.encode_text(request.title or "", linked.text)
         return await _publish(peer, repo, members, linked)
 
 
@@ -86,7 +86,7 @@ async def _pull(peer: Peer, repo: Repo, request: api.Create) -> Content:
 async def comment(peer: Peer, request: api.Comment) -> api.Published:
     """Publish a comment. On a pull request it may refer to a line, or have a verdict."""
     issue, linked = await _open(peer, request), await _link(peer, request)
-    text = linked.said.text or _VERDICTS.get(request.verdict)
+    text = linked.text or _VERDICTS.get(request.verdict)
     if not text:
         raise ApiError("usage", N_("A comment needs a text."))
     members: Content = {"type": "post", "text": text, "root": issue.id}
@@ -120,7 +120,7 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
     linked = await _link(peer, request)
     async with peer.lock("git.issues"):
         issue = await _open(peer, request)
-        change = _difference(issue, request, linked.said.text)
+        change = _difference(issue, request, linked.text)
         if change == Change():
             return api.Published(already=True)
         if issue.state == "merged" and change.open:

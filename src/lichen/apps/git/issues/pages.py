@@ -181,7 +181,7 @@ class FormPage(msgspec.Struct, frozen=True):
             data |= await describe(visit.peer, self.issue)
         people = (*data.pop("faces"), *data.get("involved", ()))
         mirror = await open_mirror(visit.peer, self.repo)
-        status = 400 if error or typed.fault else 200
+        status = 400 if error or typed.error else 200
         return await show_in_repo(visit, mirror, self.template, data, people, status)
 
 

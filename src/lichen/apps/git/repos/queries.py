@@ -77,7 +77,7 @@ def get_message(peer: Peer, key: object) -> Message | None:
             return None
         content, recps = opened.content, (opened.group,) if opened.group else opened.recps
     times = row.timestamp, believable_ms(row.timestamp, row.received_ms)
-    return Message(row.key, row.feed, row.sequence, row.received_no, *times, content, recps)
+    return Message(row.key, row.author, row.sequence, row.received_no, *times, content, recps)
 
 
 def belongs(repo: Repo, message: Message) -> bool:
@@ -306,7 +306,9 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
         return ApiError("not-found", N_("The message {id} is not a repository.", id=key))
     if stored := peer.log.get(key):
         words = N_("{id} is private, and you are not one of its readers.", id=key)
-        return ApiError("refused", words, N_("It is by {who}.", who=name_people(peer, stored.feed)))
+        return ApiError(
+            "refused", words, N_("It is by {who}.", who=name_people(peer, stored.author))
+        )
     words = N_("The repository {id} is not here: the feed of its owner is missing.", id=key)
     found = (get_message(peer, each.key) for each in peer.views.by_link(key, LogPage(20)))
     linking = [message for message in found if message]

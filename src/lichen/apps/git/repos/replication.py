@@ -22,8 +22,7 @@ from lichen.apps.git.repos.mirror import (
 from lichen.apps.git.repos.view import PrivateReposView, ReposView, read_both
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.net.blobs import PINNED
-from lichen.people.abouts import link_of
-from lichen.sdk import ApiError, LogPage, Peer, decode_row, log
+from lichen.sdk import ApiError, LogPage, Peer, decode_row, link_of, log
 from lichen.words import N_
 
 POLL_S = 0.05
@@ -114,8 +113,8 @@ async def ask_holders(peer: Peer, mirror: Mirror) -> list[FeedId]:
     blobs = [pack.link for each in mirror.pack_sets if each.is_needed for pack in each.packs]
     own = [each.key for each in mirror.lineage[-1].updates if each.author == peer.id]
     last = peer.log.get(own[-1] if own else mirror.repo.id)
-    sequence = last.sequence if last and last.feed == peer.id else 0
-    neighbours = [feed for feed in dict.fromkeys(peer.neighbours()) if peer.is_kept(feed)]
+    sequence = last.sequence if last and last.author == peer.id else 0
+    neighbours = [feed for feed in dict.fromkeys(peer.neighbours()) if peer.replicates(feed)]
     answers = await asyncio.gather(*(peer.has_copy(feed, blobs, sequence) for feed in neighbours))
     holders = [feed for feed, has_copy in zip(neighbours, answers, strict=True) if has_copy]
     async with lock_of(peer, mirror.repo.id):

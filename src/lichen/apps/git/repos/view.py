@@ -10,8 +10,7 @@ from contextlib import suppress
 import apsw
 
 from lichen.feed.refs import is_msg_id
-from lichen.people.abouts import link_of
-from lichen.sdk import ApiError, FoldRow, Peer, SqlValue
+from lichen.sdk import ApiError, FoldRow, Peer, SqlValue, link_of
 from lichen.words import N_
 
 Rows = list[tuple[SqlValue, ...]]
@@ -68,9 +67,11 @@ class ReposView:
             member = row.type if row.type in {"vote", "about"} else "repo"
             if row.type == "git-repo":
                 upstream = link_of(row.content.get("upstream"))
-                db.execute(self._add_repo, (row.key, row.feed, upstream, row.received_no))
+                db.execute(self._add_repo, (row.key, row.author, upstream, row.received_no))
             elif is_msg_id(repo := link_of(row.content.get(member))):
-                db.execute(self._add_message, (repo, row.type, row.received_no, row.key, row.feed))
+                db.execute(
+                    self._add_message, (repo, row.type, row.received_no, row.key, row.author)
+                )
 
 
 class PrivateReposView(ReposView):
@@ -103,7 +104,7 @@ class ReleasesView:
         for row in rows:
             repo = None if isinstance(row.content, str) else row.content.get("repo")
             if row.type in self.types and is_msg_id(repo):
-                db.execute(self._add, (repo, row.feed, row.sequence, row.key))
+                db.execute(self._add, (repo, row.author, row.sequence, row.key))
 
 
 class PrivateReleasesView(ReleasesView):

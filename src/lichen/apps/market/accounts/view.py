@@ -141,7 +141,7 @@ class AccountsView:
             if row.type == "about":
                 _name_group(db, row, content)
                 continue
-            readers = row.group or _readers(content, row.feed)
+            readers = row.group or _readers(content, row.author)
             account = row.key if row.type == ACCOUNT else content.get("account")
             unit = content.get("unit")
             if not (readers and isinstance(account, str) and isinstance(unit, str)):
@@ -154,11 +154,13 @@ class AccountsView:
             else:
                 most = parse_thousandths(content, "limit")
                 if most is not None or (row.type == LIMIT and content.get("limit", 0) is None):
-                    db.execute(_SET_LIMIT, (book, row.feed, row.sequence, most))
+                    db.execute(_SET_LIMIT, (book, row.author, row.sequence, most))
                 if most is not None and row.type == ACCOUNT:
                     name = parse_line(content, "name")
                     typed = "h" if (unit, content.get("typedUnit")) == ("min", "h") else unit
-                    db.execute(_ADD_ACCOUNT, (book, row.key, row.feed, name, unit, readers, typed))
+                    db.execute(
+                        _ADD_ACCOUNT, (book, row.key, row.author, name, unit, readers, typed)
+                    )
         _add(db, [*filter(None, entries)], [*filter(None, answers)])
 
 
@@ -210,7 +212,7 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
     amount = parse_thousandths(content, "amount")
     if not (amount and is_feed_id(payer) and is_feed_id(payee)):
         return None
-    if (row.feed == payer) == (row.feed == payee):
+    if (row.author == payer) == (row.feed == payee):
         return None
     if row.group is None and not (payer in readers and payee in readers):
         return None
@@ -218,14 +220,14 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
         return None
     note, total = parse_line(content, "note"), parse_thousandths(content, "total")
     fields = (payer, payee, amount, note, _time_of(row), corrects, deal)
-    return row.key, book, row.feed, *fields, row.sequence, total
+    return row.key, book, row.author, *fields, row.sequence, total
 
 
 def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:
     entry, confirms = content.get("entry"), content.get("confirms")
     if not (is_msg_id(entry) and isinstance(confirms, bool)):
         return None
-    return entry, book, row.feed, confirms, parse_line(content, "note"), row.sequence
+    return entry, book, row.author, confirms, parse_line(content, "note"), row.sequence
 
 
 def _name_group(db: apsw.Connection, row: FoldRow, content: Content) -> None:

@@ -56,15 +56,15 @@ class DealsView:
                 continue
             deal = row.key if act == "accept" else content.get("deal")
             if act == "accept":
-                if (terms := parse_terms(content, row.feed)) is None:
+                if (terms := parse_terms(content, row.author)) is None:
                     continue
                 self._add(db, _ADD_DEAL, row.key, terms.offer, msgspec.json.encode(terms))
-                for feed in {*terms.people} - {row.feed}:
-                    self._add(db, _ADD_PERSON, feed, row.received_no, row.key, row.feed)
+                for feed in {*terms.people} - {row.author}:
+                    self._add(db, _ADD_PERSON, feed, row.received_no, row.key, row.author)
             due = parse_due(content.get("due")) if act == "extend" else None
             if is_msg_id(deal) and (due or act != "extend"):
                 fields = (row.key, row.sequence, row.timestamp, line_in(content, "text"))
-                self._add(db, _ADD_STEP, row.feed, deal, act, *fields, str(due) if due else None)
+                self._add(db, _ADD_STEP, row.author, deal, act, *fields, str(due) if due else None)
 
     def _add(self, db: apsw.Connection, sql: str, *values: str | float | bytes | None) -> None:
         db.execute(sql_for(sql, self._is_public), values)

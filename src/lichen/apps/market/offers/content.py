@@ -14,7 +14,7 @@ from lichen.apps.market.amounts import Amount, encode_amount, read_amount
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.people.abouts import link_of
+from lichen.sdk import link_of
 from lichen.text.lines import clean_line
 from lichen.words.words import DAY_S
 

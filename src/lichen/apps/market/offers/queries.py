@@ -133,7 +133,7 @@ def _offer(row: tuple[bytes, str, int, int, str | None, str]) -> Offer:
 
 def _is_near(peer: Peer, feed: FeedId) -> bool:
     # Blocks are applied later, by code that hides private ones from a public token.
-    return peer.is_kept(feed) or peer.real_relation(feed) == BLOCKS
+    return peer.replicates(feed) or peer.real_relation(feed) == BLOCKS
 
 
 def _in_order(peer: Peer, rows: Iterable[Sequence[object]]) -> Iterator[Offer]:

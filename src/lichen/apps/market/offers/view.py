@@ -79,12 +79,12 @@ def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
     offer = Offer(
         **msgspec.structs.asdict(terms),
         id=row.key,
-        author=row.feed,
+        author=row.author,
         created_ms=parse_time(row.timestamp) or 0,
         expires_ms=expires_ms,
     )
-    db.execute(_SET_STATE, (row.key, row.feed, row.sequence, "open", expires_ms, None, None))
-    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), row.key, row.feed))
+    db.execute(_SET_STATE, (row.key, row.author, row.sequence, "open", expires_ms, None, None))
+    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), row.key, row.author))
 
 
 def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) -> None:
@@ -92,6 +92,6 @@ def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) 
     if row.type == STATE and state in STATES and (expires_ms := parse_time(content.get("expires"))):
         left = read_amount(content.get("left"), is_signed=True)
         rest = (left.thousandths, left.unit) if left else (None, None)
-        db.execute(_SET_STATE, (key, row.feed, row.sequence, str(state), expires_ms, *rest))
+        db.execute(_SET_STATE, (key, row.author, row.sequence, str(state), expires_ms, *rest))
     elif row.type == PROMISED and isinstance(promise, str) and len(promise) <= LINE_CHARACTERS_MAX:
-        db.execute(_SET_PROMISE, (key, row.feed, promise, content.get("released") is True))
+        db.execute(_SET_PROMISE, (key, row.author, promise, content.get("released") is True))

@@ -201,7 +201,7 @@ async def _show_composer(
     others = [draft for draft in drafts.drafts(visit) if draft.place != composer.place]
     shown = {*people, *(FeedId(each.purpose) for each in others if each.purpose.startswith("@"))}
     if composer.answered is not None:
-        shown.add(composer.answered.feed)
+        shown.add(composer.answered.author)
     shown |= {feed for each in composer.said.named for fit in each.fits for feed in fit.feeds}
     return Shown(
         "social/write.html",

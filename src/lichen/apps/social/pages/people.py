@@ -120,7 +120,7 @@ async def _replies(
     likes = await asyncio.to_thread(reactions, visit.peer, network.viewer, keys)
     roots = {entry.place.root for entry in page.entries if entry.place.root}
     found = await asyncio.to_thread(visit.peer.log.with_keys, roots)
-    starters = {key: root.feed for key, root in found.items() if root.feed not in network.hidden}
+    starters = {key: root.author for key, root in found.items() if root.feed not in network.hidden}
     return {"page": page, "likes": likes, "starters": starters}, set(starters.values())
 
 

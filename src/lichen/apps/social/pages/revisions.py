@@ -71,7 +71,7 @@ async def show_history(visit: Visit) -> Answer:
         "entry": entry,
         "before": before,
         "versions": await asyncio.to_thread(versions_of, visit.peer, entry, before),
-        "faces": await visit.peer.faces([entry.feed]),
+        "faces": await visit.peer.faces([entry.author]),
     }
     return Shown("social/revising/history.html", data)
 
@@ -83,7 +83,7 @@ async def _open(visit: Visit) -> tuple[Entry, TextForm]:
 
 async def _show_form(form: TextForm, typed: FormState) -> Shown:
     data = await form.shown(typed) | {"path": f"/message/{form.visit.path['message']}/edit"}
-    return Shown("social/revising/edit.html", data, 400 if typed.fault else 200)
+    return Shown("social/revising/edit.html", data, 400 if typed.error else 200)
 
 
 REVISING_PAGES = (

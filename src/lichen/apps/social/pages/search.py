@@ -151,7 +151,7 @@ async def _ids_with_prefix(visit: Visit, query: str, kind: str) -> list[str]:
         return []
     if len(query) < ID_LETTERS_MIN and query[:1] not in OTHER_SIGIL.values():
         return []
-    return (await visit.peer.ids_beginning(query, kind))[:FOUND_MAX]
+    return (await visit.peer.ids_with_prefix(query, kind))[:FOUND_MAX]
 
 
 async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, object]:
@@ -161,7 +161,7 @@ async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, obje
     named = set(people)
     asked = data["asked"]
     if isinstance(asked, SearchResult):
-        named |= {found.entry.feed for found in asked.answer.found}
+        named |= {found.entry.author for found in asked.answer.found}
     network = network_of(visit.peer, visit.peer.id)
     causes = {feed: why for feed in named if (why := network.cause_of(feed))}
     return {

@@ -173,7 +173,7 @@ async def show_thread(visit: Visit) -> Answer:
     feeds |= named_by([*causes.values(), *page.causes.values()])
     composer = composer_of(visit, page.thread)
     if composer.answered is not None:
-        feeds.add(composer.answered.feed)
+        feeds.add(composer.answered.author)
     keys = [item.key for item in items if isinstance(item, Entry)]
     answer = Shown(
         "social/thread.html",
@@ -247,7 +247,7 @@ async def show_message(visit: Visit) -> Answer:
     if "reactions" in visit.query:
         return await show_reactions(visit, key)
     entry = read_entry(stored)
-    cause = network_of(visit.peer, visit.peer.id).cause_of(entry.feed, entry.content)
+    cause = network_of(visit.peer, visit.peer.id).cause_of(entry.author, entry.content)
     text = "" if entry.change == "deleted" else encode_indented(parse_json(stored.signed.data))
     return Shown(
         "social/message.html",

@@ -170,7 +170,7 @@ def _sketches(store: Records, network: SocialNetwork, found: Sequence[Found]) ->
     others = store.log.with_marks([mark for mark in rows if mark not in starts])
     for mark, newest_no in found:
         row, other = starts.get(mark), others.get(mark)
-        root_feed = row.feed if row else other.feed if other else None
+        root_feed = row.feed if row else other.author if other else None
         root = row.received_no if row else other or _root_named(store, mark, newest_no)
         if root is None or root_feed in network.hidden:
             continue
@@ -277,7 +277,7 @@ def people_of(timeline: Timeline) -> frozenset[FeedId]:
 
 def named_in(entry: Entry) -> Iterator[FeedId]:
     """Yield the feeds that an entry names: its author, its subject and its mentions."""
-    yield entry.feed
+    yield entry.author
     if person := person_in(entry):
         yield person
     for mention in entry.mentions:

@@ -43,14 +43,14 @@ def read_numbers(store: Records, sql: str, *bindings: SqlValue) -> list[int]:
 def causes_of(network: SocialNetwork, items: Iterable[Item]) -> dict[MsgId, Cause]:
     """Return the cause for each message that is hidden by its author or by a word."""
     entries = (each for each in items if isinstance(each, Entry))
-    return {one.key: why for one in entries if (why := network.cause_of(one.feed, one.content))}
+    return {one.key: why for one in entries if (why := network.cause_of(one.author, one.content))}
 
 
 def fold_hidden(items: Iterable[Entry | Gap], hidden: Collection[MsgId]) -> Iterator[Item]:
     """Yield the items, collapsing each run of hidden messages into one."""
     for is_hidden, run in groupby(items, lambda item: item.key in hidden):
         if is_hidden:
-            feeds = [each.feed for each in run if isinstance(each, Entry)]
+            feeds = [each.author for each in run if isinstance(each, Entry)]
             yield Hidden(len(feeds), tuple(dict.fromkeys(feeds)))
         else:
             yield from run
@@ -74,7 +74,7 @@ def later_title(store: Records, root: Entry) -> str:
     if root.type in {"post", None} or root.change == "deleted":
         return ""
     abouts = (store.views.by_link(root.key, page, rel="about") for page in ABOUT_PAGES)
-    own = (read_entry(each) for each in chain.from_iterable(abouts) if each.feed == root.feed)
+    own = (read_entry(each) for each in chain.from_iterable(abouts) if each.author == root.author)
     titles = (each.content.get("title") for each in own if each.type == "about")
     return next((title for title in titles if isinstance(title, str) and title), "")
 

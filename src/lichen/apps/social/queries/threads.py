@@ -122,7 +122,9 @@ def open_thread(
     replies, hidden_count, reply_count = _read_replies(store, thread, network.hidden)
     ordered = _in_order([*replies, root] if root else replies)
     hidden = causes_of(network, ordered)
-    hidden_count += sum(each.key in hidden and each.feed not in network.hidden for each in replies)
+    hidden_count += sum(
+        each.key in hidden and each.author not in network.hidden for each in replies
+    )
     places = with_gaps(store, thread, ordered, network.hidden)
     items = list(fold_hidden((each for each in places if each.key != thread), hidden))
     read_to_no = store.read_to(thread)
@@ -133,7 +135,7 @@ def open_thread(
         thread=thread,
         asked=key,
         title=title_of(root) if root and thread not in hidden else "",
-        root=Hidden(1, (root.feed,)) if root and thread in hidden else root or Gap(thread),
+        root=Hidden(1, (root.author,)) if root and thread in hidden else root or Gap(thread),
         items=tuple(items[start : start + limit]),
         first=start,
         length=len(items),
@@ -144,16 +146,17 @@ def open_thread(
         is_cut=reply_count > len(replies),
         participants=tuple(
             Participant(feed, count)
-            for feed, count in Counter(entry.feed for entry in shown).items()
+            for feed, count in Counter(entry.author for entry in shown).items()
         ),
         outer=_outer(root),
         side_threads=_side_threads(store, thread, ordered),
         newest_no=max(
-            (entry.received_no for entry in ordered if entry.feed not in network.hidden), default=0
+            (entry.received_no for entry in ordered if entry.author not in network.hidden),
+            default=0,
         ),
         read_to_no=read_to_no,
         has_unread_later=_first_new(items[start + limit :], viewer, read_to_no) is not None,
-        causes={each.feed: hidden[each.key] for each in ordered if each.key in hidden},
+        causes={each.author: hidden[each.key] for each in ordered if each.key in hidden},
     )
 
 
@@ -190,7 +193,7 @@ def with_gaps(
     referred = {
         entry.key: (root, *entry.place.branch[:GAPS_OF_REPLY_MAX])
         for entry in entries
-        if entry.feed not in blocks
+        if entry.author not in blocks
     }
     wanted = {key for keys in referred.values() for key in keys} - {e.key for e in entries}
     missing = set(store.log.missing(sorted(wanted)[:GAPS_LOOKED_UP_MAX]))
@@ -293,7 +296,7 @@ def _read_replies(
 def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
     """Return the position of the first message by others after ``after_no``, if any."""
     for place, item in enumerate(items):
-        if isinstance(item, Entry) and item.received_no > after_no and item.feed != viewer:
+        if isinstance(item, Entry) and item.received_no > after_no and item.author != viewer:
             return place
     return None
 

@@ -108,7 +108,7 @@ def count_fresh(store: Records, viewer: FeedId, after: int, *, show: str = ALL) 
     others = BumpSources(sources.feeds - {feed_mark(viewer)}, sources.channels, besides)
     fresh = [thread for thread, _ in islice(bumped_threads(store, others, None, after), FRESH_MAX)]
     roots = store.log.with_marks(fresh)
-    hidden = {mark for mark, root in roots.items() if root.feed in network.hidden}
+    hidden = {mark for mark, root in roots.items() if root.author in network.hidden}
     return len(fresh) - len(hidden | muted_among(store, network, fresh))
 
 
@@ -165,7 +165,9 @@ def _why_home(
     ):
         return Reason("channel", (), str(channel))
     # The reply that bumped it is older than those that a card examines.
-    return Reason("replied", tuple(each.feed for each in store.log.at_numbers([sketch.newest_no])))
+    return Reason(
+        "replied", tuple(each.author for each in store.log.at_numbers([sketch.newest_no]))
+    )
 
 
 def newest_posts(peer: Peer, subject: str, limit: int) -> list[Stored]:

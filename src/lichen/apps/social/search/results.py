@@ -316,7 +316,7 @@ class _Search(msgspec.Struct, frozen=True):
             for entry in entries
             if int(entry.shown_ms // 1000) == seconds[entry.received_no]
             and entry.change != "deleted"
-            and entry.feed not in self.network.hidden
+            and entry.author not in self.network.hidden
         }
         for number in _outdated(self.store, shown.values()):
             del shown[number]
@@ -331,7 +331,7 @@ def _shown(
     titles = {
         thread: title_of(index.read(root))
         for thread, root in store.log.with_keys(threads).items()
-        if root.feed not in network.hidden
+        if root.author not in network.hidden
     }
     words = query.terms
     for entry in entries:
@@ -376,7 +376,7 @@ def _outdated(store: Records, entries: Iterable[Entry]) -> set[int]:
         about = parse_about(entry.content)
         fields = [key for key, value in about.fields if key != "image" and value] if about else []
         if about and fields and not isinstance(entry.content.get("title"), str):
-            abouts[entry.received_no] = (about.subject, entry.feed, entry.sequence, fields)
+            abouts[entry.received_no] = (about.subject, entry.author, entry.sequence, fields)
     if not abouts:
         return set()
     later = {

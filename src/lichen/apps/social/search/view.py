@@ -109,9 +109,9 @@ class SearchView:
             if isinstance(row.content, dict) and not _TEXT_MEMBERS.isdisjoint(row.content):
                 text, name = indexed_text(row.content), named_text(row.content)
                 if text:
-                    facets = facets_of(row.feed, row.content)
+                    facets = facets_of(row.author, row.content)
                     found.append((row.received_no, f"{' '.join(facets)} {text}"))
-                    times.append((row.received_no, written_s(row), author_number(row.feed)))
+                    times.append((row.received_no, written_s(row), author_number(row.author)))
                 if name:
                     named.append((row.received_no, name))
         if found:
