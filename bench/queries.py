@@ -255,7 +255,7 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
     }
     pages = {
         "a page of 12 threads": lambda: timeline.home_page(store, own),
-        "a page of 12 threads, with the network read anew": lambda: timeline.home_page(
+        "a page of 12 threads, with the network read again": lambda: timeline.home_page(
             store, own, network=read_network(store, own)
         ),
         "a page of threads of long ago": lambda: timeline.home_page(store, own, before=middle),

@@ -22,8 +22,8 @@ POST = {"type": "post", "text": "hello"}
 
 
 async def keep(home: Path, name: str, **options: Any) -> list[Any]:
-    async with open_maintenance(Home(home), Settings()) as keeper:
-        return [record async for record in keeper.source(name, options)]
+    async with open_maintenance(Home(home), Settings()) as client:
+        return [record async for record in client.source(name, options)]
 
 
 def spoil(home: Path, sequence: int) -> None:
@@ -90,8 +90,8 @@ def test_a_log_that_was_deleted_under_its_peer(open_peer: OpenPeer, tmp_path: Pa
                 with pytest.raises(ApiError, match="was deleted") as caught:
                     async with open_maintenance(
                         Home(home), Settings(), repairs="heal" in options
-                    ) as keeper:
-                        [_ async for _ in keeper.source(name, options)]
+                    ) as client:
+                        [_ async for _ in client.source(name, options)]
                 assert (caught.value.slug, "lichen export" in caught.value.hint) == (
                     "damaged",
                     True,
@@ -264,8 +264,8 @@ def test_aborted_maintenance_leaves_the_folder_free(open_peer: OpenPeer, tmp_pat
         async with open_peer(listens=False) as peer:
             await peer.publish([POST] * 30)
         home = Home(tmp_path / "peer")
-        async with open_maintenance(home, Settings()) as keeper:
-            records = keeper.source("lichen.fsck", {"depth": "full"})
+        async with open_maintenance(home, Settings()) as client:
+            records = client.source("lichen.fsck", {"depth": "full"})
             await anext(records)
             await records.aclose()
         with DirectoryLock(home.directory):

@@ -80,23 +80,23 @@ def test_a_page_finds_its_peer_again_after_a_restart(
 def test_catching_up_says_how_far_it_is(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    reader, keeper, author = make_web_peer(), make_web_peer(), Person(91, "Sixten")
+    reader, carrier, author = make_web_peer(), make_web_peer(), Person(91, "Sixten")
     for number in range(IMPORTED):
         author.post(1000 + number, f"{number}. {ENTRY}")
-    bring(keeper, keeper.home.parent / "diary.jsonl", author)
-    keeper.publish({"type": "contact", "contact": author.id, "following": True})
-    wait_until(lambda: keeper.unaudited() == 0)  # before that it would offer less
+    bring(carrier, carrier.home.parent / "diary.jsonl", author)
+    carrier.publish({"type": "contact", "contact": author.id, "following": True})
+    wait_until(lambda: carrier.unaudited() == 0)  # before that it would offer less
     reader.follow(author.id)
     window = open_window(reader)
     window.go("/")
-    reader.connect(keeper.address)
+    reader.connect(carrier.address)
     wait_until(lambda: reader.held() > 100, every_s=0.001)
     # Pause half-way, so that what the page shows does not depend on timing.
-    os.kill(keeper.pid, signal.SIGSTOP)
+    os.kill(carrier.pid, signal.SIGSTOP)
     told = window.page.locator("[data-watch='web.sync'] [data-text]")
     expect(told).to_have_text(re.compile(r"^[\d,]{3,} of about 2,0\d\d messages\."))
     expect(window.page.locator(".bar-state")).to_have_text("1 peer connected, catching up")
-    os.kill(keeper.pid, signal.SIGCONT)
+    os.kill(carrier.pid, signal.SIGCONT)
     reader.wait_for({author.id: IMPORTED + 1})
     expect(window.page.locator("[data-watch='web.sync']")).to_be_hidden()
     expect(window.page.locator(".bar-state")).to_have_text("1 peer connected, up to date")
@@ -173,11 +173,11 @@ def test_somebody_nearby_is_connected_only_when_asked(
     announced = encode_plain(encode_address(NetAddress("127.0.0.1", port, there.feed)))
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as shouting:
         shouting.sendto(announced, ("127.0.0.1", ports[0]))
-    door = window.page.get_by_role("listitem").filter(has_text=there.feed[:8]).last
-    expect(door).to_be_visible()
+    nearby = window.page.get_by_role("listitem").filter(has_text=there.feed[:8]).last
+    expect(nearby).to_be_visible()
     assert here.connected() == []
     audit_page(window.page)
-    door.get_by_role("button", name="Connect", exact=True).click()
+    nearby.get_by_role("button", name="Connect", exact=True).click()
     expect(window.page.locator(".bar-state")).to_contain_text("1 peer connected")
     assert here.connected() == [there.feed]
     assert urlsplit(window.page.url).path == page

@@ -225,8 +225,8 @@ def test_status_in_words_and_json(lichen: Lichen, client: Any) -> None:
         f"distrusted  {doubted}fully checked. What to do: lichen doctor\n            {BERT}\n"
         in ended.out
     )
-    mend = "the database is damaged. Repair it with: lichen fsck --heal"
-    assert f"disk        damaged: {mend}\n" in ended.out
+    remedy = "the database is damaged. Repair it with: lichen fsck --heal"
+    assert f"disk        damaged: {remedy}\n" in ended.out
     assert "lichen start" in ended.err
     assert lichen("status", "--json").lines == [client.answers["status"]]
 

@@ -384,7 +384,7 @@ def test_views_are_rebuilt_when_they_are_damaged(open_peer: OpenPeer) -> None:
     with capture_logs() as entries:
         asyncio.run(run())
     lines = [each["words"] for each in entries if each["event"] == "store"]
-    assert any("made anew from the log" in words for words in lines), "it is written down"
+    assert any("rebuilt from the log" in words for words in lines), "it is written down"
 
 
 @pytest.mark.parametrize(("owner", "step"), [(Store, "bind_own"), (Local, "begin_run")])

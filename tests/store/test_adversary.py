@@ -26,7 +26,7 @@ from lichen.store.store import Store
 MakeAuthor = Callable[[int], Any]
 OpenStoreIn = Callable[[], AbstractContextManager[Store]]
 Feeds = list[list[RawMessage]]
-CROOK = "@" + "C" * 43 + "=.ed25519"
+FORGER = "@" + "C" * 43 + "=.ed25519"
 ROOT = "%" + "R" * 43 + "=.sha256"
 LENGTH = 9
 
@@ -181,7 +181,7 @@ def deliver(
     """Send messages in batches of one size, chain first, decided one by one or as they come."""
     futures = []
     for at in range(0, len(messages), size):
-        future = store.ingest(messages[at : at + size], source=CROOK, verifies_all=False)
+        future = store.ingest(messages[at : at + size], source=FORGER, verifies_all=False)
         futures.append(future)
         if not together:
             future.result(10)

@@ -21,7 +21,7 @@ from lichen.store.views.base import IndexView, base_views
 
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
-CROOK = FeedId("@" + "C" * 43 + "=.ed25519")
+FORGER = FeedId("@" + "C" * 43 + "=.ed25519")
 FRIEND = FeedId("@" + "F" * 43 + "=.ed25519")
 
 
@@ -135,9 +135,9 @@ def test_a_text_beyond_ascii_is_checked_in_the_midst_of_what_waits(
 def test_each_source_answers_for_its_own(store: Store, author: MakeAuthor) -> None:
     ada = author(1)
     chain_first(store, ada.posts(5))
-    chain_first(store, ada.posts(5), CROOK)
+    chain_first(store, ada.posts(5), FORGER)
     chain_first(store, ada.posts(5), None)
-    assert rows(store) == [(1, 4, FRIEND), (6, 9, CROOK), (11, 14, None)]
+    assert rows(store) == [(1, 4, FRIEND), (6, 9, FORGER), (11, 14, None)]
     assert store.log.audited(ada.id) == 0
 
 
@@ -300,13 +300,13 @@ def test_a_false_signature_ends_the_feed_before_it(
     ada, bad = author(1), liars_feed(author, place, 600)
     follow = {"type": "contact", "contact": bad[0].author, "following": True}
     chain_first(store, ada.write(follow, {"type": "post", "root": "%" + "r" * 43 + "=.sha256"}))
-    chain_first(store, bad, CROOK)
+    chain_first(store, bad, FORGER)
     chain_first(store, ada.posts(more))
     folded(store)
     store.local.end_run().result(10)
     audit(store)
     assert [each for each in news if isinstance(each, AuditFailed)] == [
-        AuditFailed(bad[0].author, place, CROOK)
+        AuditFailed(bad[0].author, place, FORGER)
     ]
     expected = {ada.id: 2 + more, **({bad[0].author: place - 1} if place > 1 else {})}
     assert store.log.clock() == audited_clock(store) == expected
@@ -374,14 +374,14 @@ def test_who_sent_it_is_remembered_whenever_the_peer_dies(
 ) -> None:
     """No callback has run yet, and the log is not truncated yet."""
     store = open_store()
-    chain_first(store, liars_feed(author, 5, 9), CROOK)
+    chain_first(store, liars_feed(author, 5, 9), FORGER)
     with monkeypatch.context() as patch:
         patch.setattr(LogWriter, "cut", fail_with(apsw.FullError))
         with pytest.raises(StoreWriteFailed):
             audit(store)
         store.close()
     local = open_store().local
-    assert local.distrusted() == (CROOK,)
+    assert local.distrusted() == (FORGER,)
 
 
 @pytest.mark.usefixtures("paused", "hurried")
@@ -459,12 +459,12 @@ def test_the_true_text_reveals_a_lowered_one(
     news: list[Any] = []
     store = open_store(on_audit=news.append)
     ada, lies = lowered_feed
-    chain_first(store, lies, CROOK)
+    chain_first(store, lies, FORGER)
     assert store.log.received(ada.id) == 5
     result = chain_first(store, [ada.sent[2]])
     assert result.duplicates == ((ada.id, 3),)
     wait_for(lambda: store.log.received(ada.id) == 0)
-    assert news == [AuditFailed(ada.id, 1, CROOK)]
+    assert news == [AuditFailed(ada.id, 1, FORGER)]
     chain_first(store, ada.sent)
     audit(store)
     assert [m.data for m in store.log.run(ada.id, 1, 9, 10**6)] == [m.data for m in ada.sent]
@@ -478,7 +478,7 @@ def test_an_unsigned_other_text_is_refused_and_reveals_nothing(
     real = ada.posts(5)
     chain_first(store, real)
     other = real[1].data.replace(b"of 5", "\u016ff 5".encode())
-    result = chain_first(store, [RawMessage(ada.id, 2, other)], CROOK)
+    result = chain_first(store, [RawMessage(ada.id, 2, other)], FORGER)
     assert [(r.sequence, r.reason) for r in result.rejected] == [(2, Reason.SIGNATURE)]
     assert result.duplicates == ()
     assert store.log.audited(ada.id) == 0
@@ -536,7 +536,7 @@ def test_a_feed_that_is_cut_before_its_fork_comes_again(
     twin = ada.again_from(3)
     twin.posts(2)
     more = ada.posts(2)
-    (proof,) = chain_first(store, [*lies, *more, twin.sent[3]], CROOK).forks
+    (proof,) = chain_first(store, [*lies, *more, twin.sent[3]], FORGER).forks
     audit(store)
     assert store.log.received(ada.id) == place
     assert store.log.is_forked(ada.id) == (place >= proof.first.sequence)
@@ -550,4 +550,4 @@ def test_a_feed_that_is_cut_before_its_fork_comes_again(
 
 def test_texts_are_what_their_authors_wrote() -> None:
     """The trick of these tests: both letters have one low byte."""
-    assert json.loads(lowered(RawMessage(CROOK, 1, '["\u0141"]'.encode())).data) == ["A"]
+    assert json.loads(lowered(RawMessage(FORGER, 1, '["\u0141"]'.encode())).data) == ["A"]

@@ -293,7 +293,7 @@ def test_rows_asked_for_before_a_cut_are_not_taken(
     store._submit(lambda: store._folding.forget([50])).result(10)
     assert store.views.read("SELECT 1 FROM messages WHERE received_no = 50") == []
     assert store.extra_views[FILE].read("SELECT 1 FROM messages WHERE received_no = 50") == []
-    assert store.extra_views[FILE].read("SELECT 1 FROM texts") == [], "made anew without it"
+    assert store.extra_views[FILE].read("SELECT 1 FROM texts") == [], "rebuilt without it"
 
 
 def test_nothing_private_leaves_its_file(

@@ -47,7 +47,7 @@ def test_failed_batch_leaves_nothing_and_later_ones_work(
 ) -> None:
     store, ada, bob = open_store(), author(1), author(2)
     store.ingest(ada.posts(3)).result(10)
-    mend = break_disk(store)
+    repair = break_disk(store)
     messages = ada.posts(200) + bob.posts(2)
     with pytest.raises(StoreWriteFailed, match=words):
         store.ingest(messages).result(10)
@@ -58,7 +58,7 @@ def test_failed_batch_leaves_nothing_and_later_ones_work(
     assert dict(store.log.clock()) == {ada.id: 3}
     assert store.log.last_no == 3
     assert store.log.get(bob.messages[0].key) is None
-    mend()
+    repair()
     result = store.ingest(messages).result(10)
     assert {grown.feed: grown.last for grown in result.progress} == {ada.id: 203, bob.id: 2}
     store.close()

@@ -251,7 +251,7 @@ def test_damaged_views_are_rebuilt(
     store = open_store(directory=tmp_path, on_notice=notices.append)
     fold(store)
     assert store.views.read("SELECT count(*) FROM messages") == [(5,)]
-    assert "made anew" in notices[0]
+    assert "rebuilt" in notices[0]
 
 
 def test_views_damaged_while_in_use_are_rebuilt(
@@ -281,7 +281,7 @@ def test_views_damaged_while_in_use_are_rebuilt(
     except StoreReadFailed:
         fold(store)
     assert store.views.read("SELECT count(*) FROM messages") == [(60,)]
-    assert "made anew" in "".join(notices)
+    assert "rebuilt" in "".join(notices)
 
 
 def test_views_of_another_log_are_rebuilt(

@@ -46,7 +46,7 @@ def foreign_headers(site: Any, method: str) -> Iterator[Mapping[str, str]]:
         for destination in ("iframe", "image", "script", "empty", "object", "embed", "style"):
             yield {"sec-fetch-site": relation, "sec-fetch-dest": destination}
             yield {
-                "sec-fetch-site": site,
+                "sec-fetch-site": relation,
                 "sec-fetch-dest": destination,
                 "sec-fetch-mode": "navigate",
             }

@@ -50,26 +50,26 @@ def test_a_peer_that_passed_on_what_was_not_signed_is_reported_until_it_is_block
     visit: Play, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        crook, victim = writer(1), writer(2)
-        crook.write(type="about", about=crook.id, name="Crooked Carl")
-        await site.receive(crook)
+        forger, victim = writer(1), writer(2)
+        forger.write(type="about", about=forger.id, name="Crooked Carl")
+        await site.receive(forger)
         assert "Trust" not in (await site.get("/status")).text
-        site.service.shell.deliver(events.AuditFailed(victim.id, 7, crook.id))
+        site.service.shell.deliver(events.AuditFailed(victim.id, 7, forger.id))
         page = (await site.get("/status")).text
         assert ("warn", "Trust") in findings(page)
         assert "1 peer once sent messages with invalid signatures." in page
         assert "They may have a faulty disk or program" in page
-        assert f'<a class="name" href="/people/{segment_of(crook.id)}"><bdi>Crooked Carl' in page
-        assert (await site.call("status"))["distrustedPeers"] == [crook.id]
+        assert f'<a class="name" href="/people/{segment_of(forger.id)}"><bdi>Crooked Carl' in page
+        assert (await site.call("status"))["distrustedPeers"] == [forger.id]
         (found,) = (each for each in await site.call("lichen.doctor") if each["check"] == "trust")
-        assert found["feeds"] == [crook.id]
-        assert (await site.post("/status/trust", {"peer": crook.id})).status_code == 303
+        assert found["feeds"] == [forger.id]
+        assert (await site.post("/status/trust", {"peer": forger.id})).status_code == 303
         assert "Trust" not in (await site.get("/status")).text
-        refused = await site.post("/status/trust", {"peer": crook.id})
+        refused = await site.post("/status/trust", {"peer": forger.id})
         assert "is not distrusted" in refused.text
-        site.service.shell.deliver(events.AuditFailed(victim.id, 7, crook.id))
+        site.service.shell.deliver(events.AuditFailed(victim.id, 7, forger.id))
         assert ("warn", "Trust") in findings((await site.get("/status")).text)
-        await site.call("social.block", {"id": crook.id})
+        await site.call("social.block", {"id": forger.id})
         assert "Trust" not in (await site.get("/status")).text
         assert (await site.call("status"))["distrustedPeers"] == []
 

@@ -73,7 +73,7 @@ COMMANDS = {
     "messagesByType": ("the messages of one type", f"type:message {_RANGE}"),
     "progress": ("how far views and replication are", ""),
     "publish": ("publish the options as a message; recps encrypts it", "type:message"),
-    "rebuild": ("build all views anew", ""),
+    "rebuild": ("rebuild all views", ""),
     "status": ("the state of log, views and connections", ""),
     "version": ("the version of Lichen", ""),
     "whoami": ("the own id", ""),

@@ -113,7 +113,7 @@ class Opener:
 
     def recreate(self, words: str) -> apsw.Connection:
         """Report the reason, delete the file, and start an empty one."""
-        self._on_notice(f"{words} The views are made anew from the log.")
+        self._on_notice(f"{words} The views are rebuilt from the log.")
         delete_database(self._path)
         db = self._connect(self._path)
         self._prepare(db)
@@ -156,7 +156,7 @@ class Opener:
             cursor.restart(*held)
             return
         if version == view.version:
-            self._on_notice(f"View {view.name} disagrees with the log and is made anew.")
+            self._on_notice(f"View {view.name} disagrees with the log and is rebuilt.")
         make_view(db, cursor)
 
 
