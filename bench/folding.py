@@ -28,7 +28,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 import figures
 import queries
 
-from lichen.apps.social.search.results import answer_query
+from lichen.apps.social.search.service import run_search
 from lichen.apps.social.search.view import SearchView
 from lichen.feed.identity import parse_secret_file
 from lichen.store.schema import delete_database
@@ -128,7 +128,7 @@ def fold_once(log: Path, subjects: queries.Subjects, *, has_search: bool) -> dic
         for question in queries.questions_of(store, subjects).values():
             question()
         if has_search:
-            answer_query(store, subjects.own, WORDS, time.time())
+            run_search(store, subjects.own, WORDS, time.time())
         result = {
             "seconds": time.perf_counter() - began,
             "cpu_s": time.process_time() - cpu,
