@@ -18,14 +18,15 @@ from lichen.store.log import LOG_SCHEMA
 from lichen.store.log.reader import _BY_KEY, _COLUMNS
 
 SOURCE = Path(lichen.__file__).parent
-VIEW_ROOMS: tuple[str, ...] = (
+VIEW_PATHS: tuple[str, ...] = (
     "apps",
+    "sdk",
     "store/views/queries.py",
     "store/views/order.py",
     "store/views/groups.py",
 )
-VIEW_ROOMS += ("store/views/base.py", "store/current_log.py")
-LOG_ROOMS = ("store/log/reader.py",)
+VIEW_PATHS += ("store/views/base.py", "store/current_log.py")
+LOG_PATHS = ("store/log/reader.py",)
 FILLINGS = {
     "_direction(page)": "DESC",
     "direction": "DESC",
@@ -54,10 +55,10 @@ WHOLE = {
 ONCE = "SELECT feed_no, feed, format, (SELECT max(sequence)"
 
 
-def queries(*rooms: str) -> Iterator[tuple[str, str]]:
+def queries(*paths: str) -> Iterator[tuple[str, str]]:
     """Yield the location and text of each query."""
-    for room in rooms:
-        place = SOURCE / room
+    for path in paths:
+        place = SOURCE / path
         for file in sorted(place.rglob("*.py")) if place.is_dir() else [place]:
             source = file.read_text()
             if "SELECT" not in source and "WITH" not in source:
@@ -121,24 +122,24 @@ def walks(db: apsw.Connection, sql: str) -> list[str]:
     ]
 
 
-def found(rooms: tuple[str, ...]) -> list[tuple[str, str]]:
-    return list(queries(*rooms))
+def found(paths: tuple[str, ...]) -> list[tuple[str, str]]:
+    return list(queries(*paths))
 
 
-@pytest.mark.parametrize(("place", "sql"), found(VIEW_ROOMS), ids=lambda text: text[:40])
+@pytest.mark.parametrize(("place", "sql"), found(VIEW_PATHS), ids=lambda text: text[:40])
 def test_views_are_asked_by_index(views: apsw.Connection, place: str, sql: str) -> None:
     assert walks(views, sql) == [] or sql in WHOLE, f"{place}: {sql}"
 
 
-@pytest.mark.parametrize(("place", "sql"), found(LOG_ROOMS), ids=lambda text: text[:40])
+@pytest.mark.parametrize(("place", "sql"), found(LOG_PATHS), ids=lambda text: text[:40])
 def test_log_is_asked_by_index(log: apsw.Connection, place: str, sql: str) -> None:
     is_whole = sql in WHOLE or sql.startswith(ONCE)
     assert walks(log, sql) == [] or is_whole, f"{place}: {sql}"
 
 
 def test_all_queries_are_found() -> None:
-    assert len(found(VIEW_ROOMS)) > 25
-    assert len(found(LOG_ROOMS)) > 8
+    assert len(found(VIEW_PATHS)) > 25
+    assert len(found(LOG_PATHS)) > 8
 
 
 def test_walk_is_noticed(views: apsw.Connection) -> None:

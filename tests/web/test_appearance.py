@@ -53,7 +53,11 @@ def test_status_has_boxes_for_errors_only(
 ) -> None:
     verdicts = {"clock": "ok", "disk": "ok", "apps": "warn", "lan": "warn"}
     found = [Finding(check, verdict, "words") for check, verdict in verdicts.items()]
-    monkeypatch.setattr("lichen.api.doctor.CHECKS", [lambda _service: found])
+
+    async def examine(_service: object, *, is_thorough: bool) -> list[Finding]:
+        return found
+
+    monkeypatch.setattr("lichen.web.pages.status.examine", examine)
 
     async def scene(site: Any) -> None:
         page = (await site.get("/status")).text

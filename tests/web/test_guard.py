@@ -52,7 +52,7 @@ def foreign_headers(site: Any, method: str) -> Iterator[Mapping[str, str]]:
             }
         if method != "GET":
             yield {
-                "sec-fetch-site": site,
+                "sec-fetch-site": relation,
                 "sec-fetch-dest": "document",
                 "sec-fetch-mode": "navigate",
             }

@@ -219,7 +219,7 @@ def test_linked_blobs_raise_the_quota_and_no_command_changes_the_original(
             service.store.blobs.add(b"12345", 5)
             assert service.store.blobs.remove(blob)
 
-    monkeypatch.setattr(blob_quota, "QUOTA_BYTES", 3)
+    monkeypatch.setattr("lichen.node.migration.importer.QUOTA_BYTES", 3)
     home, copy, secret = tmp_path / "peer", str(tmp_path / "copy"), old.path / "secret"
     blob = old.add_blob(b"12345")
     secret.chmod(0o644)  # as from an archive

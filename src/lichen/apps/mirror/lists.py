@@ -55,7 +55,8 @@ def is_blocked(peer: Peer, feed: FeedId) -> bool:
 
 def claims_by(peer: Peer, owner: FeedId) -> list[Claim]:
     """Return the claims in somebody's published list."""
-    return _claims(peer, "owner = ? AND held NOT NULL ORDER BY feed LIMIT ?", owner, FEEDS_MAX)
+    sql = "SELECT * FROM mirror_lists WHERE owner = ? AND held NOT NULL ORDER BY feed LIMIT ?"
+    return _claims(peer, sql, owner, FEEDS_MAX)
 
 
 def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Claim]:
@@ -65,17 +66,18 @@ def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Clai
     witnesses of its own.
     """
     since_ms = time.time() * 1000 - CLAIM_MS_MAX
+    sql = "SELECT * FROM mirror_lists WHERE feed = ? AND held > 0 AND said_ms > ?"
     return [
         claim
-        for claim in _claims(peer, "feed = ? AND held > 0 AND said_ms > ?", feed, since_ms)
+        for claim in _claims(peer, sql, feed, since_ms)
         if claim.owner not in (feed, peer.id)
         and (claim.owner in chosen or peer.replicates(claim.owner))
         and not is_blocked(peer, claim.owner)
     ]
 
 
-def _claims(peer: Peer, where: str, *bindings: str | float) -> list[Claim]:
-    rows: list[Any] = peer.views.read(f"SELECT * FROM mirror_lists WHERE {where}", bindings)  # noqa: S608 (fixed texts)
+def _claims(peer: Peer, sql: str, *bindings: str | float) -> list[Claim]:
+    rows: list[Any] = peer.views.read(sql, bindings)
     return [Claim(*row) for row in rows]
 
 

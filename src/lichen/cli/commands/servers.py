@@ -409,3 +409,6 @@ room_command = _server_group(
     [*_COMMANDS, aliases_command],
     without=("hops", "verify", "hmac_key"),
 )
+
+
+__path__: list[str] = []  # released as a package; see lichen.moved

@@ -144,7 +144,13 @@ def list_repos(
     peer: Peer, *, owner: FeedId | None = None, limit: int = 100, before: int = EVERYTHING
 ) -> list[Repo]:
     """Return repositories, last received first; ``before`` is a ``received_no``."""
-    sql = _newest("received_no, key FROM git_repos", "owner = ?1" if owner else "TRUE")
+    sql = (
+        "SELECT received_no, key FROM git_repos WHERE owner = ?1 AND received_no < ?2"
+        " ORDER BY received_no DESC LIMIT ?3"
+        if owner
+        else "SELECT received_no, key FROM git_repos WHERE received_no < ?2"
+        " ORDER BY received_no DESC LIMIT ?3"
+    )
     found: list[Repo] = []
     while len(found) < limit and (rows := read_both(peer, sql, owner, before, limit)):
         rows = sorted(rows, reverse=True)[:limit]
@@ -158,10 +164,6 @@ def forks_of(peer: Peer, repo: Repo, limit: int = 200) -> list[Repo]:
     sql = "SELECT received_no, key FROM git_repos WHERE upstream = ? ORDER BY received_no LIMIT ?"
     forks = _repos(peer, sorted(read_both(peer, sql, repo.id, limit)))
     return [fork for fork in forks if fork.may_include(repo)]
-
-
-def _newest(what: str, where: str) -> str:
-    return f"SELECT {what} WHERE {where} AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
 
 
 def _repos(peer: Peer, rows: Rows) -> list[Repo]:
@@ -196,8 +198,13 @@ def pushes_of(
     peer: Peer, repo: Repo | None, limit: int = 50, before: int = EVERYTHING
 ) -> list[Message]:
     """Return the updates with refs of one repository or of all, last received first."""
-    where = "repo = ?1 AND type = 'git-update'" if repo else "type = 'git-update'"
-    sql = _newest("received_no, key, repo FROM git_messages", where)
+    sql = (
+        "SELECT received_no, key, repo FROM git_messages WHERE repo = ?1 AND type = 'git-update'"
+        " AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
+        if repo
+        else "SELECT received_no, key, repo FROM git_messages WHERE type = 'git-update'"
+        " AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
+    )
     found: list[Message] = []
     only = repo.id if repo else None
     while len(found) < limit and (rows := read_both(peer, sql, only, before, limit)):
