@@ -2,12 +2,14 @@
 
 import re
 from collections.abc import Awaitable, Callable
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from lichen.apps import PACKAGES, all_apps, app_packages
+from lichen.apps.installed import app_in_traceback
 from lichen.node.apps import left_out_of, run_app_work
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
@@ -157,6 +159,44 @@ APP = App("typo", "typo_app", views=(Broken(),))
         assert re.search("typo_app.*the view typo_rows.*TABEL", left_out.words)
 
     visit(scene)
+
+
+def test_an_app_whose_lazy_methods_fail_is_left_out(
+    tmp_path: Path, use_packages: Callable[[Path], None], visit: Visit
+) -> None:
+    program = """
+from lichen.sdk import App, later, method_table
+
+async def add(peer, request): ...
+
+APP = App("lazy", "lazy_app", methods=later(lambda: method_table(add)))
+"""
+    write_package(tmp_path, "lazy_app", program)
+    use_packages(tmp_path)
+
+    async def scene(site: Any) -> None:
+        with pytest.raises(ApiError, match="no async method") as refused:
+            await site.call("lazy.add")
+        assert re.search("lazy_app is left out.*annotate the second parameter", refused.value.hint)
+
+    visit(scene)
+
+
+def test_a_wrong_query_is_no_trouble_with_the_disk(example: Path, visit: Visit) -> None:
+    async def scene(site: Any) -> None:
+        with pytest.raises(ValueError, match="wrong query: no such column: nmae"):
+            site.service.peer_for("seeds").views.read("SELECT nmae FROM seeds_offers")
+
+    visit(scene)
+
+
+def test_a_bug_is_blamed_on_the_app_that_raised_it(example: Path) -> None:
+    with pytest.raises(AttributeError) as in_app:
+        import_module("lichen_seeds.app").name_of(None)
+    assert app_in_traceback(in_app.value) == "lichen_seeds"
+    with pytest.raises(ValueError, match="path") as in_lichen:
+        segment_of("no id")
+    assert app_in_traceback(in_lichen.value) is None
 
 
 def write_package(folder: Path, package: str, program: str) -> None:

@@ -19,6 +19,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.api.socket_client import connect_socket, decode_item
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, Binary, Encoded
+from lichen.node.apps import left_out_of
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
@@ -85,7 +86,9 @@ class OfflineClient:
     ) -> AsyncGenerator[JsonValue | Binary, None]:
         method = self._service.methods.get(name)
         if method is None or method.kind != kind:
-            raise ApiError("usage", N_("There is no {kind} method {name}.", kind=kind, name=name))
+            message = N_("There is no {kind} method {name}.", kind=kind, name=name)
+            cause = next((each.words for each in left_out_of(self._service)), "")
+            raise ApiError("usage", message, cause)
         call = OwnCall(self._service, args)
         with store_errors():
             async with aclosing(method.run(call)) as items:

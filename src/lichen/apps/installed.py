@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
+from traceback import walk_tb
 from typing import TYPE_CHECKING
 
 from lichen.node.logs import log
@@ -45,18 +46,18 @@ def folder_of(package: str) -> Path:
 
 def load(packages: Sequence[str]) -> "Apps":
     """Import the apps of these packages and the installed ones. Raises ApiError."""
-    from lichen.node.apps import Apps, LeftOut, check_names, check_schemas  # noqa: PLC0415
+    from lichen.node.apps import Apps, LeftOut, check_app, check_names  # noqa: PLC0415
 
     apps, left_out = [_import_app(package) for package in packages], []
     for package, distribution in installed_packages().items():
         try:
             app = _import_app(package)
-            check_schemas(app)
+            check_app(app)
             add_locale(folder_of(package) / "locale")
         except Exception as error:
             log.info("app-left-out", package=package, exc_info=True)
             reason = f"{type(error).__name__}: {error}"
-            left_out.append(LeftOut(package, *_told(package, distribution, reason)))
+            left_out.append(LeftOut(package, *_describe_failure(package, distribution, reason)))
         else:
             apps.append(app)
     # The check imports every page and method. A test checks Lichen's own apps among themselves.
@@ -65,6 +66,13 @@ def load(packages: Sequence[str]) -> "Apps":
 
         check_names(apps, methods_of(()))
     return Apps(apps, left_out)
+
+
+def app_in_traceback(error: BaseException) -> str | None:
+    """Return the package of an installed app through whose code an error was raised."""
+    modules = [f"{frame.f_globals.get('__name__')}." for frame, _ in walk_tb(error.__traceback__)]
+    found = (app for app in installed_packages() if any(m.startswith(f"{app}.") for m in modules))
+    return next(found, None)
 
 
 def can_load(package: str) -> bool:
@@ -85,7 +93,7 @@ def _import_app(package: str) -> "App":
     return app
 
 
-def _told(package: str, distribution: str, reason: str) -> tuple[str, str]:
+def _describe_failure(package: str, distribution: str, reason: str) -> tuple[str, str]:
     return (
         N_(
             "The app {package} is left out, for it cannot be loaded: {reason}",

@@ -52,10 +52,15 @@ def run(arguments: Sequence[str]) -> int:
             print_error(ApiError(code.slug, _("Interrupted.")), is_json=True, code=code)
         return code
     except Exception as error:  # noqa: BLE001 (the last chance to report it)
+        from lichen.apps.installed import app_in_traceback  # noqa: PLC0415 (rarely needed)
+
         if not is_json:
             traceback.print_exc()
-        words = _("This is a bug in Lichen: {error}").format(error=repr(error))
-        print_error(ApiError(Exit.FAILED.slug, words), is_json=is_json)
+        words = _("This is a bug in Lichen: {error}")
+        if package := app_in_traceback(error):
+            words = _("This is a bug in the app {package}: {error}")
+        message = words.format(error=repr(error), package=package)
+        print_error(ApiError(Exit.FAILED.slug, message), is_json=is_json)
         return Exit.FAILED
 
 

@@ -108,8 +108,9 @@ def check_names(
             raise _clash(group, owners[group], owner)
 
 
-def check_schemas(app: App) -> None:
-    """Create the app's tables in memory. Raises ValueError, naming a view whose SQL is wrong."""
+def check_app(app: App) -> None:
+    """Import the app's lazy tables, and create its views in memory. Raises what is wrong."""
+    list(_names_of(app))
     for views in views_of([app]), private_views_of([app]):
         with closing(apsw.Connection(":memory:")) as db:
             for view in views:

@@ -35,7 +35,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip.events import HopsChanged, PeerDismissed
 from lichen.node.app import App, private_views_of, views_of
-from lichen.node.apps import check_schemas, failed_folds, run_app_work
+from lichen.node.apps import check_app, failed_folds, run_app_work
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.people.network import BLOCKS
@@ -274,7 +274,7 @@ def _apps_with(extra: Sequence[App]) -> list[App]:
     apps = [*loaded, *added]
     for app in apps:
         if not app.package.startswith("lichen.apps."):
-            check_schemas(app)
+            check_app(app)
     return apps
 
 

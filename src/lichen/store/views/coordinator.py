@@ -74,7 +74,7 @@ class FoldCoordinator:
                 for each in self._engines()
             ]
         others = set(names).difference(*self._names)
-        assert all(name.startswith(LATE) for name in others), "no view has such a name"
+        assert all(name.startswith(LATE) for name in others), f"unknown views: {sorted(others)}"
         wanted = Wanted(frozenset(names) or self._names[0], interval, Future())
         if self._is_shown(wanted):
             resolve(wanted.future)

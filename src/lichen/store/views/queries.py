@@ -306,6 +306,10 @@ class LimitedViews(Views):
             db.authorizer = note
             try:
                 db.execute(sql, bindings, can_cache=False, explain=1).fetchall()
+            except apsw.SQLError as error:
+                if "no such table" in str(error):  # it may be gone for a rebuild
+                    raise
+                raise ValueError(f"wrong query: {error}") from error  # not trouble with the disk
             finally:
                 db.authorizer = None
             for name, view in table_owners(db).items():
