@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from comparison import differences
 from corrections import CORRECTIONS
 from replay import Machine, Peer, ask_server, load, unpack
+from saved_answers import differences
 
 ANSWERS = load("answers")
 LINES_MAX = 4

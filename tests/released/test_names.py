@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 import surface
-from comparison import differences
 from replay import Machine, load
+from saved_answers import differences
 
 SAVED = load("interface")
 

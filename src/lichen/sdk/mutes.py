@@ -6,7 +6,6 @@ import time
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
-from lichen.node.times import parse_day, span_s
 from lichen.people.mutes import REASON_CHARACTERS_MAX, Mute, encode_mute, parse_mute, reason_in
 from lichen.words import N_
 
@@ -46,6 +45,8 @@ async def set_mute(peer: Peer, kind: str, name: str, mute: Mute | None) -> bool:
 
 
 def _end_s(until: str) -> int:
+    from lichen.node.times import parse_day, span_s  # noqa: PLC0415 (not for an idle peer)
+
     now_s, latest_s = time.time(), _end_of(LAST_DAY)
     if seconds := span_s(until):
         return min(int(now_s + seconds), latest_s)

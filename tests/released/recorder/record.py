@@ -13,9 +13,9 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "harness"))
 
-from comparison import ANY, TYPES
 from questions import Lenient, WithRecipients, peer_questions, server_questions
 from replay import HARNESS, SAVED, WRITTEN_S, Machine, ask_server, load, register_app, unpack
+from saved_answers import ANY, TYPES
 from scenario import KEPT, write_data
 
 import lichen

@@ -4,7 +4,6 @@ The key opens one blob, or one message for somebody who is not a recipient. Anyo
 can read its target, so such links belong in private messages only.
 """
 
-import html
 import re
 from binascii import a2b_base64, b2a_base64
 from urllib.parse import unquote
@@ -68,4 +67,6 @@ def reveals_key(content: JsonValue) -> bool:
 
 
 def _unescaped(text: str) -> str:
+    import html  # noqa: PLC0415 (its table of entities is large, and rarely needed)
+
     return unquote(unquote(html.unescape(text))).replace("\\", "")
