@@ -73,7 +73,7 @@ class Reader:
             text=True,
         ) as peer:
             try:
-                links = (re.search(r"http://127\.0\.0\.1:\S+", line) for line in peer.stdout)
+                links = (re.search(r"http://\S+/enter/\S+", line) for line in peer.stdout)
                 link = httpx.URL(next(filter(None, links))[0])
                 with httpx.Client(follow_redirects=True, trust_env=False, timeout=60) as browser:
                     browser.get(link)
