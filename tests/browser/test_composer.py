@@ -66,15 +66,14 @@ def test_a_post_is_suggested_undone_published_and_found(
     assert post["contentWarning"] == HOSTILE
     assert post["text"].endswith(f"]({bert.feed}) #garden 🌱")
 
-    anna.call("social.undoTime", {"seconds": 1})
     window.go("/write")
-    session = window.context.cookies()
-    window.context.clear_cookies()
+    window.end_session()
     text.fill("Woodlice, too")
     expect(page.get_by_text("Your session has ended.")).to_be_visible()
     page.get_by_role("button", name="Publish").click()
     expect(page.get_by_text("Your text is still here")).to_be_visible()
-    window.context.add_cookies(session)
+    anna.undo_s = 1
+    window.sign_in_again()
     page.get_by_role("button", name="Send").click()
     expect(page.get_by_role("heading", name="Woodlice, too")).to_be_visible()
 

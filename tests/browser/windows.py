@@ -4,6 +4,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from http import HTTPStatus
 from pathlib import Path
 from typing import IO, Any
 from urllib.parse import urlsplit
@@ -105,6 +106,24 @@ class Window:
         self.page.goto(peer.link())
         self.page.wait_for_url(lambda url: url.startswith(peer.origin) and "/enter/" not in url)
         return self
+
+    def end_session(self) -> None:
+        """End the session at the peer, and leave the page as it is.
+
+        Clearing the cookie is not enough: the response to any request under way sets it again.
+        """
+        origin = self.peer.origin
+        left = self.context.request.post(
+            f"{origin}/leave", form={"others": ""}, headers={"origin": origin}, max_redirects=0
+        )
+        assert left.status == HTTPStatus.SEE_OTHER
+
+    def sign_in_again(self) -> None:
+        """Follow a one-time link in another tab, and leave the page as it is."""
+        tab = self.context.new_page()
+        tab.goto(self.peer.link())
+        tab.wait_for_url(f"{self.peer.origin}/")
+        tab.close()
 
     def go(self, path: str) -> Response:
         """Open a page of the peer."""
