@@ -24,6 +24,7 @@ VIEW_PATHS: tuple[str, ...] = (
     "store/views/queries.py",
     "store/views/order.py",
     "store/views/groups.py",
+    "store/views/statements.py",
 )
 VIEW_PATHS += ("store/views/base.py", "store/current_log.py")
 LOG_PATHS = ("store/log/reader.py",)
@@ -39,6 +40,7 @@ FILLINGS = {
     "'>' if found else '>='": ">=",
     "rank": "0",
     "table": "search",
+    "self.name": "circles",
     "source": "search_times t WHERE t.received_no BETWEEN :bottom AND :top",
     "'search.rowid' if has_words else 't.received_no'": "t.received_no",
 }

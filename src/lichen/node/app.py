@@ -7,10 +7,13 @@ from typing import Any, Literal, TypeVar
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.circles import CIRCLES
 from lichen.node.errors import store_errors
 from lichen.node.feed_limit import Tie
-from lichen.node.page import Page, Shown, Watch
+from lichen.node.hooks import ActivityItem, Composer
+from lichen.node.page import Page, Shown, Visit, Watch
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
 from lichen.node.values import finish, phrase_json, to_json  # noqa: F401 (released here)
@@ -155,13 +158,13 @@ def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
 
 def views_of(apps: "Sequence[App]") -> list[View]:
     """Return all public views of a peer: the base views, then those of each app."""
-    base = [*base_views(), NamesView(), RevisionsView()]
+    base = [*base_views(), NamesView(), RevisionsView(), CIRCLES.public]
     return [*base, *(view for app in apps for view in app.views)]
 
 
 def private_views_of(apps: "Sequence[App]") -> list[View]:
     """Return all views of decrypted messages: the base views, then those of each app."""
-    base = [*private_base_views(), PrivateFilesView(), PrivateNamesView()]
+    base = [*private_base_views(), PrivateFilesView(), PrivateNamesView(), CIRCLES.private]
     return [*base, *(view for app in apps for view in app.private_views)]
 
 
@@ -244,6 +247,16 @@ class App(msgspec.Struct, frozen=True):
 
     They are shown before the owner leaves the group, which then needs a confirmation.
     """
+
+    circle_part: Callable[[Visit, Circle | None], Awaitable[Shown | None]] | None = None
+    """Returns a section for the page of a circle or, for None, for the list of circles.
+
+    Its template gets ``circle`` and ``part.data``. People in ``data["faces"]`` can be named.
+    """
+    composers: tuple[Composer, ...] = ()
+    """Forms that circles, groups and conversations offer."""
+    activity: Callable[[Peer, float], Awaitable[Sequence[ActivityItem]]] | None = None
+    """Returns the app's items for Activity at a time in milliseconds. It is called often."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

@@ -16,6 +16,8 @@ from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node import limits
+from lichen.node.circles import CIRCLES, Circles
+from lichen.node.hooks import Composer
 from lichen.node.key_guard import KeyGuard
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.private.facts import Facts
@@ -23,6 +25,7 @@ from lichen.node.private.groups import Groups
 from lichen.node.private.messages import PrivateMessages
 from lichen.node.released import Desk, Further
 from lichen.node.replication import Replication
+from lichen.node.statements import StatementIndex, Statements
 from lichen.node.storage import Storage
 from lichen.node.tasks import wait_at_most
 from lichen.people.faces import Face, faces
@@ -36,13 +39,16 @@ from lichen.store.views.base import RevisionsView
 from lichen.store.views.queries import LimitedViews, Views
 
 if TYPE_CHECKING:
+    from lichen.node.app import App
     from lichen.node.service import Service
 
 Made = TypeVar("Made")
 
 APPS_FOLDER = "apps"
-BASE_VIEWS = frozenset(view.name for view in [*base_views(), NamesView(), RevisionsView()])
-"""The views that every app may read: types and links of messages, contacts and names."""
+BASE_VIEWS = frozenset(
+    view.name for view in [*base_views(), NamesView(), RevisionsView(), CIRCLES.public]
+)
+"""The views that every app may read: types and links of messages, contacts, names and circles."""
 CANDIDATES_MAX = 20
 """Ids that are returned for one prefix."""
 _RELEASED_NOTES = {("social", "welcomed"): "welcomed"}
@@ -85,7 +91,10 @@ class Peer:
         self._shared: dict[object, object] = {}
         self._log = CurrentLog(service.store.log, service.store.views)
         self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
-        self._private = PrivateMessages(service.context, private_views, service.private_path)
+        self._private = self._open_private([*private_views, CIRCLES.private.name])
+
+    def _open_private(self, views: Collection[str]) -> PrivateMessages:
+        return PrivateMessages(self._service.context, views, self._service.private_path)
 
     @property
     def id(self) -> FeedId:
@@ -174,6 +183,28 @@ class Peer:
     def groups(self) -> Groups:
         """The private groups that the owner is in."""
         return self._service.groups
+
+    @property
+    def circles(self) -> Circles:
+        """Circles and their members."""
+        return Circles(self._service.context, self._service.groups, self.statements(CIRCLES))
+
+    def statements(self, index: StatementIndex) -> Statements:
+        """Return the reader for one of the app's indexes."""
+        if index not in self._shared:
+            self._shared[index] = Statements(self, index)
+        return cast("Statements", self._shared[index])
+
+    # Other apps
+
+    def composers(self, *places: str) -> list[Composer]:
+        """Return the forms that apps offer in any of these kinds of places."""
+        offered = (each for app in self._service.apps for each in app.composers)
+        return [each for each in offered if not set(places).isdisjoint(each.places)]
+
+    def apps(self) -> "list[tuple[App, Peer]]":
+        """Return each app with the peer that its hooks get; for the functions of the SDK."""
+        return [(app, self._service.peer_for(app.name)) for app in self._service.apps]
 
     # People
 

@@ -5,6 +5,8 @@
 from lichen.node.app import App as App
 from lichen.node.app import Kind as Kind
 from lichen.node.app import NavItem as NavItem
+from lichen.node.hooks import Composer as Composer
+from lichen.node.hooks import ActivityItem as ActivityItem
 from lichen.node.later import later as later
 from lichen.node.logs import log as log
 from lichen.node.feed_limit import Tie as Tie
@@ -45,6 +47,9 @@ from lichen.store.views.queries import LogPage as LogPage
 from lichen.store.views.queries import SqlValue as SqlValue
 from lichen.store.views.queries import Views as Views
 from lichen.store.views.rows import decode_row as decode_row
+from lichen.feed.statements import Statement as Statement
+from lichen.node.statements import StatementIndex as StatementIndex
+from lichen.node.statements import Statements as Statements
 
 # Methods
 from lichen.node.app import Call as Call
@@ -83,6 +88,13 @@ from lichen.node.private.groups import Groups as Groups
 from lichen.node.private.groups import Invitation as Invitation
 from lichen.node.private.messages import Opened as Opened
 from lichen.node.private.messages import PrivateMessages as PrivateMessages
+
+# Circles
+from lichen.node.circles import Circles as Circles
+from lichen.feed.circles import Circle as Circle
+from lichen.feed.circles import CircleState as CircleState
+from lichen.feed.circles import JoinRequest as JoinRequest
+from lichen.feed.circles import MinutesEntry as MinutesEntry
 
 # Texts with names and files
 from lichen.node.attachments.files import file_mentions as file_mentions

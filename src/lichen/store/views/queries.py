@@ -131,6 +131,19 @@ class Views:
         """Return whether a view covers the whole log up to ``last_no``."""
         return not self._engine.damage and first_gap(self.folded(name), last_no) is None
 
+    def indexed_to(self, name: str, feed: FeedId) -> int:
+        """Return the sequence up to which a view has all messages of a feed.
+
+        The feed is completely indexed if this equals ``log.received(feed)``.
+        """
+        last, folded, start = self._log.received(feed), self.folded(name), 1
+        while gap := first_gap(folded, self._log.last_no, start):
+            page = LogPage(1, gap[0] - 1, gap[1] + 1, newest_first=False)
+            for missing in self._log.at_numbers(self._numbers_of(feed, page, 1)):
+                return missing.sequence - 1
+            start = gap[1] + 1
+        return last
+
     def if_shown(self, name: str, last_no: int, read: Callable[[], Found]) -> Found | None:
         """Return ``read()`` if the view covered the log up to ``last_no`` throughout.
 

@@ -5,7 +5,7 @@ drafts. Private messages, groups and private blocks are visible only to a token 
 So no page needs to know about scripts.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from concurrent.futures import Future
 from typing import NoReturn
 
@@ -68,10 +68,15 @@ class ScriptPeer(Peer):
     __slots__ = ()
 
     def __init__(self, service: Service, app: App) -> None:
-        super().__init__(service, app.name, [view.name for view in app.views])
-        self._private = _WithoutDrafts(
-            service.context, [view.name for view in app.private_views], service.private_path
-        )
+        views, private_views = ([v.name for v in each] for each in (app.views, app.private_views))
+        super().__init__(service, app.name, views, private_views)
+
+    def _open_private(self, views: Collection[str]) -> PrivateMessages:
+        return _WithoutDrafts(self._service.context, views, self._service.private_path)
+
+    def apps(self) -> list[tuple[App, Peer]]:
+        """Return each app with a peer that is restricted like this one."""
+        return [(app, type(self)(self._service, app)) for app in self._service.apps]
 
     @property
     def drafts(self) -> Drafts:

@@ -1,0 +1,258 @@
+"""Circles: their messages, and the minutes that say who is a member.
+
+The minutes are a chain. The first entry is a ``circle`` message without ``after``, whose author is
+steward and first member. The next entry is the steward's earliest ``circle`` or ``poll-close``
+whose ``after`` names the last one. Only one feed can extend the chain, and a feed is received in
+order, so minutes only grow and all readers get the same.
+
+Content is untrusted: a member of the wrong type is treated as absent.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from operator import attrgetter
+from typing import Final
+
+from msgspec.structs import asdict, replace
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.feed.statements import Statement, group_of_readers
+
+CIRCLE, MEMBER, CLOSE = "circle", "circle-member", "poll-close"
+MEMBERS_MAX: Final = 200
+"""The members of a circle: an encrypted close cannot list many more answers."""
+DELEGATES_MAX: Final = 2
+"""The delegates of one seat."""
+NAME_CHARACTERS_MAX: Final = 100
+MAJORITY, TWO_THIRDS, CONSENT = RULES = ("majority", "two-thirds", "consent")
+"""How a proposal passes."""
+
+
+class CircleState(Hidden, frozen=True, kw_only=True):
+    """A circle after one entry of its minutes."""
+
+    name: str = ""
+    """Untrusted text."""
+    steward: FeedId
+    members: tuple[FeedId, ...]
+    """In the order of their admission."""
+    seats: Mapping[FeedId, MsgId] = {}
+    """The child circle of each member who is a delegate, in the order of their seating."""
+    parent: MsgId | None = None
+    rule: str = MAJORITY
+    quorum: int = 0
+    """The percentage of the electorate that must answer a proposal."""
+
+
+class MinutesEntry(Hidden, frozen=True):
+    """One entry of the minutes, and the state after it."""
+
+    statement: Statement
+    state: CircleState
+
+
+class JoinRequest(Hidden, frozen=True):
+    """A person's latest ``circle-member``: a request to join, or a notice of leaving."""
+
+    statement: Statement
+    is_joined: bool
+    is_refused: bool = False
+    """The steward has removed or declined the person since."""
+    seat: MsgId | None = None
+    """The circle for which the person asks to be a delegate."""
+    seat_name: str = ""
+
+
+class Circle(CircleState, frozen=True, kw_only=True):
+    """A circle as far as its minutes are known here."""
+
+    id: MsgId
+    group: str | None
+    """The private group that it lives in, or None if it is public."""
+    founder: FeedId
+    continues: MsgId | None
+    minutes: tuple[MinutesEntry, ...]
+    requests: Mapping[FeedId, JoinRequest]
+    feeds: tuple[FeedId, ...]
+    """Whose feeds a reader needs: members, past stewards, and the electorate of each close."""
+
+    @property
+    def readers(self) -> str:
+        """Return the ``Statement.readers`` of its messages."""
+        return self.group or ""
+
+    @property
+    def last(self) -> MsgId:
+        """Return the id of the last entry of the minutes."""
+        return self.minutes[-1].statement.key
+
+    def state_at(self, entry: JsonValue) -> CircleState | None:
+        """Return the state after the entry with this id; None if the minutes lack it."""
+        return next((each.state for each in self.minutes if each.statement.key == entry), None)
+
+    def has_joined(self, feed: FeedId) -> bool:
+        """Return whether somebody founded it or asked to join, and neither left nor was removed."""
+        request = self.requests.get(feed)
+        if request is None:
+            return feed == self.founder and feed in self.members
+        return request.is_joined and (feed in self.members or not request.is_refused)
+
+    def applicants(self) -> list[FeedId]:
+        """Return who waits to be admitted, or to be given a seat."""
+        return [
+            feed
+            for feed, request in self.requests.items()
+            if request.is_joined
+            and not request.is_refused
+            and (feed not in self.members or request.seat not in (None, self.seats.get(feed)))
+        ]
+
+    def leavers(self) -> list[FeedId]:
+        """Return the members who have left, but whom the minutes still list."""
+        requests = self.requests
+        return [feed for feed in self.members if feed in requests and not requests[feed].is_joined]
+
+
+def is_founding(statement: Statement) -> bool:
+    """Return whether a message begins a circle, which is public or in a group."""
+    has_place = not statement.readers or group_of_readers(statement.readers) is not None
+    return statement.type == CIRCLE and "after" not in statement.content and has_place
+
+
+def subjects_of(statement: Statement) -> list[JsonValue]:
+    """Return the ids under which a message is found: its circle, author, group or predecessor."""
+    content = statement.content
+    if is_founding(statement):
+        return [statement.key, statement.author, statement.readers, content.get("continues")]
+    return [content.get("circle"), statement.author if statement.type == MEMBER else None]
+
+
+def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
+    """Return the circle with this id, or None if the statements lack its first message."""
+    root = next((each for each in statements if each.key == key and is_founding(each)), None)
+    if root is None:
+        return None
+    own = [
+        each
+        for each in sorted(statements, key=attrgetter("sequence", "author"))
+        if each.readers == root.readers and each.content.get("circle") == key
+    ]
+    minutes, continues = _minutes(root, own), root.content.get("continues")
+    return Circle(
+        **asdict(minutes[-1].state),
+        id=root.key,
+        group=root.readers or None,
+        founder=root.author,
+        continues=continues if is_msg_id(continues) else None,
+        minutes=tuple(minutes),
+        requests=_requests(minutes, own),
+        feeds=_feeds(minutes, own),
+    )
+
+
+def encode_request(
+    circle: MsgId, founder: FeedId, after: MsgId | None, *, is_joined: bool
+) -> dict[str, JsonValue]:
+    """Return the content that asks to join a circle, or leaves it.
+
+    ``founder`` lets a restored peer find the circle again. ``after`` is the last known entry, so
+    that readers can tell whether a removal came before or after the request.
+    """
+    content: dict[str, JsonValue] = {"type": MEMBER, "circle": circle, "joined": is_joined}
+    return content | {"founder": founder} | ({"after": after} if after else {})
+
+
+def feeds_in(value: JsonValue) -> list[FeedId]:
+    """Return the distinct feed ids in a list."""
+    feeds = [each for each in value if is_feed_id(each)] if isinstance(value, list) else []
+    return list(dict.fromkeys(feeds))
+
+
+def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEntry]:
+    following: dict[tuple[FeedId, str], Statement] = {}
+    for each in statements:
+        if each.type in (CIRCLE, CLOSE) and isinstance(after := each.content.get("after"), str):
+            following.setdefault((each.author, after), each)
+    minutes: list[MinutesEntry] = []
+    state = CircleState(steward=root.author, members=(root.author,))
+    entry: Statement | None = root
+    while entry is not None:
+        if entry.type == CIRCLE:
+            state = _with_settings(_with_members(state, entry.content), entry.content)
+            state = _with_seats(state, entry.content.get("seats"), root.key)
+        minutes.append(MinutesEntry(entry, state))
+        entry = following.pop((state.steward, entry.key), None)
+    return minutes
+
+
+def _with_members(state: CircleState, content: Mapping[str, JsonValue]) -> CircleState:
+    """Remove, add and hand over. The steward is always a member."""
+    removed, heir = set(feeds_in(content.get("remove"))), content.get("steward")
+    added = feeds_in(content.get("add"))
+    members = [*dict.fromkeys(feed for feed in (*state.members, *added) if feed not in removed)]
+    if is_feed_id(heir) and heir in members[:MEMBERS_MAX]:
+        return replace(state, steward=heir, members=tuple(members[:MEMBERS_MAX]))
+    if state.steward in removed:
+        members.insert(0, state.steward)
+    return replace(state, members=tuple(members[:MEMBERS_MAX]))
+
+
+def _with_settings(state: CircleState, content: Mapping[str, JsonValue]) -> CircleState:
+    name, rule, quorum = map(content.get, ("name", "pass", "quorum"))
+    parent = content.get("parent", state.parent)
+    return replace(
+        state,
+        name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else state.name,
+        rule=rule if isinstance(rule, str) and rule in RULES else state.rule,
+        quorum=quorum if type(quorum) is int and 0 <= quorum <= 100 else state.quorum,
+        parent=parent if is_msg_id(parent) else None,
+    )
+
+
+def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:
+    """Seat delegates, and unseat those whose value is null or who are no longer members."""
+    seats = {feed: child for feed, child in state.seats.items() if feed in state.members}
+    for feed, child in changes.items() if isinstance(changes, dict) else ():
+        if is_feed_id(feed) and feed in state.members and seats.get(feed) != child:
+            seats.pop(feed, None)
+            if is_msg_id(child) and child != circle:
+                is_free = sum(each == child for each in seats.values()) < DELEGATES_MAX
+                seats |= {feed: child} if is_free else {}
+    return replace(state, seats=seats)
+
+
+def _requests(
+    minutes: Sequence[MinutesEntry], statements: Iterable[Statement]
+) -> dict[FeedId, JoinRequest]:
+    position = {entry.statement.key: index for index, entry in enumerate(minutes)}
+    refused_at: dict[str, int] = {}
+    for index, entry in enumerate(minutes):
+        content = entry.statement.content if entry.statement.type == CIRCLE else {}
+        seats = content.get("seats")
+        unseated = [f for f in seats if seats[f] is None] if isinstance(seats, dict) else []
+        refused_at |= dict.fromkeys([*feeds_in(content.get("remove")), *unseated], index)
+    requests = {}
+    for each in statements:
+        is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))
+        if each.type == MEMBER and isinstance(is_joined, bool):
+            asked_at = position.get(after, len(minutes)) if is_msg_id(after) else 0
+            requests[each.author] = JoinRequest(
+                each,
+                is_joined,
+                is_refused=refused_at.get(each.author, 0) > asked_at,
+                seat=seat if is_msg_id(seat) else None,
+                seat_name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else "",
+            )
+    return requests
+
+
+def _feeds(minutes: Sequence[MinutesEntry], statements: Iterable[Statement]) -> tuple[FeedId, ...]:
+    feeds = dict.fromkeys(entry.state.steward for entry in reversed(minutes))
+    feeds |= dict.fromkeys(minutes[-1].state.members)
+    closed_at = {str(each.content.get("after")) for each in statements if each.type == CLOSE}
+    for entry in reversed(minutes):
+        if entry.statement.key in closed_at:
+            feeds |= dict.fromkeys(entry.state.members)
+    return tuple(feeds)

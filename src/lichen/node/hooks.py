@@ -1,0 +1,44 @@
+"""What apps contribute to each other's pages: forms that a place offers, and items in Activity."""
+
+import msgspec
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+from lichen.words import Phrase
+
+
+class Composer(msgspec.Struct, frozen=True):
+    """A form that the pages of other apps offer with a button.
+
+    The button posts to ``path``, which publishes nothing and shows the form filled in. It sends the
+    id of the place in a field that is named after the place: ``circle``, ``group``, or
+    ``conversation`` with the people separated by spaces. It may add ``title``, ``start`` and
+    ``zone``.
+    """
+
+    path: str
+    label: Phrase
+    icon: str
+    places: tuple[str, ...] = ("circle",)
+    """Where it is offered: ``circle``, ``private circle``, ``group`` or ``conversation``."""
+    takes_date: bool = False
+    """It is also offered for the date that a circle has chosen."""
+
+
+class ActivityItem(Hidden, frozen=True):
+    """News from an app for the owner. It is listed for as long as the app returns it."""
+
+    id: str
+    """The same for the same news, and unique within the app. Read marks refer to it."""
+    message: MsgId
+    """The message that it is about."""
+    author: FeedId
+    """Whose picture is shown, and whose name stands for ``{name}``."""
+    sentence: Phrase
+    """The news, without private or untrusted text: ``N_("{name} asks", name="{name}")``."""
+    text: str
+    """The title of what it is about: untrusted, and perhaps private."""
+    path: str
+    at_ms: float
+    """When it became true here."""
+    is_private: bool = False

@@ -1,0 +1,150 @@
+"""Reads public and private messages by subject, for rules whose results must never be retracted.
+
+Views fold the newest messages first, so a later message of a feed can be in a view before an
+earlier one. A reader of this module sees only an unbroken beginning of each feed, as if the rest
+had not arrived yet.
+"""
+
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
+from threading import RLock
+from typing import Protocol, TypeVar, cast
+
+from lichen.feed.message import FeedId
+from lichen.feed.statements import Statement, group_of_readers
+from lichen.node.errors import ApiError
+from lichen.node.private.messages import PrivateMessages
+from lichen.store.log import Log
+from lichen.store.views.groups import groups_read
+from lichen.store.views.queries import Views
+from lichen.store.views.statements import StatementsView, SubjectsOf
+
+Parsed = TypeVar("Parsed")
+SUBJECTS_CACHED_MAX = 20_000
+"""Subjects whose parsed messages stay in memory."""
+
+
+class StatementIndex:
+    """Declares a public and a private view that file the messages of some types under ids.
+
+    Put ``public`` into ``App.views`` and ``private`` into ``App.private_views``, and read both with
+    ``Peer.statements``. ``subjects_of`` returns the ids for a message; other values are ignored.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        title: str,
+        types: Collection[str],
+        subjects_of: SubjectsOf,
+        version: int = 1,
+    ) -> None:
+        shared = (title, frozenset(types), subjects_of)
+        self.public = StatementsView(name, *shared, version=version, is_private=False)
+        self.private = StatementsView(f"{name}_private", *shared, version=version, is_private=True)
+
+
+class _Source(Protocol):
+    @property
+    def log(self) -> Log: ...
+    @property
+    def views(self) -> Views: ...
+    @property
+    def private(self) -> PrivateMessages: ...
+    async def folded(self, *views: str) -> None: ...
+
+
+class Statements:
+    """The messages of a ``StatementIndex``. Reading is thread-safe.
+
+    Private ones are left out for a caller who may not read them.
+    """
+
+    def __init__(self, peer: _Source, index: StatementIndex) -> None:
+        self._peer, self._index = peer, index
+        self._lock = RLock()
+        self._cache: dict[str, dict[object, object]] = {}
+        self._basis: object = None
+        self._epoch: object = None
+        self._seen: dict[str, int] = {}
+        """For each view, the ``received_no`` up to which the cache reflects it."""
+        self._groups: set[str] = set()
+
+    async def folded(self) -> None:
+        """Wait briefly until both views have the newest messages."""
+        await self._peer.folded(self._index.public.name)
+        with suppress(ApiError):
+            await self._peer.private.folded(self._index.private.name)
+
+    def is_complete(self) -> bool:
+        """Return whether both views have the whole log."""
+        last_no = self._peer.log.last_no
+        return all(views.shows(view.name, last_no) for view, views in self._files())
+
+    def version(self) -> object:
+        """Return a value that changes when the result of ``read`` may have changed."""
+        return [(views.changes(v.name), len(views.folded(v.name))) for v, views in self._files()]
+
+    def read(self, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]) -> Parsed:
+        """Return ``parse(subject, statements)`` for the messages that are filed under a subject.
+
+        The same object is returned until these messages change, so ``parse`` must be a pure
+        function that is defined once.
+        """
+        with self._lock:
+            files = self._files()
+            is_unbroken = self._refresh(files)
+            cached = self._cache.setdefault(subject, {}) if is_unbroken else {}
+            if parse not in cached:
+                found = [each for file in files for each in self._about(*file, subject)]
+                cached[parse] = parse(subject, found)
+            return cast("Parsed", cached[parse])
+
+    def _files(self) -> list[tuple[StatementsView, Views]]:
+        files = [(self._index.public, self._peer.views)]
+        with suppress(ApiError):
+            files.append((self._index.private, self._peer.private.views))
+        return files
+
+    def _refresh(self, files: Sequence[tuple[StatementsView, Views]]) -> bool:
+        """Drop what is outdated from the cache; return whether the views have no inner gaps."""
+        folded = {view.name: views.folded(view.name) for view, views in files}
+        basis = (folded, [views.changes(view.name) for view, views in files], self._peer.log.cuts)
+        is_unbroken = all(map(_is_unbroken, folded.values()))
+        if basis != self._basis or not is_unbroken:
+            self._groups = groups_read(files[1][1]) if files[1:] else set()
+            epoch = (self._groups, self._peer.log.cuts, is_unbroken)
+            if epoch != self._epoch or len(self._cache) > SUBJECTS_CACHED_MAX:
+                self._cache = {}
+            for view, views in files if self._cache else ():
+                for subject in view.subjects_after(views, self._seen.get(view.name, 0)):
+                    self._cache.pop(subject, None)
+            self._seen = {name: parts[0][1] if parts else 0 for name, parts in folded.items()}
+            self._basis, self._epoch = basis, epoch
+        return is_unbroken
+
+    def _about(self, view: StatementsView, views: Views, subject: str) -> list[Statement]:
+        """Return the statements of one view that no missing message of their feed precedes."""
+        was_unbroken = _is_unbroken(views.folded(view.name))
+        found = [
+            each
+            for each in view.about(views, subject)
+            # Until a group's key was tried on the whole log, older messages are missing.
+            if group_of_readers(each.readers) is None or each.readers in self._groups
+        ]
+        if was_unbroken and _is_unbroken(views.folded(view.name)):
+            return found
+        last: dict[FeedId, int] = {
+            feed: views.indexed_to(view.name, feed) for feed in {each.author for each in found}
+        }
+        # Read again: what was indexed in between would be missing from the first result.
+        known = {each.readers for each in found}
+        return [
+            each
+            for each in view.about(views, subject)
+            if each.readers in known and each.sequence <= last.get(each.author, 0)
+        ]
+
+
+def _is_unbroken(folded: Sequence[tuple[int, int]]) -> bool:
+    return not folded or (len(folded) == 1 and folded[0][0] <= 1)
