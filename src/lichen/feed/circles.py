@@ -230,6 +230,8 @@ def _requests(
     refused_at: dict[str, int] = {}
     for index, entry in enumerate(minutes):
         content = entry.statement.content if entry.statement.type == CIRCLE else {}
+        if content.get("left") is True:  # it records departures, and refuses nobody
+            continue
         seats = content.get("seats")
         unseated = [f for f in seats if seats[f] is None] if isinstance(seats, dict) else []
         refused_at |= dict.fromkeys([*feeds_in(content.get("remove")), *unseated], index)

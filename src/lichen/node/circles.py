@@ -14,6 +14,7 @@ from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, addressed
+from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.private.groups import Groups
@@ -24,6 +25,8 @@ from lichen.words import N_
 CIRCLES: Final = StatementIndex(
     "circles", N_("Circles"), (CIRCLE, MEMBER, CLOSE), circles.subjects_of
 )
+MATCHES_MAX: Final = 20
+"""The circles that are considered for the beginning of an id, and of one followed person."""
 LOCK: Final = "circles"
 """Serialises the steps that read the minutes and then publish."""
 
@@ -46,6 +49,10 @@ class Circles:
         """Return whether all stored messages are indexed, so that no entry is overlooked."""
         return self._statements.is_complete()
 
+    def has_feed(self, feed: FeedId) -> bool:
+        """Return whether all stored messages of a feed are indexed."""
+        return self._statements.has_feed(feed)
+
     def version(self) -> object:
         """Return a value that changes when a circle may have changed."""
         return self._statements.version()
@@ -55,13 +62,31 @@ class Circles:
         return self._statements.read(circle, circles.read_circle)
 
     async def find(self, circle: str) -> Circle:
-        """Return a circle after waiting for the newest messages. Raises ApiError."""
+        """Return the circle with an id or a name, or the beginning of one. Raises ApiError.
+
+        It waits for the newest messages. Names ignore case, and the owner's circles come first.
+        """
         await self.folded()
-        found = await asyncio.to_thread(self.get, circle)
-        if found is None:
+        found = await asyncio.to_thread(self._matches, circle.strip())
+        if not found:
             hint = N_("Ask a member for a link to it.")
             raise ApiError("not-found", N_("There is no such circle here."), hint)
-        return found
+        if len(found) > 1:
+            hint = N_("Choose one of: {choices}", choices=", ".join(c.id[:9] for c in found[:9]))
+            raise ApiError("usage", N_("Several circles have this name."), hint)
+        return found[0]
+
+    def _matches(self, text: str) -> list[Circle]:
+        if text.startswith("%"):
+            keys = self._context.store.log.ids_with_prefix(text.removesuffix("…"), MATCHES_MAX)
+            return [*filter(None, map(self.get, [text] if is_msg_id(text) else keys))]
+        name = text.casefold()
+        for listing in (self.joined, self.others) if name else ():
+            named = [(each.name.strip().casefold(), each) for each in listing()]
+            exact = [each for called, each in named if called == name]
+            if found := exact or [each for called, each in named if called.startswith(name)]:
+                return found
+        return []
 
     def of(self, feed: FeedId) -> list[Circle]:
         """Return the circles that somebody has founded or ever asked to join, oldest first."""
@@ -74,6 +99,17 @@ class Circles:
         """
         own = self._context.keyring.id
         return [each for each in self.of(own) if each.has_joined(own) and self._is_open(each)]
+
+    def others(self) -> list[Circle]:
+        """Return the circles of the owner's groups and of followed people, and those left."""
+        own = self._context.keyring.id
+        edges = self._context.shell.core.graph.edges(own)
+        people = [own, *(feed for feed, value in edges.items() if value == FOLLOW)]
+        groups = self._groups.all() if self._context.store.extra_views else []
+        found = [each for info in groups for each in self.in_group(info.id)]
+        found += [each for feed in people for each in self.of(feed)[-MATCHES_MAX:]]
+        joined = {each.id for each in self.joined()}
+        return [*{each.id: each for each in found if each.id not in joined}.values()]
 
     def awaited(self) -> dict[MsgId, FeedId]:
         """Return the founder of each circle that the owner has joined, but that is missing here."""

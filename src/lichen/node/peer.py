@@ -151,6 +151,10 @@ class Peer:
         everything = asyncio.wrap_future(self._service.store.wait_folded())
         await wait_at_most(patience_s or timeout_s, everything)  # the latter is its released name
 
+    def growth(self) -> asyncio.Event:
+        """Return an event that is set when the log next grows. Get it before reading."""
+        return self._service.hub.growth()
+
     # Publishing
 
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:

@@ -81,6 +81,11 @@ class Statements:
         last_no = self._peer.log.last_no
         return all(views.shows(view.name, last_no) for view, views in self._files())
 
+    def has_feed(self, feed: FeedId) -> bool:
+        """Return whether both views have all stored messages of a feed."""
+        last = self._peer.log.received(feed)
+        return all(views.indexed_to(view.name, feed) >= last for view, views in self._files())
+
     def version(self) -> object:
         """Return a value that changes when the result of ``read`` may have changed."""
         return [(views.changes(v.name), len(views.folded(v.name))) for v, views in self._files()]

@@ -91,6 +91,7 @@ from lichen.node.private.messages import PrivateMessages as PrivateMessages
 
 # Circles
 from lichen.node.circles import Circles as Circles
+from lichen.node.circles import check_room as check_room
 from lichen.feed.circles import Circle as Circle
 from lichen.feed.circles import CircleState as CircleState
 from lichen.feed.circles import JoinRequest as JoinRequest

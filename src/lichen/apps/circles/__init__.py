@@ -1,0 +1,1 @@
+"""Circles, and the questions with which people decide and act together."""

@@ -1,0 +1,436 @@
+"""The requests and results of the ``circles.*`` and ``polls.*`` methods."""
+
+import msgspec
+
+from lichen.apps.circles.board import Task
+from lichen.apps.circles.rules import Verdict
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import Request, StreamRequest
+
+PAGE_MAX = 500
+"""The number of questions that one call lists."""
+
+
+class Result(msgspec.Struct, frozen=True, rename="camel"):
+    """The base of results. A ``repr`` shows no member, since they may be private."""
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}(...)"
+
+
+class Done(Result, frozen=True):
+    """The result of a method that publishes."""
+
+    id: MsgId
+    """The circle or the question."""
+    messages: list[MsgId]
+    """What was published; empty if nothing had to change."""
+
+
+class Note(Result, frozen=True):
+    """Something that the reader should know about a result, such as a feed that cannot arrive."""
+
+    code: str
+    people: list[FeedId] = []
+    count: int = 0
+
+
+# Circles
+
+
+class CircleSummary(Result, frozen=True):
+    """A circle in a list."""
+
+    id: MsgId
+    name: str
+    group: str | None
+    """The private group that it lives in, or null if it is public."""
+    steward: FeedId
+    member_count: int
+    role: str
+    """The owner's: steward, member, applicant, listed (without having asked), or outsider."""
+    parent: MsgId | None
+
+
+class Seat(Result, frozen=True):
+    """The seat of a child circle."""
+
+    circle: MsgId
+    name: str
+    delegates: list[FeedId]
+    is_readable: bool
+    """The child's minutes are stored here."""
+
+
+class Applicant(Result, frozen=True):
+    """Somebody who asks to join, perhaps as the delegate of a circle."""
+
+    feed: FeedId
+    seat: MsgId | None
+    seat_name: str
+
+
+class Move(Result, frozen=True):
+    """How many members of an old circle are in the one that continues it."""
+
+    old: CircleSummary
+    new: CircleSummary
+    moved: int
+
+
+class CircleDetails(CircleSummary, frozen=True):
+    """A circle with its members."""
+
+    members: list[FeedId]
+    applicants: list[Applicant]
+    rule: str
+    """What a proposal needs at least: majority, two-thirds or consent."""
+    quorum: int
+    """The percentage of members who must answer a proposal."""
+    parent_name: str
+    """Empty if the parent's minutes are not stored here."""
+    seats: list[Seat]
+    moves: list[Move]
+    """The circle that this one continues, and those that continue it."""
+    notes: list[Note]
+
+
+class MinutesRow(Result, frozen=True):
+    """One change or decision."""
+
+    at_ms: float
+    message: MsgId
+    author: FeedId
+    event: str
+    """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent or
+    closed."""
+    people: list[FeedId] = []
+    text: str = ""
+    """A name, a rule, or the title of a question."""
+    poll: "PollSummary | None" = None
+
+
+class ListCircles(StreamRequest[CircleSummary]):
+    """List the circles that the owner is in, or has asked to join."""
+
+    METHOD = "circles.list"
+    IS_PRIVATE = True
+    others: bool = False
+    """Lists other circles instead: those in the owner's groups, of followed people, and left."""
+
+
+class CircleRequest(Request[Done]):
+    """A request that changes a circle."""
+
+    POSITIONAL = ("circle",)
+    circle: str
+    """The id or the name of a circle, or the beginning of either."""
+
+
+class GetCircle(Request[CircleDetails]):
+    """Return a circle with its members."""
+
+    METHOD = "circles.get"
+    IS_PRIVATE = True
+    POSITIONAL = ("circle",)
+    circle: str
+
+
+class Minutes(StreamRequest[MinutesRow]):
+    """Yield the changes and decisions of a circle in order."""
+
+    METHOD = "circles.minutes"
+    IS_PRIVATE = True
+    POSITIONAL = ("circle",)
+    circle: str
+
+
+class Create(Request[Done]):
+    """Found a circle, with the owner as its steward."""
+
+    METHOD = "circles.create"
+    POSITIONAL = ("name",)
+    name: str
+    private: bool = False
+    """Creates a private group for it. So does continuing a private circle without ``group``."""
+    group: str | None = None
+    """The id of an existing group for it to live in."""
+    people: list[str] = []
+    """Whom to invite to a private circle."""
+    continues: str | None = None
+    """The circle that it continues. Its members are admitted as soon as they ask."""
+    rule: str | None = None
+    quorum: int | None = None
+
+
+class Change(CircleRequest):
+    """Change the name or the rules of a circle, as its steward."""
+
+    METHOD = "circles.change"
+    name: str | None = None
+    rule: str | None = None
+    quorum: int | None = None
+
+
+class Join(CircleRequest):
+    """Ask to join a circle."""
+
+    METHOD = "circles.join"
+    seat: str | None = None
+    """One of the owner's circles, for which the owner asks to be a delegate."""
+
+
+class Leave(CircleRequest):
+    """Leave a circle, or withdraw a request to join. The owner stays in its group."""
+
+    METHOD = "circles.leave"
+
+
+class Admit(CircleRequest):
+    """Admit people who have asked to join, as the steward."""
+
+    METHOD = "circles.admit"
+    people: list[str] = []
+    everybody: bool = False
+
+
+class Remove(CircleRequest):
+    """Remove members or decline requests, as the steward. They can still read the circle."""
+
+    METHOD = "circles.remove"
+    people: list[str] = []
+
+
+class HandOver(CircleRequest):
+    """Make another member the steward."""
+
+    METHOD = "circles.handOver"
+    to: str
+
+
+class Invite(CircleRequest):
+    """Send people the key of a private circle, which opens all its history for good.
+
+    If the owner is the steward, they are admitted as soon as they ask.
+    """
+
+    METHOD = "circles.invite"
+    people: list[str] = []
+
+
+# Questions
+
+
+class Option(Result, frozen=True):
+    """One option of a question, with its total."""
+
+    label: str
+    """A text, a time in ISO 8601, or a step."""
+    number: int | None
+    """The time in milliseconds, the step of a pledge, or the people that a slot needs."""
+    total: int
+    maybe: int
+    """For a date, who can come if need be."""
+    latest: int
+    """The total of everybody's latest answer, including those that came late."""
+
+
+class PollSummary(Result, frozen=True):
+    """A question in a list."""
+
+    id: MsgId
+    kind: str
+    """proposal, choice, date, pledge, sign-up or task."""
+    title: str
+    asker: FeedId
+    asked_ms: float
+    deadline_ms: int | None
+    circle: MsgId | None
+    circle_name: str
+    is_private: bool
+    options: list[Option]
+    unit: str
+    """With a unit, the steps, amounts and totals of a pledge are in hundredths of it."""
+    zone: str
+    state: str
+    """open, reported, checked or invalid."""
+    closer: FeedId | None
+    verdict: Verdict | None
+    """Its name is passed, rejected, no-quorum, chosen, tie, nothing, met or not-met."""
+    outlook: Verdict | None
+    """The verdict that everybody's latest answer would give."""
+    answer_count: int
+    origin: MsgId | None
+    """The top question, if this one was passed down."""
+    task: Task | None
+    is_answered: bool
+    duty: str | None
+    """What waits for the owner: answer, close, pass-down, or act for a promise."""
+
+
+class AnswerRow(Result, frozen=True):
+    """An answer. Options are indexes from 0."""
+
+    message: MsgId
+    author: FeedId
+    guest: str
+    at_ms: float
+    choices: list[int]
+    maybe: list[int]
+    amount: int | None
+    companions: list[FeedId]
+    reason: str
+    is_counted: bool
+    is_latest: bool
+    is_withdrawn: bool
+    is_acting: bool
+    """Its author takes part in a pledge at the step that is met, or would be so far."""
+    is_done: bool
+    seat: str | None
+    """The name of the circle for which its author answers."""
+    totals: list[int] | None
+    """The totals that it reports."""
+    report: str | None
+    """For a report: matches or differs if the child's close is here, else unchecked or contests."""
+
+
+class OutcomeRow(Result, frozen=True):
+    """What the asker has made of a result."""
+
+    message: MsgId
+    author: FeedId
+    choices: list[int]
+    body: str
+    totals: list[int]
+    """For a question that was passed down, the totals of all circles."""
+
+
+class PollDetails(PollSummary, frozen=True):
+    """A question with its answers."""
+
+    body: str
+    rules: list[str]
+    quorum: int
+    counts_people: bool
+    electorate: int | None
+    """How many people or seats may answer; null outside circles."""
+    closed_ms: float | None
+    answers: list[AnswerRow]
+    unanswered: list[FeedId]
+    outcome: OutcomeRow | None
+    notes: list[Note]
+    cannot_answer: str | None
+    """Why the owner cannot: no-circle, not-a-member, delegate, closed or late."""
+    if_chosen: list[int | None]
+    """For each step of a pledge in people, the step that is met if the owner picks it."""
+    passes_to: list[CircleSummary]
+    """The circles to which the owner can pass it down."""
+
+
+class ListPolls(StreamRequest[PollSummary]):
+    """List questions, the newest first; those that wait by deadline, and tasks by their weight."""
+
+    METHOD = "polls.list"
+    IS_PRIVATE = True
+    list: str = "all"
+    """all, waiting, promises, open, closed or board."""
+    circle: str | None = None
+    """Without it: the owner's circles, groups and conversations, and what the owner answered."""
+    limit: int = PAGE_MAX
+    """At most 500."""
+    offset: int = 0
+
+
+class GetPoll(Request[PollDetails]):
+    """Return a question with its answers."""
+
+    METHOD = "polls.get"
+    IS_PRIVATE = True
+    POSITIONAL = ("id",)
+    id: str
+
+
+class Ask(Request[Done]):
+    """Ask a question in a circle, a group or a conversation, or else in public."""
+
+    METHOD = "polls.ask"
+    kind: str
+    """proposal, choice, date, pledge, sign-up or task."""
+    title: str
+    body: str = ""
+    """Markdown."""
+    options: list[str] = []
+    """As a person would type them: texts, dates, steps, or slots such as "Saturday: 3"."""
+    until: str = ""
+    """A date, a date with a time, or a duration. By default a week; a task has no deadline."""
+    zone: str = ""
+    """The time zone of the dates; by default the peer's."""
+    unit: str = ""
+    """For a pledge of amounts, such as EUR or hours."""
+    rule: str = "majority"
+    quorum: int = 0
+    count_people: bool = False
+    """In a circle of circles: add up the totals of the children."""
+    circle: str | None = None
+    group: str | None = None
+    to: list[str] = []
+    """The other people of a private conversation."""
+
+
+class PollRequest(Request[Done]):
+    """A request that publishes a message about a question, for the same readers."""
+
+    POSITIONAL = ("id",)
+    id: str
+
+
+class Answer(PollRequest):
+    """Answer a question, or change the answer."""
+
+    METHOD = "polls.answer"
+    choices: list[int | str] = []
+    """Indexes from 0, or texts: an option, its number from 1, a date, or the step of a pledge."""
+    maybe: list[int | str] = []
+    """The dates that are possible if need be."""
+    amount: str = ""
+    companions: list[str] = []
+    """The pledge holds only if these people take part."""
+    guest: str = ""
+    """In a sign-up, the name of somebody without a peer."""
+    reason: str = ""
+    withdraw: bool = False
+    done: bool = False
+    """Marks the owner's part of a pledge as done."""
+    contest: bool = False
+    """Contests the report of the other delegate of the owner's seat."""
+
+
+class ClosePoll(PollRequest):
+    """Close a question, as its closer."""
+
+    METHOD = "polls.close"
+    anyway: bool = False
+    """Closes it even before its deadline, or without news from some members."""
+
+
+class WriteOutcome(PollRequest):
+    """Say what follows from a question, or settle a tie, as its asker."""
+
+    METHOD = "polls.outcome"
+    body: str = ""
+    choices: list[int | str] = []
+
+
+class AskAgain(PollRequest):
+    """Ask a copy of a question, with a new deadline."""
+
+    METHOD = "polls.again"
+    until: str = ""
+    circle: str | None = None
+    """Another circle in which to ask it, such as the one that continues its own."""
+
+
+class PassDown(PollRequest):
+    """Ask a parent's question in a circle of which the owner is steward and delegate."""
+
+    METHOD = "polls.passDown"

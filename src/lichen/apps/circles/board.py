@@ -1,0 +1,60 @@
+"""The board: tasks sorted by traces that fade, so that nobody has to tidy it. Pure functions.
+
+Each member's latest answer is a trace, and asking is the first. Ages are measured on the reader's
+clock, so peers may order tasks differently; no verdict depends on that.
+"""
+
+from typing import Final
+
+import msgspec
+
+from lichen.apps.circles.rules import Tally
+from lichen.feed.message import FeedId
+from lichen.feed.statements import Statement
+
+DAY_MS: Final = 86_400_000
+HALF_LIFE_MS: Final = 14 * DAY_MS
+CLAIM_MS: Final = 7 * DAY_MS
+"""How long "I'll do it" holds unless it is renewed."""
+WEIGHT_MIN: Final = 1 / 8
+"""A lighter task has faded: a lone trace after 42 days."""
+NEEDED, TAKEN, DONE, FADED = STATUSES = ("needed", "taken", "done", "faded")
+"""The first three are also the options of a task, in this order."""
+
+
+class Task(msgspec.Struct, frozen=True, rename="camel"):
+    """The place of a task on the board."""
+
+    status: str
+    """needed, taken, done or faded."""
+    weight: float
+    """The sum of its traces. Each weighs 1 and halves every 14 days."""
+    people: int
+    last_ms: float
+    by: tuple[FeedId, ...]
+    """Who has taken it, or done it."""
+    lapses_ms: dict[FeedId, float]
+    """When the claim of each of them ends."""
+
+
+def time_of(statement: Statement) -> float:
+    """Return the claimed time of a message or the time of its receipt, whichever is earlier."""
+    return min(statement.claimed_ms, statement.received_ms)
+
+
+def task_of(tally: Tally, now_ms: float) -> Task:
+    """Return the place of a task at a time."""
+    traces = {tally.question.asker: (NEEDED, time_of(tally.question.statement))}
+    for each in tally.latest.answers:
+        if each.vote is not None:
+            traces[each.author] = STATUSES[each.vote.choices[0]], time_of(each.statement)
+    weight = sum(0.5 ** (max(0, now_ms - at_ms) / HALF_LIFE_MS) for _, at_ms in traces.values())
+    done = tuple(feed for feed, (said, _) in traces.items() if said == DONE)
+    lapses_ms = {
+        feed: at_ms + CLAIM_MS
+        for feed, (said, at_ms) in traces.items()
+        if said == TAKEN and now_ms < at_ms + CLAIM_MS and not done
+    }
+    status = DONE if done else TAKEN if lapses_ms else FADED if weight < WEIGHT_MIN else NEEDED
+    last_ms = max(at_ms for _, at_ms in traces.values())
+    return Task(status, weight, len(traces), last_ms, done or tuple(lapses_ms), lapses_ms)

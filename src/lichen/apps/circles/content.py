@@ -1,0 +1,429 @@
+"""The messages of a question: ``poll``, ``position``, ``poll-close`` and ``poll-resolution``.
+
+All but the close are Patchbay's types (ssb-poll-schema) with added members. Content is untrusted.
+Parsing depends on nothing but the signed messages, so that all readers agree.
+"""
+
+import datetime as dt
+from collections.abc import Iterable, Mapping, Sequence
+from operator import attrgetter
+from typing import Final, TypeGuard
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import CLOSE, MAJORITY, RULES, feeds_in
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.feed.statements import Statement
+from lichen.text.lines import clean_line
+
+POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
+PROPOSAL, CHOICE, DATE, PLEDGE, SIGN_UP, TASK = KINDS = (
+    *("proposal", "choice", "date"),
+    *("pledge", "sign-up", "task"),
+)
+DETAILS_TYPES: Final = dict(
+    zip(KINDS, ("proposal", "chooseOne", "meetingTime", "pledge", "signUp", "task"), strict=True)
+)
+"""The ``details.type`` of each kind."""
+FIXED_OPTIONS: Final = {
+    PROPOSAL: ("agree", "disagree", "abstain", "block"),
+    TASK: ("needed", "taken", "done"),
+}
+OPTIONS_MAX: Final = 30
+"""The options that Lichen writes. It reads more, as other programs have no limit."""
+STEPS_MAX: Final = 12
+LINE_CHARACTERS_MAX: Final = 200
+"""The length of a title, an option or a guest's name."""
+NUMBER_MAX: Final = 10**13
+"""The largest step, amount or reported total; a sum of 200 is still exact in JavaScript."""
+PARTS: Final = 100
+"""With a unit, steps, amounts and totals are whole numbers of hundredths."""
+MARK_CHARACTERS: Final = 20
+"""The characters of an answer's id that a close lists: 120 bits."""
+YEARS: Final = range(1971, 3000)
+
+Content = dict[str, JsonValue]
+
+
+class Question(Hidden, frozen=True, kw_only=True):
+    """A ``poll``. An option is a text, a time in ISO 8601, or the number of a pledge's step."""
+
+    statement: Statement
+    kind: str
+    title: str
+    options: tuple[str, ...]
+    body: str = ""
+    numbers: tuple[int, ...] = ()
+    """For each option: its time in milliseconds, its step, or the people that it needs."""
+    unit: str = ""
+    zone: str = ""
+    deadline_ms: int | None = None
+    circle: MsgId | None = None
+    rule: str = MAJORITY
+    quorum: int = 0
+    origin: MsgId | None = None
+    """The top question, if this is a copy that was passed down."""
+    counts_people: bool = False
+    """Seats report the totals of their circles, instead of having one vote."""
+
+    @property
+    def key(self) -> MsgId:
+        """Return the id."""
+        return self.statement.key
+
+    @property
+    def asker(self) -> FeedId:
+        """Return the author."""
+        return self.statement.author
+
+    @property
+    def width(self) -> int:
+        """Return the length of its totals. A date poll has all "yes", then all "if need be"."""
+        return len(self.options) * (2 if self.kind == DATE else 1)
+
+
+class Report(Hidden, frozen=True):
+    """The totals of a child circle, from the close with this id. None contests the report."""
+
+    circle: MsgId
+    close: MsgId | None
+    totals: tuple[int, ...] | None
+
+
+class Vote(Hidden, frozen=True):
+    """What an answer says, with options as indexes."""
+
+    choices: tuple[int, ...] = ()
+    maybe: tuple[int, ...] = ()
+    amount: int = 1
+    companions: tuple[FeedId, ...] = ()
+    report: Report | None = None
+
+
+class Answer(Hidden, frozen=True):
+    """A ``position``. Without a ``vote`` it withdraws the earlier ones."""
+
+    statement: Statement
+    vote: Vote | None
+    guest: str = ""
+    reason: str = ""
+    is_done: bool = False
+
+    @property
+    def author(self) -> FeedId:
+        """Return who signed it."""
+        return self.statement.author
+
+
+class Close(Hidden, frozen=True):
+    """A ``poll-close``. ``totals`` is None if the message is malformed."""
+
+    statement: Statement
+    marks: tuple[str, ...]
+    totals: tuple[int, ...] | None
+
+
+class Outcome(Hidden, frozen=True):
+    """A ``poll-resolution``. For a copy, it has the verdict and totals of the deciding close."""
+
+    statement: Statement
+    choices: tuple[int, ...]
+    body: str
+    verdict: str = ""
+    totals: tuple[int, ...] = ()
+    close: MsgId | None = None
+
+
+class Poll(Hidden, frozen=True):
+    """A question with the messages about it that have its readers, each feed's in order."""
+
+    question: Question
+    answers: tuple[Answer, ...] = ()
+    malformed: frozenset[str] = frozenset()
+    """The marks of answers that fit no option."""
+    closes: tuple[Close, ...] = ()
+    outcomes: tuple[Outcome, ...] = ()
+
+
+def mark_of(key: MsgId) -> str:
+    """Return the part of an answer's id that a close lists."""
+    return key[1 : 1 + MARK_CHARACTERS]
+
+
+def subjects_of(statement: Statement) -> list[JsonValue]:
+    """Return the ids under which a message is found."""
+    content = statement.content
+    if statement.type == POLL:
+        places = [content.get("circle"), content.get("origin"), *statement.readers.split()]
+        return [statement.key, statement.author, *places]
+    close = _members(content.get("report")).get("close")
+    return [content.get("root"), close, statement.author if statement.type == POSITION else None]
+
+
+def read_poll(key: str, statements: Sequence[Statement]) -> Poll | None:
+    """Return the question with this id; None if it is missing, or of an unknown kind."""
+    first = next((each for each in statements if each.key == key and each.type == POLL), None)
+    question = None if first is None else parse_question(first)
+    if first is None or question is None:
+        return None
+    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: []}
+    for each in sorted(statements, key=attrgetter("author", "sequence")):
+        if each.readers == first.readers and each.content.get("root") == key:
+            about.get(each.type, []).append(each)
+    answers = {each.key: parse_answer(question, each) for each in about[POSITION]}
+    return Poll(
+        question,
+        tuple(filter(None, answers.values())),
+        frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
+        tuple(parse_close(question, each) for each in about[CLOSE]),
+        tuple(parse_outcome(question, each) for each in about[RESOLUTION]),
+    )
+
+
+def title_of(content: Mapping[str, JsonValue]) -> str:
+    """Return the title of a question as one line."""
+    return _line(content.get("title"))
+
+
+def kind_of(content: Mapping[str, JsonValue]) -> str | None:
+    """Return the kind of a question or an answer, or None if it is unknown."""
+    named = _members(content.get("details")).get("type")
+    return next((kind for kind, name in DETAILS_TYPES.items() if name == named), None)
+
+
+def parse_question(statement: Statement) -> Question | None:
+    """Parse a ``poll``; None if its kind is unknown or its options are malformed."""
+    content, kind = statement.content, kind_of(statement.content)
+    details = _members(content.get("details"))
+    parsed = None if kind is None else _parse_options(kind, details)
+    if kind is None or parsed is None:
+        return None
+    body, rule, quorum = map(content.get, ("body", "pass", "quorum"))
+    circle, origin = _key(content.get("circle")), _key(content.get("origin"))
+    is_added_up = circle is not None and kind not in (SIGN_UP, TASK)
+    return Question(
+        statement=statement,
+        kind=kind,
+        title=title_of(content),
+        options=parsed[0],
+        numbers=parsed[1],
+        body=body if isinstance(body, str) else "",
+        unit=_line(details.get("unit")) if kind == PLEDGE else "",
+        zone=_line(details.get("zone")),
+        deadline_ms=None if kind == TASK else _parse_time(content.get("closesAt")),
+        circle=circle,
+        rule=rule if isinstance(rule, str) and rule in RULES else MAJORITY,
+        quorum=quorum if _is_number(quorum, 101) else 0,
+        origin=origin if is_added_up else None,
+        counts_people=is_added_up and content.get("count") == "people",
+    )
+
+
+def parse_answer(question: Question, statement: Statement) -> Answer | None:
+    """Parse a ``position``; None if it does not fit the question."""
+    content, details = statement.content, _members(statement.content.get("details"))
+    is_withdrawn = details.get("choice", 0) is None and "report" not in content
+    vote = None if is_withdrawn else _parse_vote(question, details, content.get("report"))
+    if details.get("type") != DETAILS_TYPES[question.kind] or (vote is None and not is_withdrawn):
+        return None
+    reason = content.get("reason")
+    return Answer(
+        statement,
+        vote,
+        _line(content.get("guest")) if question.kind == SIGN_UP else "",
+        reason if isinstance(reason, str) else "",
+        details.get("done") is True,
+    )
+
+
+def parse_close(question: Question, statement: Statement) -> Close:
+    """Parse a ``poll-close``. A malformed one still ends the question."""
+    counted, size = statement.content.get("counted"), MARK_CHARACTERS
+    if not isinstance(counted, str) or len(counted) % size:
+        return Close(statement, (), None)
+    marks = tuple(counted[start : start + size] for start in range(0, len(counted), size))
+    return Close(statement, marks, _totals(question, statement.content.get("totals"), 2**53))
+
+
+def parse_outcome(question: Question, statement: Statement) -> Outcome:
+    """Parse a ``poll-resolution``."""
+    body, result = statement.content.get("body"), _members(statement.content.get("result"))
+    return Outcome(
+        statement,
+        _indexes(question, statement.content.get("choices")) or (),
+        body if isinstance(body, str) else "",
+        _line(result.get("verdict")),
+        _totals(question, result.get("totals"), 2**53) or (),
+        _key(result.get("close")),
+    )
+
+
+def parse_report(question: Question, value: JsonValue) -> Report | None:
+    """Parse the member ``report`` of an answer; None if it is malformed."""
+    report = _members(value)
+    circle, totals = _key(report.get("circle")), _totals(question, report.get("totals"), NUMBER_MAX)
+    if circle is None or (totals is None and report.get("totals") is not None):
+        return None
+    return Report(circle, _key(report.get("close")), totals)
+
+
+def encode_question(question: Question) -> Content:
+    """Return the content that asks a question; its ``statement`` is not used."""
+    kind = question.kind
+    choices: Sequence[JsonValue] = question.numbers if kind == PLEDGE else question.options
+    details = _present({
+        "type": DETAILS_TYPES[kind],
+        "choices": [*choices],
+        "needed": [*question.numbers] if kind == SIGN_UP else None,
+        "unit": question.unit,
+        "zone": question.zone,
+    })  # fmt: skip
+    return _present({
+        "type": POLL,
+        "version": "v1",
+        "title": question.title,
+        "body": question.body,
+        "closesAt": question.deadline_ms and encode_time(question.deadline_ms),
+        "details": details,
+        "circle": question.circle,
+        "pass": question.rule if kind == PROPOSAL else None,
+        "quorum": question.quorum,
+        "origin": question.origin,
+        "count": "people" if question.counts_people else None,
+    })  # fmt: skip
+
+
+def encode_answer(
+    question: Question,
+    vote: Vote | None,
+    branch: Iterable[MsgId] = (),
+    *,
+    reason: str = "",
+    guest: str = "",
+    is_done: bool = False,
+) -> Content:
+    """Return the content of an answer. ``branch`` lists the author's previous one."""
+    details: Content = {"type": DETAILS_TYPES[question.kind]}
+    content = _reply(POSITION, question, branch) | _present({"reason": reason, "guest": guest})
+    if vote is None or vote.report is not None:
+        details["choice"] = None
+    elif question.kind in (DATE, SIGN_UP):
+        details["choices"] = [*vote.choices]
+        details |= _present({"maybe": [*vote.maybe]})
+    else:
+        amount = vote.amount if question.unit else None
+        details["choice"] = vote.choices[0]
+        details |= _present({"amount": amount, "with": [*vote.companions], "done": is_done})
+    if vote is not None and (report := vote.report):
+        totals: JsonValue = None if report.totals is None else [*report.totals]
+        content["report"] = {"circle": report.circle, "close": report.close, "totals": totals}
+    return content | {"details": details}
+
+
+def encode_close(
+    question: Question, after: MsgId | None, counted: Iterable[Answer], totals: Sequence[int]
+) -> Content:
+    """Return the content that closes a question. ``after`` is the last entry of the minutes."""
+    marks = "".join(mark_of(each.statement.key) for each in counted)
+    place = _present({"circle": question.circle, "after": after})
+    return {"type": CLOSE, "root": question.key, **place, "counted": marks, "totals": [*totals]}
+
+
+def encode_outcome(question: Question, choices: Sequence[int], body: str) -> Content:
+    """Return the content that states the outcome of a question."""
+    return _reply(RESOLUTION, question, ()) | {"choices": [*choices]} | _present({"body": body})
+
+
+def encode_time(epoch_ms: int) -> str:
+    """Return a time as JavaScript's ``toISOString`` writes it."""
+    return f"{dt.datetime.fromtimestamp(epoch_ms // 1000, dt.UTC):%Y-%m-%dT%H:%M:%S}.000Z"
+
+
+def _reply(kind: str, question: Question, branch: Iterable[MsgId]) -> Content:
+    heads: list[JsonValue] = [*branch] or [question.key]
+    return {"type": kind, "version": "v1", "root": question.key, "branch": heads}
+
+
+def _present(members: Content) -> Content:
+    return {name: value for name, value in members.items() if value}
+
+
+def _parse_options(
+    kind: str, details: Mapping[str, JsonValue]
+) -> tuple[tuple[str, ...], tuple[int, ...]] | None:
+    """Return the options of a question, and their numbers."""
+    if kind in FIXED_OPTIONS:
+        return FIXED_OPTIONS[kind], ()
+    choices = details.get("choices")
+    if not isinstance(choices, list) or not choices:
+        return None
+    options = tuple(str(each) if type(each) in (int, float) else _line(each) for each in choices)
+    if kind == CHOICE:
+        return options, ()
+    given = {DATE: [*map(_parse_time, choices)], PLEDGE: choices}.get(kind, details.get("needed"))
+    listed = given if isinstance(given, list) else []
+    numbers = [each for each in listed if _is_number(each, NUMBER_MAX * 10) and each]
+    is_ordered = kind != PLEDGE or numbers == sorted({*numbers})[:STEPS_MAX]
+    return (options, (*numbers,)) if len(numbers) == len(options) and is_ordered else None
+
+
+def _parse_vote(
+    question: Question, details: Mapping[str, JsonValue], report: JsonValue
+) -> Vote | None:
+    if report is not None:
+        parsed = parse_report(question, report)
+        return None if parsed is None else Vote(report=parsed)
+    has_several = question.kind in (DATE, SIGN_UP)
+    choices = _indexes(question, details.get("choices") if has_several else [details.get("choice")])
+    maybe = _indexes(question, details.get("maybe", [])) if question.kind == DATE else ()
+    amount = details.get("amount") if question.unit else 1
+    if choices is None or maybe is None or not _is_number(amount, NUMBER_MAX) or not amount:
+        return None
+    companions = feeds_in(details.get("with")) if question.kind == PLEDGE else []
+    return Vote(
+        choices, (*(each for each in maybe if each not in choices),), amount, (*companions,)
+    )
+
+
+def _indexes(question: Question, value: JsonValue) -> tuple[int, ...] | None:
+    numbers = _numbers(value, len(question.options))
+    return None if numbers is None else tuple(sorted({*numbers}))
+
+
+def _totals(question: Question, value: JsonValue, limit: int) -> tuple[int, ...] | None:
+    numbers = _numbers(value, limit)
+    return numbers if numbers is not None and len(numbers) == question.width else None
+
+
+def _numbers(value: JsonValue, limit: int) -> tuple[int, ...] | None:
+    """Return a list of whole numbers below a limit, or None for anything else."""
+    if not isinstance(value, list):
+        return None
+    numbers = tuple(each for each in value if _is_number(each, limit))
+    return numbers if len(numbers) == len(value) else None
+
+
+def _is_number(value: object, limit: int) -> TypeGuard[int]:
+    return type(value) is int and 0 <= value < limit
+
+
+def _parse_time(value: JsonValue) -> int | None:
+    try:
+        moment = dt.datetime.fromisoformat(value if isinstance(value, str) else "")
+    except ValueError:
+        return None
+    aware = moment if moment.tzinfo else moment.replace(tzinfo=dt.UTC)
+    return round(aware.timestamp() * 1000) if moment.year in YEARS else None
+
+
+def _members(value: JsonValue) -> Mapping[str, JsonValue]:
+    return value if isinstance(value, dict) else {}
+
+
+def _key(value: JsonValue) -> MsgId | None:
+    return value if is_msg_id(value) else None
+
+
+def _line(value: JsonValue) -> str:
+    return clean_line(value, LINE_CHARACTERS_MAX) if isinstance(value, str) else ""
