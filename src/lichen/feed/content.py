@@ -26,8 +26,11 @@ class Contact(msgspec.Struct, frozen=True):
     sequence: int
 
 
-CRITICAL_TYPES: Final = ("contact", "group", "metafeed", "invite", "peer-invite")
-"""Prefixes of the types that decide who receives what. Their signatures are verified at once."""
+CRITICAL_TYPES: Final = (
+    *("contact", "group", "metafeed", "invite", "peer-invite"),
+    *("circle", "poll", "position"),
+)
+"""Prefixes of the types that decide who receives what, or a vote. They are verified at once."""
 _TYPE_FIRST = b'{"type":"'
 _CRITICAL_FIRST = tuple(_TYPE_FIRST + kind.encode() for kind in CRITICAL_TYPES)
 

@@ -58,7 +58,7 @@ class Started(Event, frozen=True):
     forked: tuple[FeedId, ...] = ()
     """Feeds known to be forked, which are not requested."""
     clock_ms: float = 0.0
-    """Unix time in milliseconds at second 0 of the clock passed to ``handle``; only for pings."""
+    """Unix time in milliseconds at second 0 of the clock passed to ``handle``."""
     pushes: tuple[tuple[BlobId, tuple[FeedId, ...]], ...] = ()
     """The blobs being pushed, each with the peers that have it."""
     distrusted: tuple[FeedId, ...] = ()
@@ -273,6 +273,18 @@ class HopsChanged(Event, frozen=True):
 
 class MembersChanged(Event, frozen=True):
     """The known members of the owner's private groups, oldest first."""
+
+    feeds: tuple[FeedId, ...]
+
+
+class FellowsChanged(Event, frozen=True):
+    """The other members of the owner's circles, each with whether one of these is public."""
+
+    fellows: Mapping[FeedId, bool]
+
+
+class ComparisonsWanted(Event, frozen=True):
+    """These feeds are to be noted in every session of this run, even if nothing has changed."""
 
     feeds: tuple[FeedId, ...]
 

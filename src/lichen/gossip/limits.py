@@ -14,6 +14,9 @@ HOPS_LIMIT = 10
 MEMBERS_MAX = 2_000
 """Feeds fetched for being in a private group: any member can add others, who can add others."""
 
+COMPARED_FEEDS_MAX = 2_000
+"""Feeds that are noted in every session, at some 60 bytes each; the latest requested count."""
+
 # Epidemic broadcast trees.
 
 STALL_S = 3.0

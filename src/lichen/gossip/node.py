@@ -7,7 +7,7 @@ own. All timers share one deadline, which ``WakeAt`` reports. Due timers run at 
 The same code runs on sockets and in the lab's simulations.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
@@ -81,6 +81,7 @@ class Node:
             events.PeerSeen: lifecycle.on_peer_seen,
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
+            events.FellowsChanged: self._on_fellows_changed,
             events.DisclosureChanged: self._on_disclosure_changed,
             events.FeedsSought: self._on_feeds_sought,
             events.FeedWithheld: self._on_feed_withheld,
@@ -172,7 +173,7 @@ class Node:
         return self._lifecycle.may_connect(peer)
 
     def may_tunnel(self, room: FeedId, peer: FeedId) -> bool:
-        """Return whether to accept a peer through a room: followed, asked for, or by an alias."""
+        """Return whether to accept a peer through a room: it is known, or comes by an alias."""
         return self._calls.rooms.may_tunnel(room, peer)
 
     def room(self, room: FeedId) -> RoomStatus:
@@ -198,6 +199,14 @@ class Node:
     def is_member(self, feed: FeedId) -> bool:
         """Return whether a feed is replicated as a member of a private group."""
         return self._state.replication.is_member(feed)
+
+    def is_paused(self, feed: FeedId) -> bool:
+        """Return whether a quota or limit stops a feed. Safe from any thread."""
+        return feed in self._pauses.feeds
+
+    def unheard(self, feeds: Iterable[FeedId], since_s: float, now_s: float) -> list[FeedId]:
+        """Return the feeds that were not compared with a carrier since a Unix time."""
+        return self._calls.comparisons.unheard(feeds, since_s, now_s)
 
     @property
     def is_guarded(self) -> bool:
@@ -287,6 +296,11 @@ class Node:
     def _on_members_changed(self, event: events.MembersChanged, now: float) -> None:
         self._state.replication.set_members(event.feeds)
         self._update_replication(now)
+
+    def _on_fellows_changed(self, event: events.FellowsChanged, now: float) -> None:
+        self._state.replication.fellows = event.fellows
+        self._state.ebt.note_omitted(event.fellows, now)
+        self._calls.rooms.follows_changed(now)
 
     def _on_disclosure_changed(self, event: events.DisclosureChanged, now: float) -> None:
         if event.tells_all is not None:

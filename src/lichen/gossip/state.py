@@ -51,7 +51,7 @@ class CoreState:
         self.parse = parse
         self.out: list[Effect] = []
         self.clock_ms = 0.0
-        """The time of day at second 0, for pings."""
+        """The time of day at second 0, for pings and comparisons."""
         self.timers = Timers()
         self.replication = Replication(own)
         self.quotas = Quotas()
@@ -65,6 +65,10 @@ class CoreState:
         """Peers that once failed an audit. All their messages are verified at once."""
         self.closing: dict[ConnectionId, str] = {}
         """Connections to close, with the reason."""
+
+    def unix_s(self, now: float) -> float:
+        """Return the Unix time of a moment on the core's clock."""
+        return self.clock_ms / 1000 + now
 
     def mark_dirty(self, session: Session) -> None:
         """Flush a session at the end of this event."""

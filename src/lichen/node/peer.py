@@ -15,6 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.gossip.exchange.replication import BLOCK
 from lichen.node import limits
 from lichen.node.circles import CIRCLES, Circles
 from lichen.node.hooks import Composer
@@ -222,12 +223,14 @@ class Peer:
     def replicates(self, feed: FeedId) -> bool:
         """Return whether this peer replicates a feed.
 
-        It replicates its own, those within the set number of hops, and members of the owner's
-        groups.
+        It replicates its own, those within the set number of hops, members of the owner's groups,
+        and the feeds of the owner's circles.
         """
         core = self._service.shell.core
         is_near = 0 <= core.hops().get(feed, -1) <= self._service.hops_max
-        return feed == self.id or is_near or core.is_member(feed)
+        in_circle = feed in self._service.circle_feeds.needs.feeds
+        is_needed = in_circle and core.graph.value(self.id, feed) != BLOCK
+        return feed == self.id or is_near or is_needed or core.is_member(feed)
 
     def neighbours(self) -> list[FeedId]:
         """Return the connected peers in the order in which they connected, without rooms."""

@@ -1,12 +1,14 @@
 """Replication of feeds and blobs beyond the follow graph, on request of an app."""
 
-from collections.abc import Mapping
+import time
+from collections.abc import Iterable, Mapping
 from math import inf
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.events import BlobsOffered, BlobsSought, FeedsSought
+from lichen.gossip.events import BlobsOffered, BlobsSought, ComparisonsWanted, FeedsSought
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.context import Context
+from lichen.node.feed_limit import STOPPED
 
 HELD = "held "
 """The prefix of the settings that protect a blob from eviction; holder and id follow."""
@@ -55,6 +57,24 @@ class Replication:
     def blob_bytes(self) -> int:
         """Return the total size of the peer's blobs."""
         return self._context.store.blobs.total_bytes
+
+    def paused(self, feeds: Iterable[FeedId]) -> list[FeedId]:
+        """Return those of the feeds that a size limit keeps from being fetched. Thread-safe."""
+        saved = self._context.store.local.setting(STOPPED)  # a peer without a network has only this
+        stopped, core = saved if isinstance(saved, dict) else {}, self._context.shell.core
+        return [feed for feed in feeds if feed in stopped or core.is_paused(feed)]
+
+    def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
+        """Return those of the feeds of which messages from before a Unix time may be missing.
+
+        A feed is heard if, at or after ``since_s`` in this run, all was stored that a connected
+        peer had of it. The own feed always is. Peers do not mention unchanged feeds, except those
+        of fellow members of circles; others are compared from this call on. Call it in the event
+        loop.
+        """
+        shell, asked = self._context.shell, tuple(feeds)
+        shell.deliver(ComparisonsWanted(asked))
+        return shell.core.unheard(asked, since_s, time.time())
 
     def is_blocked_by(self, feed: FeedId) -> bool:
         """Return whether somebody is known to block the owner."""

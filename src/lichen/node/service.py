@@ -22,6 +22,7 @@ from lichen.feed.message import FeedId, Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.app import App, Method, private_views_of, views_of
+from lichen.node.circle_feeds import CircleFeeds
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.feed_limit import FeedLimit, Tie
@@ -91,6 +92,7 @@ class Service:
     format: FeedFormat
     shell: Shell
     candidates: Candidates
+    circle_feeds: CircleFeeds
     feed_limit: FeedLimit
     predecessors: Predecessors
     rooms: Rooms
@@ -194,6 +196,7 @@ class Service:
         if self._blob_sharing is not None:
             await self._blob_sharing.close()
         await self.blob_quota.close()
+        await self.circle_feeds.close()
         await self.feed_limit.close()
         await self.groups.memberships.close()
         await self.shell.stop()
@@ -358,7 +361,7 @@ class Service:
                         PRIVATE_FILE,
                         private_views_of(self.apps),
                         rows,
-                        self._store_events.on_private_rows,
+                        partial(self._on_private_rows, asyncio.get_running_loop()),
                     )
                 ],
                 on_notice=lambda words: log.warning("store", words=words),
@@ -371,6 +374,12 @@ class Service:
             opened.pop_all()
         self.keyring = self.context.keyring = Keyring(identity, network_key)
         return store
+
+    def _on_private_rows(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Report that private.db was written; called in the writer thread."""
+        self._store_events.on_private_rows()
+        if hasattr(self, "circle_feeds"):
+            loop.call_soon_threadsafe(self.circle_feeds.wake)
 
     def _on_machine_event(self, event: events.Event) -> None:
         """Pass a change of clock or network to the core, and keep ``started_at`` correct."""
@@ -394,8 +403,10 @@ class Service:
         self.rooms = Rooms(self.context, self.http_client)
         self.friend_links = FriendLinks(self.context)
         self.shell.guests = Guests(self.friend_links)
+        self.circle_feeds = CircleFeeds(self.context, self.peer_for(""))
         if is_online:
             await self.feed_limit.start()
+        await self.circle_feeds.start(is_online=is_online)
 
     async def _start_core(self, is_online: bool) -> None:
         rng = random.Random(os.urandom(16))  # noqa: S311 (for back-off, not for keys)

@@ -217,13 +217,22 @@ class _Network:
     async def _synced(self) -> None:
         for service in self._services:  # otherwise new contacts count only after a moment
             service.shell.deliver(HopsChanged(service.hops_max))
-        while any(self._missing()):  # noqa: ASYNC110 (no one event covers all peers)
+        while not await self._has_all():  # noqa: ASYNC110 (no one event covers all peers)
             await asyncio.sleep(POLL_S)
         for service in self._services:
             views = [*views_of(service.apps), *private_views_of(service.apps)]
             await asyncio.wrap_future(service.store.wait_folded(*(view.name for view in views)))
             for problem, _remedy in failed_folds(service):
                 raise AssertionError(f"{problem} The captured log has the traceback.")
+
+    async def _has_all(self) -> bool:
+        """Return whether all messages have arrived, also of feeds that new minutes name."""
+        if any(self._missing()):
+            return False
+        counts = [service.store.log.last_no for service in self._services]
+        settled = [await service.circle_feeds.settle() for service in self._services]
+        is_unchanged = counts == [service.store.log.last_no for service in self._services]
+        return all(settled) and is_unchanged and not any(self._missing())
 
     def _missing(self) -> Iterator[str]:
         """Describe each feed of which a peer will get more messages from another."""

@@ -189,7 +189,7 @@ class RoomCalls(CallPart):
         self._consider(room, peer, now)
 
     def _consider(self, room_id: FeedId, peer: FeedId, now: float) -> None:
-        """Dial a peer while it is in a room and is followed or requested."""
+        """Dial a peer while it is in a room and is followed, a fellow or requested."""
         room, address = self._state.rooms[room_id], tunnel_address(room_id, peer)
         if peer in room.attendants and self._is_welcome(peer):
             room.dialled[peer] = None
@@ -200,14 +200,20 @@ class RoomCalls(CallPart):
             self._schedule.left(address)
 
     def follows_changed(self, now: float) -> None:
-        """Start or stop dialling attendants after the follows have changed."""
-        state = self._state
-        for room in state.rooms:
-            for peer in state.replication.graph.edges(state.own):
-                self._consider(room, peer, now)
+        """Start or stop dialling attendants after the follows or fellows have changed."""
+        state, replication = self._state, self._state.replication
+        for room_id, room in state.rooms.items():
+            for peer in {
+                **replication.graph.edges(state.own),
+                **replication.fellows,
+                **room.dialled,
+            }:
+                self._consider(room_id, peer, now)
 
     def _is_welcome(self, peer: FeedId) -> bool:
-        return self._state.replication.is_followed(peer) or self._schedule.is_requested(peer)
+        replication = self._state.replication
+        is_known = replication.is_followed(peer) or replication.is_fellow(peer)
+        return is_known or self._schedule.is_requested(peer)
 
     def may_tunnel(self, room_id: FeedId, peer: FeedId) -> bool:
         """Return whether a peer may connect through a room."""

@@ -11,6 +11,7 @@ import orjson
 
 from lichen.gossip.calls.blob_downloads import BlobDownloads
 from lichen.gossip.calls.blobs import BlobCalls
+from lichen.gossip.calls.comparisons import Comparisons
 from lichen.gossip.calls.ebt import EbtCalls
 from lichen.gossip.calls.history import HistoryCalls
 from lichen.gossip.calls.introductions import Introductions
@@ -46,6 +47,7 @@ class Calls:
         "_state",
         "_table",
         "blobs",
+        "comparisons",
         "downloads",
         "events",
         "history",
@@ -61,6 +63,7 @@ class Calls:
         self._state = state
         self.history = HistoryCalls(state)
         self._ebt = EbtCalls(state, self.history)
+        self.comparisons = Comparisons(state)
         self.receipts = Receipts(state)
         self.introductions = Introductions(state)
         self.blobs = BlobCalls(state)
@@ -68,6 +71,7 @@ class Calls:
         self.whoami = Whoami(state)
         self.rooms = RoomCalls(state, schedule, self.whoami)
         self._table: tuple[CallPart, ...] = (
+            self.comparisons,  # first: it reads the notes of a closing connection
             self._ebt,
             self.history,
             self.receipts,
@@ -103,7 +107,7 @@ class Calls:
 
     def receive(self, session: Session, event: MuxrpcEvent, now: float) -> None:
         """Dispatch one muxrpc event of a session."""
-        session.received_at = now
+        session.received_at, session.received_s = now, self._state.unix_s(now)
         if type(event) is ItemsReceived:  # the most frequent event
             session.calls.get(event.call, _NOBODY).items(session, event, now)
         elif isinstance(event, CallReceived):

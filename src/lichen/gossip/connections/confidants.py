@@ -3,7 +3,7 @@
 They are the people whom the owner follows, the members of the owner's private groups, and peers
 whose address the user entered, including joined pubs. Being replicated is not enough, since a
 friend's follow says nothing about whom the owner trusts. Nor is being a room, or being dialled
-because of an announcement.
+because of an announcement, or being in a public circle, whose members its steward chooses.
 """
 
 from lichen.feed.message import FeedId

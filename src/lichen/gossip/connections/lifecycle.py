@@ -5,8 +5,9 @@ connection dialled by the greater id. Otherwise the newer one replaces the older
 died unnoticed. A connection is closed, and the reason counted, when its peer is blocked, stays
 silent for too long or stops reading.
 
-A nearby peer is dialled automatically only if we follow it, or replicate it and have met it before.
-A peer that the user dismissed is not dialled until the user asks for it.
+A nearby peer is dialled automatically only if we follow it, share a public circle with it, or
+replicate it and have met it before. Announcements can be forged, so a dial must reveal no private
+circle. A peer that the user dismissed is not dialled until the user asks for it.
 
 After sleep or a network change, TCP reports nothing for many minutes. So every connection is
 probed, those that do not answer are closed, and all unconnected peers are dialled at once. The
@@ -305,7 +306,8 @@ class Lifecycle:
         if not self._is_open or peer == state.own or state.replication.is_blocked(peer):
             return
         is_met = state.replication.is_wanted(peer) and self._neighbours.coverage.is_met(peer)
-        is_known = is_met or state.replication.is_followed(peer)
+        is_public_fellow = state.replication.fellows.get(peer, False)
+        is_known = is_met or is_public_fellow or state.replication.is_followed(peer)
         has_come = False
         for part in split_address(event.address):
             address = local_address(part, peer)

@@ -85,6 +85,8 @@ class Session(FlowControl):
     trial_ends_at: float
     """The end of the time it has to show what it carries."""
     _calls_at: float
+    received_s: float = 0.0
+    """The Unix time at which the peer last sent anything."""
     source: str = CALLED_US
     last_error: str | None = None
     calls: dict[int, Listener] = field(default_factory=dict)

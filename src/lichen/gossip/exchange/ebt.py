@@ -2,15 +2,15 @@
 
 The behaviour is that of epidemic-broadcast-trees (``events.js``) and ssb-ebt. The side that was
 dialled sends its notes first. Feeds that the peer had in full at the end of its last session are
-omitted. Messages are sent if the peer asked for them, and announced otherwise. A feed is exchanged
-only if we replicate it and its author does not block the peer. Only audited messages are sent, or
-noted to peers other than the feed's source.
+omitted, unless they are to be compared. Messages are sent if the peer asked for them, and announced
+otherwise. A feed is exchanged only if we replicate it and its author does not block the peer. Only
+audited messages are sent, or noted to peers other than the feed's source.
 
 This module sends nothing: notes and ready feeds accumulate in the sessions, which ``dirty`` lists.
 Messages of feeds that were never negotiated are refused.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from enum import Enum
 
 from lichen.feed.message import FeedId
@@ -23,7 +23,12 @@ from lichen.gossip.exchange.selection.mute import unasked_feeds
 from lichen.gossip.exchange.selection.spares import Spares
 from lichen.gossip.exchange.slots import NOT_NOTED, EbtSession, Slot, merge_claim
 from lichen.gossip.exchange.sources import Sources
-from lichen.gossip.limits import MESSAGES_RUN_MAX, RESYNC_S_MIN, UNKNOWN_FEEDS_MAX
+from lichen.gossip.limits import (
+    COMPARED_FEEDS_MAX,
+    MESSAGES_RUN_MAX,
+    RESYNC_S_MIN,
+    UNKNOWN_FEEDS_MAX,
+)
 from lichen.gossip.ports import Log
 
 
@@ -39,6 +44,7 @@ class Ebt:
     """The EBT sessions of one node, for the classic feed format."""
 
     __slots__ = (
+        "_compared",
         "_log",
         "_own",
         "_replication",
@@ -60,6 +66,7 @@ class Ebt:
         self.sources = Sources(log, replication, self.sessions)
         self.fastest = FastestSource(log, self.sources)
         self.spares = Spares(log, self.sources, self.sessions)
+        self._compared: dict[FeedId, None] = {}
         self.mentions_own = False
         """Note the own feed to every peer, even those believed to be up to date."""
 
@@ -130,7 +137,7 @@ class Ebt:
                 continue
             claim = claims.get(feed, 0)
             own = received(feed)
-            is_known = claim == own and own > 0
+            is_known = claim == own and own > 0 and not self._is_compared(feed)
             if feed == self._own and self.mentions_own:
                 is_known = False
             elif claim == -1:
@@ -143,6 +150,23 @@ class Ebt:
                     notes[feed] = encode_note(audited(feed), receives=False)
             if claim > own:
                 self.sources.behind[feed] = None
+
+    def _is_compared(self, feed: FeedId) -> bool:
+        return feed in self._compared or feed in self._replication.fellows
+
+    def compare(self, feeds: Iterable[FeedId], now: float) -> None:
+        """Note feeds in every later session, like those of fellows, and in the open ones."""
+        new = {feed: None for feed in feeds if not self._is_compared(feed)}
+        self._compared = dict.fromkeys([*self._compared, *new][-COMPARED_FEEDS_MAX:])
+        self.note_omitted(new, now)
+
+    def note_omitted(self, feeds: Iterable[FeedId], now: float) -> None:
+        """Note these feeds in the sessions that have omitted them, so that the peers answer."""
+        for feed in feeds:
+            for session in self.sessions.values():
+                is_claimed = session.claims.get(feed, -1) >= 0
+                if is_claimed and self._join(session, feed) and self.sources.may_ask(session, feed):
+                    self.sources.ask(session, feed, now)
 
     def receive_notes(self, session: EbtSession, members: Mapping[str, object], now: float) -> None:
         """Handle an object of notes."""

@@ -12,7 +12,7 @@ whose authors gain no trust by it. A feed is withheld from peers that its author
 is replicated only because of a group is also withheld from strangers.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from heapq import heappop, heappush
 
 import msgspec
@@ -121,6 +121,7 @@ class Replication:
         "_refused",
         "blocked_by",
         "extra",
+        "fellows",
         "graph",
         "hops",
         "hops_max",
@@ -148,6 +149,8 @@ class Replication:
         """The extra feeds, and whether strangers may know of each."""
         self.extra: dict[FeedId, FeedId] = {}
         """The feeds that are wanted only because of ``set_extra``."""
+        self.fellows: Mapping[FeedId, bool] = {}
+        """The other members of the owner's circles, and whether that is public for each."""
         self._nearer: dict[FeedId, None] = {}
         self._refused: dict[tuple[FeedId, FeedId], None] = {}
         self._allowed: dict[tuple[FeedId, FeedId], None] = {}
@@ -284,6 +287,10 @@ class Replication:
     def is_member(self, feed: FeedId) -> bool:
         """Return whether a feed is in one of the owner's private groups, and not blocked."""
         return feed in self._members and not self.is_blocked(feed)
+
+    def is_fellow(self, peer: FeedId) -> bool:
+        """Return whether a peer is in one of the owner's circles, and not blocked."""
+        return peer in self.fellows and not self.is_blocked(peer)
 
     def is_followed(self, peer: FeedId) -> bool:
         """Return whether the own feed itself follows a peer."""

@@ -9,6 +9,7 @@ slow the link is.
 import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import suppress
+from functools import partial
 from typing import Annotated, Literal
 
 import msgspec
@@ -131,16 +132,27 @@ class SyncRun:
             self._service.shell.deliver(events.LinksChanged(dials_all=False))
 
     async def _apps_want_more(self) -> bool:
-        """Call each app's ``on_sync``; return whether any answer has changed."""
+        """Read the circles and call each app's ``on_sync``; return whether anything has changed.
+
+        What the apps publish becomes part of the goal.
+        """
         service, before, self._app_answers = self._service, self._app_answers, []
+        own_count = partial(service.store.log.received, service.keyring.id)
+        count_before, is_settled = own_count(), False
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._began + self._goal.timeout):
+                is_settled = await service.circle_feeds.settle()
+                self._app_answers.append(service.circle_feeds.needs)
                 for app in service.apps:
                     if app.on_sync is not None:
                         self._app_answers.append(await app.on_sync(service.peer_for(app.name)))
-        if self._app_answers != before:
+        has_published = own_count() > count_before and not service.shell.is_guarded
+        if has_published:
+            self._sequence = own_count()
+        wants_more = has_published or not is_settled or self._app_answers != before
+        if wants_more:
             self._activity, self._has_asked = None, False
-        return self._app_answers != before
+        return wants_more
 
     def _dial(self) -> None:
         """Test the open connections, and dial all addresses without waiting for their back-off."""
