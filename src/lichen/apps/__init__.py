@@ -10,6 +10,7 @@ PACKAGES: Sequence[str] = (
     "lichen.apps.social",
     "lichen.apps.private",
     "lichen.apps.groups",
+    "lichen.apps.circles",
     "lichen.apps.activity",
     "lichen.apps.gatherings",
     "lichen.apps.articles",

@@ -75,6 +75,9 @@ class Circle(CircleState, frozen=True, kw_only=True):
     continues: MsgId | None
     minutes: tuple[MinutesEntry, ...]
     requests: Mapping[FeedId, JoinRequest]
+    refused: frozenset[FeedId]
+    """Whom a steward has ever removed, declined or unseated."""
+    ever_members: frozenset[FeedId]
     feeds: tuple[FeedId, ...]
     """Whose feeds a reader needs: members, past stewards, and the electorate of each close."""
 
@@ -140,6 +143,8 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         if each.readers == root.readers and each.content.get("circle") == key
     ]
     minutes, continues = _minutes(root, own), root.content.get("continues")
+    changes = [each for each in minutes if each.statement.type == CIRCLE]
+    refused_at = _refusals(minutes)
     return Circle(
         **asdict(minutes[-1].state),
         id=root.key,
@@ -147,7 +152,9 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         founder=root.author,
         continues=continues if is_msg_id(continues) else None,
         minutes=tuple(minutes),
-        requests=_requests(minutes, own),
+        requests=_requests(minutes, own, refused_at),
+        refused=frozenset(refused_at),
+        ever_members=frozenset().union(*(each.state.members for each in changes)),
         feeds=_feeds(minutes, own),
     )
 
@@ -223,18 +230,24 @@ def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> Circle
     return replace(state, seats=seats)
 
 
+def _refusals(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:
+    """Return the position of the last entry that removes, declines or unseats each person."""
+    refused_at: dict[FeedId, int] = {}
+    for index, entry in enumerate(minutes):
+        content = entry.statement.content
+        if entry.statement.type == CIRCLE and content.get("left") is not True:
+            seats = content.get("seats")
+            empty = [f for f in seats if seats[f] is None] if isinstance(seats, dict) else []
+            refused_at |= dict.fromkeys(feeds_in(content.get("remove")) + feeds_in([*empty]), index)
+    return refused_at
+
+
 def _requests(
-    minutes: Sequence[MinutesEntry], statements: Iterable[Statement]
+    minutes: Sequence[MinutesEntry],
+    statements: Iterable[Statement],
+    refused_at: Mapping[FeedId, int],
 ) -> dict[FeedId, JoinRequest]:
     position = {entry.statement.key: index for index, entry in enumerate(minutes)}
-    refused_at: dict[str, int] = {}
-    for index, entry in enumerate(minutes):
-        content = entry.statement.content if entry.statement.type == CIRCLE else {}
-        if content.get("left") is True:  # it records departures, and refuses nobody
-            continue
-        seats = content.get("seats")
-        unseated = [f for f in seats if seats[f] is None] if isinstance(seats, dict) else []
-        refused_at |= dict.fromkeys([*feeds_in(content.get("remove")), *unseated], index)
     requests = {}
     for each in statements:
         is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))

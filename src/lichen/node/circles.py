@@ -39,6 +39,11 @@ class Circles:
     def __init__(self, context: Context, groups: Groups, statements: Statements) -> None:
         self._context, self._groups, self._statements = context, groups, statements
 
+    @property
+    def lock(self) -> asyncio.Lock:
+        """The lock for steps that read the minutes and then publish. ``join`` takes it itself."""
+        return self._context.lock(LOCK)
+
     async def folded(self) -> None:
         """Wait briefly until the minutes reflect the newest messages."""
         if self._context.store.extra_views:
@@ -123,9 +128,8 @@ class Circles:
 
     def successors(self, circle: Circle) -> list[Circle]:
         """Return the circles that continue one, if somebody who was in it has founded them."""
-        members = {feed for entry in circle.minutes for feed in entry.state.members}
         found = filter(None, map(self.get, self._statements.read(circle.id, _founded)))
-        return [each for each in found if each.continues == circle.id and each.founder in members]
+        return [e for e in found if e.continues == circle.id and e.founder in circle.ever_members]
 
     async def publish(self, content: Mapping[str, JsonValue], circle: Circle) -> Stored:
         """Publish content for the readers of a circle, with its id as ``circle``.

@@ -106,6 +106,7 @@ from lichen.sdk.mentions import link_text as link_text
 from lichen.text.lines import clean_line as clean_line
 
 # Dates and times
+from lichen.node.times import Zone as Zone
 from lichen.node.times import local_zone as local_zone
 from lichen.node.times import parse_day as parse_day
 from lichen.node.times import parse_past as parse_past

@@ -102,11 +102,11 @@ class MinutesRow(Result, frozen=True):
     message: MsgId
     author: FeedId
     event: str
-    """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent or
-    closed."""
+    """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
+    no-parent or closed."""
     people: list[FeedId] = []
     text: str = ""
-    """A name, a rule, or the title of a question."""
+    """A name, a rule with its quorum, or the title of a question."""
     poll: "PollSummary | None" = None
 
 
@@ -198,6 +198,13 @@ class Remove(CircleRequest):
     """Remove members or decline requests, as the steward. They can still read the circle."""
 
     METHOD = "circles.remove"
+    people: list[str] = []
+
+
+class Unseat(CircleRequest):
+    """End the seats of delegates, or decline requests for one, as the steward."""
+
+    METHOD = "circles.unseat"
     people: list[str] = []
 
 

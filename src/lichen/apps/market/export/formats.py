@@ -1,11 +1,9 @@
 """The data of an export, and its encoding as CSV (RFC 4180) and iCalendar.
 
-A spreadsheet evaluates a cell that looks like a formula, and reformats one that looks like a number
-or date. Such text is prefixed with an apostrophe. Numbers use the reader's decimal separator.
+Numbers use the reader's decimal separator.
 """
 
 import asyncio
-import re
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 from decimal import Decimal
@@ -26,18 +24,12 @@ from lichen.feed.uris import to_uri
 from lichen.sdk import Peer
 from lichen.sdk.web import segment_of
 from lichen.text.calendars import encode_line, encode_text, encode_time
+from lichen.text.spreadsheets import encode_cell
 from lichen.words import Words
 
 Cell = str | Decimal | date | None
 _ENTRIES = "date account payer payee amount unit state my_change note reason"
 _DEALS = "date title mode giver taker quantity unit price price_unit due state"
-_CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]+")
-_LOOKS_LIKE_VALUE = re.compile(
-    r"[\W\d]|[^\W\d]{3,9}[ ./-]*\d[\d ,./-]*$|(true|false|wahr|falsch|vrai|faux|falso)$",
-    re.IGNORECASE,
-)
-_INNER_FORMULA = re.compile(r'([,;][ "]*)(?=[=@]|[+-].*[(|])')
-"""A program that expects the other separator would start a new cell here."""
 ALARM = "-PT15H"
 """Nine in the morning of the day before."""
 
@@ -123,8 +115,7 @@ def _cell(cell: Cell, mark: str) -> str:
         return encode_value(cell).replace(".", mark)
     if not cell or isinstance(cell, date):
         return str(cell or "")
-    text = _INNER_FORMULA.sub(r"\1'", _CONTROLS.sub(" ", cell)).replace('"', '""')
-    return f'"\'{text}"' if _LOOKS_LIKE_VALUE.match(text) else f'"{text}"'
+    return encode_cell(cell)
 
 
 def _amount(amount: Amount | None) -> tuple[Cell, Cell]:

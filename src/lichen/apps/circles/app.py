@@ -1,0 +1,138 @@
+"""The circles app. Its other modules are not loaded until the owner has a circle or a question."""
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
+
+from lichen.apps.circles.content import POLL, POSITION, RESOLUTION, title_of
+from lichen.apps.circles.paths import circle_path, question_path
+from lichen.apps.circles.view import POLLS
+from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, NAME_CHARACTERS_MAX
+from lichen.feed.message import FeedId
+from lichen.sdk import (
+    ActivityItem,
+    App,
+    Composer,
+    JsonValue,
+    Kind,
+    NavItem,
+    Peer,
+    Statement,
+    StoreError,
+    Tie,
+    clean_line,
+    later,
+    log,
+)
+from lichen.words import N_
+
+PAUSE_S = 0.5
+"""The shortest pause between two checks of what is due."""
+CHECK_S = 60.0
+"""The longest pause, since deadlines pass without a message."""
+
+_perform_duties = later("lichen.apps.circles.duties:perform")
+_news = later("lichen.apps.circles.news:items")
+
+
+async def is_involved(peer: Peer) -> bool:
+    """Return whether the owner has a circle, or any question concerns the owner."""
+
+    def look() -> bool:
+        subjects = [peer.id, *(info.id for info in peer.groups.all())]
+        has_question = any(peer.statements(POLLS).read(each, _exist) for each in subjects)
+        return has_question or bool(peer.circles.of(peer.id))
+
+    return await asyncio.to_thread(look)
+
+
+async def _keep_up(peer: Peer) -> None:
+    """Do what is due whenever messages have arrived, and from time to time."""
+    while True:
+        grown, pause_s = peer.growth(), None
+        await asyncio.sleep(PAUSE_S)
+        is_indexed = peer.circles.is_complete() and peer.statements(POLLS).is_complete()
+        try:
+            if await is_involved(peer):
+                pause_s = CHECK_S
+                await _perform_duties(peer)
+        except StoreError as error:
+            pause_s = CHECK_S
+            log.warning("circles", reason=str(error))
+        with suppress(TimeoutError):
+            await asyncio.wait_for(grown.wait(), pause_s if is_indexed else PAUSE_S)
+
+
+@asynccontextmanager
+async def _work(peer: Peer) -> AsyncIterator[None]:
+    async with asyncio.TaskGroup() as tasks:
+        task = tasks.create_task(_keep_up(peer))
+        yield
+        task.cancel()
+
+
+async def _on_sync(peer: Peer) -> int | None:
+    """Do what is due, and return the length of the own feed; None if there can be nothing."""
+    await peer.statements(POLLS).folded()
+    await peer.circles.folded()
+    if not await is_involved(peer):
+        return None
+    await _perform_duties(peer)
+    return peer.log.received(peer.id)
+
+
+async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
+    found: Sequence[ActivityItem] = await _news(peer, now_ms) if await is_involved(peer) else ()
+    return found
+
+
+def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
+    return [
+        Tie(
+            CIRCLE, N_("Circle"), _name({"name": each.name}), circle_path(each.id), each.members[:3]
+        )
+        for each in peer.circles.joined()
+        if feed in each.feeds
+    ]
+
+
+def _exist(_subject: str, statements: Sequence[Statement]) -> bool:
+    return bool(statements)
+
+
+def _name(content: Mapping[str, JsonValue]) -> str:
+    name = content.get("name")
+    return clean_line(name, NAME_CHARACTERS_MAX) if isinstance(name, str) else ""
+
+
+def _untitled(_content: Mapping[str, JsonValue]) -> str:
+    return ""
+
+
+_TEMPLATE = "circles/kind.html"
+APP = App(
+    name="circles",
+    package="lichen.apps.circles",
+    views=(POLLS.public,),
+    private_views=(POLLS.private,),
+    methods=later("lichen.apps.circles.service:METHODS"),
+    pages=later("lichen.apps.circles.pages:PAGES"),
+    watches=later("lichen.apps.circles.pages:WATCHES"),
+    places=(NavItem("/circles", N_("Circles"), "circles:circles", 16, watch="circles.waiting"),),
+    kinds=(
+        Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True),
+        Kind(MEMBER, N_("Joining or leaving a circle"), _untitled, _TEMPLATE, circle_path),
+        Kind(POLL, N_("Question"), title_of, _TEMPLATE, question_path, on_home=True),
+        Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, question_path),
+        Kind(CLOSE, N_("Result"), _untitled, _TEMPLATE, question_path),
+        Kind(RESOLUTION, N_("Outcome"), _untitled, _TEMPLATE, question_path),
+    ),
+    composers=(
+        Composer("/questions/new", N_("Ask a question"), "pledge", ("group", "conversation")),
+        Composer("/circles/new", N_("Start a circle"), "circles:circles", ("group",)),
+    ),
+    work=_work,
+    on_sync=_on_sync,
+    activity=_activity,
+    ties=_ties,
+)

@@ -1,0 +1,95 @@
+"""What the owner's peer does by itself, while it runs and during ``lichen sync``.
+
+As a steward it records departures and admits those who are expected. As a closer it closes what is
+due. As a delegate it reports totals upwards and brings the result back. Each step is derived from
+the messages again, so a step that fails or is interrupted is simply repeated later.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator
+from functools import partial
+
+from lichen.apps.circles import api, membership, queries, questions, rules
+from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import Answer, Report, Vote
+from lichen.apps.circles.rules import CHECKED, MET, OPEN, Tally
+from lichen.feed.circles import MEMBERS_MAX
+from lichen.feed.message import MsgId
+from lichen.sdk import ApiError, Peer, log
+
+GRACE_MS = DAY_MS
+"""How long after the deadline timely answers may still arrive."""
+
+Step = Callable[[], Awaitable[object]]
+
+
+async def perform(peer: Peer) -> None:
+    """Do everything that is due."""
+    if peer.status().is_guarded:
+        return
+    await queries.folded(peer)
+    for step in await asyncio.to_thread(lambda: list(_steps(peer, questions.now_ms()))):
+        try:
+            await step()
+        except ApiError as error:
+            log.info("circle-duty-postponed", reason=error.slug)
+
+
+def _steps(peer: Peer, now_ms: float) -> Iterator[Step]:
+    for circle in peer.circles.joined():
+        if circle.steward != peer.id:
+            continue
+        if circle.leavers():
+            yield partial(_record_departures, peer, circle.id)
+        if people := membership.expected(peer, circle)[: MEMBERS_MAX - len(circle.members)]:
+            yield partial(membership.admit, peer, api.Admit(circle.id, [*people]))
+    for tally in queries.concerning_owner(peer):
+        if tally.closer == peer.id and queries.is_open(tally, now_ms):
+            is_due = queries.is_overdue(tally.question, now_ms - GRACE_MS)
+            if is_due or _is_at_top(tally):
+                yield partial(_close, peer, tally, now_ms)
+        if tally.question.origin and tally.circle and tally.circle.steward == peer.id:
+            yield from _delegate_steps(peer, tally)
+
+
+def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
+    above = queries.above(peer, copy) if copy.verdict is None else None
+    if above is None or above.circle is None:
+        return
+    is_relayed = above.question.origin is not None
+    if above.verdict is not None and (above.state == CHECKED or is_relayed):
+        yield partial(questions.write_outcome, peer, api.WriteOutcome(copy.question.key))
+    elif copy.state == CHECKED and above.state == OPEN:
+        is_delegate = above.circle.seats.get(peer.id) == copy.question.circle
+        if is_delegate and queries.own_answer(above, peer.id) is None:
+            yield partial(_report, peer, copy, above.question.key)
+
+
+def _is_at_top(tally: Tally) -> bool:
+    """Return whether a pledge has reached its highest step, so that waiting gains nothing."""
+    return tally.count.verdict == rules.Verdict(MET, (len(tally.question.options) - 1,))
+
+
+async def _record_departures(peer: Peer, key: MsgId) -> None:
+    async with peer.circles.lock:
+        circle = await membership.stewarded(peer, key)
+        await membership.record(peer, circle, membership.removals(circle.leavers(), left=True))
+
+
+async def _close(peer: Peer, tally: Tally, now_ms: float) -> None:
+    """Close a question, unless the closer should decide that."""
+    doubts = {each.code for each in questions.cautions(peer, tally, now_ms)}
+    if not queries.electors(tally) and not peer.neighbours():
+        doubts.add("unheard")  # anybody may have answered
+    if not doubts or (_is_at_top(tally) and "closer-blocks" not in doubts):
+        await questions.close(peer, api.ClosePoll(tally.question.key, anyway=True))
+
+
+async def _report(peer: Peer, copy: Tally, key: MsgId) -> None:
+    assert copy.close is not None, "it is checked"
+    assert copy.circle is not None, "it is checked"
+    vote = Vote(report=Report(copy.circle.id, copy.close.statement.key, copy.count.totals))
+    async with peer.circles.lock:
+        above = await queries.open_tally(peer, key)
+        last = queries.own_answer(above, peer.id)
+        await questions.publish_answer(peer, above, Answer(above.question.statement, vote), last)

@@ -1,0 +1,286 @@
+"""The owner's actions in circles. Each checks the minutes, then publishes under their lock."""
+
+import asyncio
+from collections.abc import Iterator, Sequence
+
+from lichen.apps.circles import api, results
+from lichen.apps.circles.content import Content
+from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
+from lichen.feed.circles import (
+    CIRCLE,
+    DELEGATES_MAX,
+    NAME_CHARACTERS_MAX,
+    RULES,
+    encode_request,
+)
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.statements import addressed
+from lichen.sdk import ApiError, Circle, Peer, check_room
+from lichen.words import N_
+
+PEOPLE_PER_ENTRY = 25
+"""So many people with their seats fit into a group message."""
+PEOPLE_PER_INVITATION = 15
+INVITED = "invited"
+"""The note that lists whom the owner has invited to which circle, as keyed hashes."""
+INVITED_MAX = 2_000
+
+
+async def create(peer: Peer, request: api.Create) -> api.Done:
+    """Found a circle, with a new group if it is private and has none."""
+    old = await peer.circles.find(request.continues) if request.continues else None
+    if old is not None and peer.id not in old.ever_members:
+        raise ApiError("refused", N_("Only somebody who was in a circle can continue it."))
+    name, people = _name(request.name), parse_people(request.people)
+    root: Content = {"type": CIRCLE, "name": name}
+    if old is not None:
+        root |= {"continues": old.id, "pass": old.rule, "quorum": old.quorum}
+    root |= _settings(request.rule, request.quorum)
+    group = request.group
+    if people and group is None and not (request.private or (old and old.group)):
+        raise ApiError("usage", _PUBLIC_INVITE, _PUBLIC_INVITE_HINT)
+    if reason := next(filter(None, map(peer.groups.why_not_invite_to_new, people)), None):
+        raise ApiError("refused", reason)
+    if group is None and (request.private or (old and old.group)):
+        info = await peer.groups.create(lambda key: {"type": "about", "about": key, "name": name})
+        group = info.id
+    elif group is not None and peer.groups.get(group) is None:
+        raise ApiError("not-found", N_("You are not in this group."))
+    (stored,) = await peer.publish([addressed(root, group or "")])
+    invited = await invite(peer, api.Invite(stored.key, [*people])) if people else None
+    return api.Done(stored.key, [stored.key, *(invited.messages if invited else ())])
+
+
+async def change(peer: Peer, request: api.Change) -> api.Done:
+    """Change the name or the rules of a circle."""
+    wanted = _settings(request.rule, request.quorum)
+    if request.name is not None:
+        wanted["name"] = _name(request.name)
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        now = {"name": circle.name, "pass": circle.rule, "quorum": circle.quorum}
+        changes = {name: value for name, value in wanted.items() if value != now[name]}
+        return await record(peer, circle, [changes] if changes else [])
+
+
+async def join(peer: Peer, request: api.Join) -> api.Done:
+    """Ask to join a circle, perhaps as the delegate of another."""
+    circle = await peer.circles.find(request.circle)
+    if request.seat is None:
+        stored = await peer.circles.join(circle.id)
+        return api.Done(circle.id, [stored.key] if stored else [])
+    async with peer.circles.lock:
+        circle, child = await peer.circles.find(circle.id), await peer.circles.find(request.seat)
+        await asyncio.to_thread(_check_seat, peer, circle, child.id, peer.id)
+        if child.group and not circle.group:
+            words = N_("A private circle can have a seat only in a private circle.")
+            raise ApiError("refused", words, N_("Its totals could reveal how its members vote."))
+        check_room(circle, peer.id not in circle.members)
+        asked, made = circle.requests.get(peer.id), []
+        if not (asked and asked.is_joined and asked.seat == child.id and not asked.is_refused):
+            content = encode_request(circle.id, circle.founder, circle.last, is_joined=True)
+            content |= {"seat": child.id, "name": child.name}
+            made.append((await peer.circles.publish(content, circle)).key)
+        # The minutes of a public circle never name a private one.
+        is_nameable = bool(child.group) == bool(circle.group)
+        if child.steward == peer.id and child.parent != circle.id and is_nameable:
+            child = await stewarded(peer, child.id)
+            made += (await record(peer, child, [{"parent": circle.id}])).messages
+    if circle.steward == peer.id and circle.seats.get(peer.id) != child.id:
+        made += (await admit(peer, api.Admit(circle.id, [peer.id]))).messages
+    return api.Done(circle.id, made)
+
+
+async def leave(peer: Peer, request: api.Leave) -> api.Done:
+    """Leave a circle, or withdraw a request to join."""
+    async with peer.circles.lock:
+        circle = await peer.circles.find(request.circle)
+        if results.role_of(circle, peer.id) == "outsider":
+            return api.Done(circle.id, [])
+        if circle.steward == peer.id and {*circle.members} - {peer.id, *circle.leavers()}:
+            words = N_("You are the steward of this circle.")
+            raise ApiError("refused", words, N_("Hand it over to another member first."))
+        content = encode_request(circle.id, circle.founder, circle.last, is_joined=False)
+        made = [(await peer.circles.publish(content, circle)).key]
+        child = await asyncio.to_thread(peer.circles.get, circle.seats.get(peer.id, ""))
+        is_last = list(circle.seats.values()).count(child.id) == 1 if child else False
+        if child and is_last and child.steward == peer.id and child.parent == circle.id:
+            child = await stewarded(peer, child.id)
+            made += (await record(peer, child, [{"parent": None}])).messages
+        return api.Done(circle.id, made)
+
+
+async def admit(peer: Peer, request: api.Admit) -> api.Done:
+    """Admit people who have asked to join, with the seats that they asked for."""
+    people = parse_people(request.people)
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        waiting = results.applicants_of(peer, circle)
+        if any(feed not in waiting and feed not in circle.members for feed in people):
+            hint = N_("Send them a link to the circle.")
+            raise ApiError("refused", N_("This person has not asked to join."), hint)
+        chosen = [feed for feed in waiting if request.everybody or feed in people]
+        check_room(circle, len({*chosen} - {*circle.members}))
+        seats = {feed: seat for feed in chosen if (seat := circle.requests[feed].seat)}
+        for feed, child in seats.items():
+            others = [each for each, seat in seats.items() if seat == child and each != feed]
+            await asyncio.to_thread(_check_seat, peer, circle, child, feed, others)
+        entries: list[Content] = []
+        for part in _parts(chosen, PEOPLE_PER_ENTRY):
+            entries.append({"add": [feed for feed in part if feed not in circle.members]})
+            if seated := [feed for feed in part if feed in seats]:
+                entries[-1]["seats"] = {feed: seats[feed] for feed in seated}
+        return await record(peer, circle, entries)
+
+
+async def remove(peer: Peer, request: api.Remove) -> api.Done:
+    """Remove members, and decline requests to join."""
+    people = parse_people(request.people)
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        if peer.id in people:
+            words = N_("You are the steward of this circle.")
+            raise ApiError("refused", words, N_("Hand it over to another member first."))
+        known = [feed for feed in people if feed in (*circle.members, *circle.applicants())]
+        return await record(peer, circle, removals(known))
+
+
+async def unseat(peer: Peer, request: api.Unseat) -> api.Done:
+    """End the seats of some members, or decline their requests for one."""
+    people = parse_people(request.people)
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        known = [feed for feed in people if feed in (*circle.seats, *circle.applicants())]
+        parts = _parts(known, PEOPLE_PER_ENTRY)
+        return await record(peer, circle, [{"seats": dict.fromkeys(each)} for each in parts])
+
+
+async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
+    """Make another member the steward."""
+    (heir,) = parse_people([request.to])
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        if heir not in circle.members or not circle.has_joined(heir):
+            raise ApiError("refused", N_("Only a member can become the steward."))
+        return await record(peer, circle, [{"steward": heir}] if heir != peer.id else [])
+
+
+async def invite(peer: Peer, request: api.Invite) -> api.Done:
+    """Send people the key of a private circle, and remember to admit them."""
+    circle, people = await peer.circles.find(request.circle), parse_people(request.people)
+    info = peer.groups.get(circle.group) if circle.group else None
+    if info is None:
+        raise ApiError("usage", _PUBLIC_INVITE, _PUBLIC_INVITE_HINT)
+    if not people:
+        raise ApiError("usage", N_("Choose at least one person to invite."))
+    check_room(circle, len({*people} - {*circle.members}))
+    keyless = [feed for feed in people if feed not in (info.creator, peer.id)]
+    for feed in keyless:
+        if reason := await asyncio.to_thread(peer.groups.why_not_invite, info.id, feed):
+            raise ApiError("refused", reason)
+    marks = [*_invited(peer), *(_mark(peer, circle, feed) for feed in people)]
+    peer.set_note(INVITED, [*dict.fromkeys(marks[-INVITED_MAX:])])
+    parts = _parts(keyless, PEOPLE_PER_INVITATION)
+    sent = [await peer.groups.invite(info.id, each, results.name_of(circle)) for each in parts]
+    return api.Done(circle.id, [each.key for each in sent])
+
+
+def expected(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return the applicants whom the steward has invited, or who are in the continued circle."""
+    new = [feed for feed in results.applicants_of(peer, circle) if feed not in circle.ever_members]
+    old = peer.circles.get(circle.continues or "") if new else None
+    invited, moving = set(_invited(peer)), old.members if old else ()
+    return [
+        feed
+        for feed in new
+        if circle.requests[feed].seat is None
+        and feed not in circle.refused
+        and (feed in moving or _mark(peer, circle, feed) in invited)
+    ]
+
+
+def removals(people: Sequence[FeedId], **members: bool) -> list[Content]:
+    """Return the entries that remove people."""
+    return [{"remove": [*each], **members} for each in _parts(people, PEOPLE_PER_ENTRY)]
+
+
+async def stewarded(peer: Peer, circle: str) -> Circle:
+    """Return a circle whose minutes the owner may extend now. Raises ApiError."""
+    found = await peer.circles.find(circle)
+    if not await asyncio.to_thread(peer.circles.has_feed, peer.id):
+        raise ApiError("refused", STILL_INDEXING, TRY_LATER)
+    found = await peer.circles.find(found.id)  # now with all that was indexed
+    if found.steward != peer.id:
+        raise ApiError("refused", N_("Only the steward of the circle can do this."))
+    return found
+
+
+async def record(peer: Peer, circle: Circle, entries: Sequence[Content]) -> api.Done:
+    """Append entries to the minutes. The caller holds their lock."""
+    made: list[MsgId] = []
+    for changes in entries:
+        entry: Content = {"type": CIRCLE, "root": circle.id, "after": [circle.last, *made][-1]}
+        made.append((await peer.circles.publish(entry | changes, circle)).key)
+    return api.Done(circle.id, made)
+
+
+STILL_INDEXING = N_("Some messages of this circle are not indexed yet.")
+TRY_LATER = N_("Try again in a moment.")
+_PUBLIC_INVITE = N_("A public circle has no key to send.")
+_PUBLIC_INVITE_HINT = N_("Make a link to it, or tell people its id.")
+
+
+def _check_seat(
+    peer: Peer, parent: Circle, child: MsgId, feed: FeedId, others: Sequence[FeedId] = ()
+) -> None:
+    """Raise ApiError unless somebody can be a delegate, as far as the minutes here tell."""
+    known = peer.circles.get(child)
+    if known is not None and feed not in known.members:
+        raise ApiError("refused", N_("Only a member of a circle can be its delegate."))
+    if child in _ancestors(peer, parent) or parent.id in _descendants(peer, child):
+        raise ApiError("refused", N_("A circle cannot have a seat in itself, or in its own parts."))
+    seated = {each for each, seat in parent.seats.items() if seat == child}
+    if len({feed, *seated, *others}) > DELEGATES_MAX:
+        raise ApiError("refused", N_("A seat has at most two delegates."))
+
+
+def _ancestors(peer: Peer, circle: Circle | None) -> set[MsgId]:
+    found = set()
+    while circle is not None and circle.id not in found:
+        found.add(circle.id)
+        above, circle = circle.parent, peer.circles.get(circle.parent or "")
+        found |= {above} if above and circle is None else set()
+    return found
+
+
+def _descendants(peer: Peer, key: MsgId) -> set[MsgId]:
+    found, waiting = set(), [key]
+    while waiting:
+        if (each := waiting.pop()) not in found:
+            found.add(each)
+            waiting += circle.seats.values() if (circle := peer.circles.get(each)) else ()
+    return found
+
+
+def _name(text: str) -> str:
+    if not (name := parse_line(text, NAME_CHARACTERS_MAX)):
+        raise ApiError("usage", N_("A circle needs a name."), N_("You can change it later."))
+    return name
+
+
+def _settings(rule: str | None, quorum: int | None) -> Content:
+    settings: Content = {} if rule is None else {"pass": one_of(rule, RULES)}
+    return settings if quorum is None else settings | {"quorum": check_quorum(quorum)}
+
+
+def _invited(peer: Peer) -> list[str]:
+    marks = peer.note(INVITED)
+    return [*map(str, marks)] if isinstance(marks, list) else []
+
+
+def _mark(peer: Peer, circle: Circle, feed: FeedId) -> str:
+    return peer.private.mark_of(f"invited {circle.id} {feed}".encode())[:17]
+
+
+def _parts(people: Sequence[FeedId], size: int) -> Iterator[Sequence[FeedId]]:
+    return (people[start : start + size] for start in range(0, len(people), size))

@@ -1,0 +1,89 @@
+"""The minutes of a circle as rows: changes and decisions in order, and their CSV."""
+
+import datetime as dt
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+
+from lichen.apps.circles import api, queries
+from lichen.apps.circles.results import name_of, poll_summary, seat_name, shown_ms
+from lichen.apps.circles.wording import Wording
+from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, feeds_in
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.uris import to_uri
+from lichen.sdk import Circle, CircleState, MinutesEntry, Peer, Statement, Words, clean_line
+from lichen.text.spreadsheets import encode_cell
+
+COLUMNS = "time event by text title verdict state totals message author people"
+Change = tuple[str, list[FeedId], str]
+"""An event, the people that it concerns, and its text."""
+
+
+def rows_of(peer: Peer, circle: Circle, now_ms: float) -> list[api.MinutesRow]:
+    """Return the rows. A close by an asker stands after the entry that it names."""
+    decisions: dict[object, list[api.MinutesRow]] = defaultdict(list)
+    for tally in queries.in_circle(peer, circle):
+        if tally.close is not None:
+            close, poll = tally.close.statement, poll_summary(peer, tally, now_ms)
+            row = api.MinutesRow(*_source(close), "closed", text=poll.title, poll=poll)
+            decisions[close.content.get("after")].append(row)
+    known = {row.message for each in decisions.values() for row in each}
+    rows, before = [], CircleState(steward=circle.founder, members=(circle.founder,))
+    for entry in circle.minutes:
+        source = _source(entry.statement)
+        if entry.statement.key == circle.id:
+            rows.append(api.MinutesRow(*source, "founded", [circle.founder]))
+        if entry.statement.type != CLOSE:
+            rows += [api.MinutesRow(*source, *e) for e in _changes(peer, circle, before, entry)]
+        elif entry.statement.key not in known:
+            rows.append(api.MinutesRow(*source, "closed"))
+        rows += sorted(decisions[entry.statement.key], key=lambda row: row.at_ms)
+        before = entry.state
+    return rows
+
+
+def encode_csv(
+    rows: Iterable[api.MinutesRow], words: Words, wording: Wording, now_ms: float
+) -> Iterator[str]:
+    """Yield the lines of a CSV file. Where the comma is the decimal mark, semicolons separate."""
+    separator = ";" if "," in words.number(0.5) else ","
+    yield "\ufeff" + separator.join(COLUMNS.split()) + "\r\n"  # Excel needs the BOM to read UTF-8
+    for row in rows:
+        poll, at = row.poll, dt.datetime.fromtimestamp(row.at_ms // 1000, dt.UTC).astimezone()
+        texts = [row.event, wording.people([row.author]), wording.minutes(row, now_ms)]
+        if poll is None:
+            texts += [""] * 4
+        else:
+            totals = wording.totals(poll, [each.total for each in poll.options])
+            texts += [poll.title, poll.verdict.name if poll.verdict else "", poll.state, totals]
+        texts += [to_uri(row.message), to_uri(row.author), " ".join(map(to_uri, row.people))]
+        yield separator.join([f"{at:%Y-%m-%d %H:%M}", *map(encode_cell, texts)]) + "\r\n"
+
+
+def _source(statement: Statement) -> tuple[float, MsgId, FeedId]:
+    return shown_ms(statement), statement.key, statement.author
+
+
+def _changes(peer: Peer, circle: Circle, old: CircleState, entry: MinutesEntry) -> Iterator[Change]:
+    new, content = entry.state, entry.statement.content
+    was, now = set(old.members), set(new.members)
+    people = {
+        "admitted": [feed for feed in new.members if feed not in was],
+        "left" if content.get("left") is True else "removed": [*sorted(was - now)],
+        "declined": [feed for feed in feeds_in(content.get("remove")) if feed not in was],
+        "unseated": [feed for feed in old.seats if feed in now and feed not in new.seats],
+        "steward": [new.steward] if new.steward != old.steward else [],
+    }
+    if new.name != old.name:
+        yield "name", [], clean_line(new.name, NAME_CHARACTERS_MAX)
+    yield from ((event, feeds, "") for event, feeds in people.items() if feeds)
+    for feed, child in new.seats.items():
+        if old.seats.get(feed) != child:
+            yield "seated", [feed], seat_name(peer, circle, child)
+    if (new.rule, new.quorum) != (old.rule, old.quorum):
+        yield "rule", [], f"{new.rule} {new.quorum}"
+    if new.parent != old.parent:
+        yield (
+            "parent" if new.parent else "no-parent",
+            [],
+            name_of(peer.circles.get(new.parent or "")),
+        )

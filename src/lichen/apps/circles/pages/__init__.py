@@ -1,0 +1,3 @@
+"""The routes and watches of circles and questions."""
+
+PAGES = WATCHES = ()

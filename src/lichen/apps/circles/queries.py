@@ -1,0 +1,258 @@
+"""Finds questions, and tells what each asks of the owner. Everything here is thread-safe."""
+
+import asyncio
+from collections.abc import Iterable, Sequence
+
+from lichen.apps.circles import board, rules
+from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import (
+    PLEDGE,
+    POLL,
+    POSITION,
+    SIGN_UP,
+    TASK,
+    Answer,
+    Question,
+    read_poll,
+)
+from lichen.apps.circles.rules import MET, OPEN, Tally
+from lichen.apps.circles.view import POLLS
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.sdk import ApiError, Circle, Peer, Statement, check_message_id
+from lichen.words import N_
+
+HEAD_START_MS = 3 * DAY_MS
+"""How much earlier a copy ends than the question above it."""
+STALE_MS = 30 * DAY_MS
+"""After this time, nothing is news, and a question outside circles is no longer closed."""
+TALLIES_CACHED_MAX = 20_000
+ANSWER, CLOSE, PASS_DOWN, ACT = "answer", "close", "pass-down", "act"
+"""What a question can ask of the owner."""
+LISTS = ("all", "waiting", "promises", "open", "closed", "board")
+
+
+async def folded(peer: Peer) -> None:
+    """Wait briefly until circles and questions reflect the newest messages."""
+    await peer.circles.folded()
+    await peer.statements(POLLS).folded()
+
+
+async def open_tally(peer: Peer, key: str) -> Tally:
+    """Return the state of a question after waiting for the newest messages. Raises ApiError."""
+    await folded(peer)
+    found = await asyncio.to_thread(tally_of, peer, check_message_id(key))
+    if found is None:
+        raise ApiError(
+            "not-found",
+            N_("There is no such question here."),
+            N_("It may not have arrived yet, or be of a kind that Lichen cannot count."),
+        )
+    return found
+
+
+def tally_of(peer: Peer, key: str) -> Tally | None:
+    """Return the state of a question; it is computed again only if its messages have changed."""
+    poll = peer.statements(POLLS).read(key, read_poll)
+    if poll is None:
+        return None
+    circle = poll.question.circle and peer.circles.get(poll.question.circle)
+    cache = peer.shared(_new_cache)
+    known = cache.get(key)
+    if known is None or known[0] is not circle or known[1].poll is not poll:
+        if len(cache) > TALLIES_CACHED_MAX:
+            cache.clear()
+        known = cache[key] = circle, rules.tally(poll, circle or None)
+    return known[1]
+
+
+def in_circle(peer: Peer, circle: Circle) -> list[Tally]:
+    """Return the questions that present and former members have asked in a circle."""
+    found = _filed_under(peer, [circle.id])
+    return [each for each in found if each.question.circle == circle.id and is_in_order(each)]
+
+
+def concerning_owner(peer: Peer) -> list[Tally]:
+    """Return the questions of the owner's circles, groups and conversations, and answered ones."""
+    groups = [info.id for info in peer.groups.all() if not info.is_left]
+    places = [*(each.id for each in peer.circles.joined()), *groups, peer.id]
+    return [each for each in _filed_under(peer, places) if is_in_order(each)]
+
+
+def copies_of(peer: Peer, question: Question) -> list[Tally]:
+    """Return the top question and the copies that stewards have passed down, as far as known."""
+    origin = question.origin or question.key
+    return [
+        each
+        for each in _filed_under(peer, [origin])
+        if each.circle is not None
+        and _is_alike(each.question, question)
+        and (each.question.key == origin or (each.question.origin == origin and _is_passed(each)))
+    ]
+
+
+def above(peer: Peer, copy: Tally) -> Tally | None:
+    """Return the question to which the totals of a copy are reported, if it is stored here."""
+    found = copies_of(peer, copy.question) if copy.question.origin else []
+    if not any(each.question.key == copy.question.key for each in found):
+        return None
+    parents = (each for each in found if each.circle and each.question.counts_people)
+    child = copy.question.circle
+    return next((e for e in parents if e.circle and child in e.circle.seats.values()), None)
+
+
+def is_in_order(tally: Tally) -> bool:
+    """Return whether a question is outside circles, or somebody from its circle has asked it."""
+    if tally.question.circle is None:
+        return True
+    return tally.circle is not None and tally.question.asker in tally.circle.ever_members
+
+
+def electors(tally: Tally) -> Sequence[FeedId]:
+    """Return who may answer, if that is a known set of people."""
+    if tally.electorate is not None:
+        return tally.electorate.members
+    return [each for each in tally.question.statement.readers.split() if is_feed_id(each)]
+
+
+# The owner
+
+
+def own_answer(tally: Tally, own: FeedId, guest: str = "") -> Answer | None:
+    """Return the owner's latest answer, which may be a withdrawal."""
+    mine = (each for each in reversed(tally.poll.answers) if each.author == own)
+    return next((each for each in mine if each.guest.casefold() == guest.casefold()), None)
+
+
+def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
+    """Return why the owner cannot answer, or None. A pledge can be joined at any time."""
+    question, circle = tally.question, tally.circle
+    if question.circle is not None and circle is None:
+        return "no-circle"
+    if circle is not None and not (own in circle.members and circle.has_joined(own)):
+        return "not-a-member"
+    if circle is not None and question.counts_people and own in circle.seats:
+        return "delegate"
+    if question.kind == PLEDGE and tally.state != rules.INVALID:
+        return None
+    return "closed" if tally.state != OPEN else "late" if is_overdue(question, now_ms) else None
+
+
+def is_overdue(question: Question, now_ms: float) -> bool:
+    """Return whether the deadline of a question has passed."""
+    return question.deadline_ms is not None and question.deadline_ms < now_ms
+
+
+def is_open(tally: Tally, now_ms: float) -> bool:
+    """Return whether a question still needs answers or a close."""
+    question = tally.question
+    if tally.state != OPEN or question.kind == TASK:
+        return False
+    if question.kind == SIGN_UP:
+        return not is_overdue(question, now_ms)
+    return question.circle is not None or not is_overdue(question, now_ms - STALE_MS)
+
+
+def acting(tally: Tally) -> list[Answer]:
+    """Return who takes part in a pledge at the step that is met, or would be so far."""
+    verdict = tally.verdict or (tally.latest.verdict if tally.state == OPEN else None)
+    if verdict is None or verdict.name != MET or not verdict.choices:
+        return []
+    return rules.pledgers(tally.latest.answers, verdict.choices[0])
+
+
+def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
+    """Return the circle to which the owner still has to pass a question down."""
+    question, parent = tally.question, tally.circle
+    if not question.counts_people or parent is None or tally.state != OPEN:
+        return None
+    child = peer.circles.get(parent.seats.get(peer.id, ""))
+    if child is None or child.steward != peer.id or bool(child.group) != bool(parent.group):
+        return None
+    is_passed = any(each.question.circle == child.id for each in copies_of(peer, question))
+    return None if is_passed or is_overdue(question, now_ms + HEAD_START_MS) else child
+
+
+def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
+    """Return what a question asks of the owner."""
+    question, own = tally.question, peer.id
+    if question.kind == TASK:
+        return ACT if own in board.task_of(tally, now_ms).lapses_ms else None
+    if tally.verdict is not None:
+        return ACT if any(e.author == own and not e.is_done for e in acting(tally)) else None
+    if not is_open(tally, now_ms):
+        return None
+    if is_overdue(question, now_ms):
+        return CLOSE if tally.closer == own else None
+    if passes_to(peer, tally, now_ms):
+        return PASS_DOWN
+    is_asked = bool(question.circle or question.statement.readers)
+    is_full = question.kind == SIGN_UP and not any(free_places(tally))
+    if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
+        return ANSWER if own_answer(tally, own) is None else None
+    return None
+
+
+def free_places(tally: Tally) -> list[int]:
+    """Return how many people each slot of a sign-up still needs."""
+    pairs = zip(tally.question.numbers, tally.latest.totals, strict=True)
+    return [max(0, needed - total) for needed, total in pairs]
+
+
+def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> list[Tally]:
+    """Return one of ``LISTS``, in its order."""
+    found = sorted(tallies, key=lambda each: -board.time_of(each.question.statement))
+    match which:
+        case "waiting":
+            found = [each for each in found if duty_of(peer, each, now_ms) not in (None, ACT)]
+            found.sort(key=lambda each: each.question.deadline_ms or float("inf"))
+        case "promises":
+            found = [each for each in found if _is_promise(peer, each, now_ms)]
+        case "open" | "closed":
+            asked = [each for each in found if each.question.kind != TASK]
+            found = [each for each in asked if is_open(each, now_ms) == (which == "open")]
+        case "board":
+            found = [each for each in found if each.question.kind == TASK]
+            found.sort(key=lambda each: -board.task_of(each, now_ms).weight)
+    return found
+
+
+def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
+    question = tally.question
+    if question.kind not in (PLEDGE, SIGN_UP, TASK):
+        return False
+    if question.kind == TASK or tally.verdict is not None:
+        return duty_of(peer, tally, now_ms) == ACT
+    is_stale = is_overdue(question, now_ms - STALE_MS) or tally.state == rules.INVALID
+    answers = tally.latest.answers
+    return not is_stale and any(e.author == peer.id and e.vote and e.vote.choices for e in answers)
+
+
+def _filed_under(peer: Peer, subjects: Iterable[str]) -> list[Tally]:
+    read = peer.statements(POLLS).read
+    keys = dict.fromkeys(key for subject in subjects for key in read(subject, question_keys))
+    return [tally for key in keys if (tally := tally_of(peer, key))]
+
+
+def question_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
+    """Return the questions among some messages, and those that the feed ``subject`` answered."""
+    asked = [each.key for each in statements if each.type == POLL]
+    answers = (each for each in statements if each.type == POSITION and each.author == subject)
+    return [*asked, *(root for each in answers if is_msg_id(root := each.content.get("root")))]
+
+
+def _is_passed(copy: Tally) -> bool:
+    minutes = copy.circle.minutes if copy.circle else ()
+    return any(entry.state.steward == copy.question.asker for entry in minutes)
+
+
+def _is_alike(one: Question, other: Question) -> bool:
+    def basis(question: Question) -> object:
+        is_private = bool(question.statement.readers)
+        return question.kind, question.title, question.options, question.unit, is_private
+
+    return basis(one) == basis(other)
+
+
+def _new_cache(_peer: Peer) -> dict[str, tuple[object, Tally]]:
+    return {}

@@ -1,0 +1,319 @@
+"""The owner's actions on questions. Every message gets the readers of its question."""
+
+import asyncio
+import time
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import api, board, content, queries, rules
+from lichen.apps.circles.api import Note
+from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import (
+    DATE,
+    PLEDGE,
+    SIGN_UP,
+    TASK,
+    Answer,
+    Content,
+    Question,
+    Report,
+    Vote,
+)
+from lichen.apps.circles.input import (
+    parse_amount,
+    parse_choices,
+    parse_line,
+    parse_people,
+    parse_question,
+    with_deadline,
+)
+from lichen.apps.circles.membership import STILL_INDEXING, TRY_LATER, stewarded
+from lichen.apps.circles.queries import HEAD_START_MS
+from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
+from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.wording import CANNOT_ANSWER, caution
+from lichen.feed.message import FeedId
+from lichen.feed.statements import addressed
+from lichen.sdk import BLOCKS, ApiError, Circle, Peer, local_zone
+from lichen.words import N_
+
+COMPANIONS_MAX = 20
+RECENT_MS = 10 * 60_000
+"""Before the deadline, a member counts as heard from if the feed was compared this recently."""
+
+
+def now_ms() -> float:
+    """Return the time of this machine."""
+    return time.time() * 1000
+
+
+async def ask(peer: Peer, request: api.Ask) -> api.Done:
+    """Ask a question."""
+    question, people = parse_question(request, now_ms()), parse_people(request.to)
+    if sum(map(bool, (request.circle, request.group, people))) > 1:
+        raise ApiError("usage", N_("Choose one place: a circle, a group or a conversation."))
+    if request.circle:
+        return await _ask_in(peer, question, await peer.circles.find(request.circle))
+    if request.group and peer.groups.get(request.group) is None:
+        raise ApiError("not-found", N_("You are not in this group."))
+    readers = " ".join(sorted({peer.id, *people})) if people else request.group or ""
+    return await _ask_outside(peer, question, readers)
+
+
+async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
+    """Ask a copy of a question. A date poll keeps the dates that are still to come."""
+    old, now = (await queries.open_tally(peer, request.id)).question, now_ms()
+    question = replace(old, origin=None)
+    if old.kind == DATE:
+        dates = tuple(each for each in old.numbers if each > now)
+        if not dates:
+            raise ApiError("usage", N_("All its dates have passed."), N_("Ask a new question."))
+        question = replace(question, numbers=dates, options=(*map(content.encode_time, dates),))
+    question = with_deadline(question, request.until, local_zone(is_needed=True), now)
+    if not (place := request.circle or old.circle):
+        return await _ask_outside(peer, question, old.statement.readers)
+    circle = await peer.circles.find(place)
+    if bool(old.statement.readers) != bool(circle.group) and not (request.circle and circle.group):
+        raise ApiError("refused", N_("This question does not have the readers of that circle."))
+    counts_people = old.counts_people and bool(circle.seats)
+    return await _ask_in(peer, replace(question, counts_people=counts_people), circle)
+
+
+async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
+    """Ask a copy of a parent's question in the owner's own circle."""
+    async with peer.circles.lock:
+        above = await queries.open_tally(peer, request.id)
+        question, child = above.question, queries.passes_to(peer, above, now_ms())
+        if child is None or question.deadline_ms is None:
+            raise ApiError(
+                "refused",
+                N_("You cannot pass this question down."),
+                N_(
+                    "A steward who is a delegate can do so once, if the question counts people and "
+                    "has three days left. Both circles must be public, or both private."
+                ),
+            )
+        copy = replace(
+            question,
+            circle=child.id,
+            origin=question.origin or question.key,
+            deadline_ms=question.deadline_ms - HEAD_START_MS,
+            counts_people=bool(child.seats),
+        )
+        stored = await peer.circles.publish(content.encode_question(copy), child)
+        return api.Done(stored.key, [stored.key])
+
+
+async def answer(peer: Peer, request: api.Answer) -> api.Done:
+    """Publish the owner's answer, unless it is the same as before."""
+    guest, reason = parse_line(request.guest), request.reason.replace("\r\n", "\n").strip()
+    async with peer.circles.lock:
+        tally = await queries.open_tally(peer, request.id)
+        question, last = tally.question, queries.own_answer(tally, peer.id, guest)
+        if guest and question.kind != SIGN_UP:
+            raise ApiError("usage", N_("Only a sign-up takes guests."))
+        vote = await asyncio.to_thread(_vote_of, peer, tally, request, last)
+        if request.done and last is not None:
+            reason = reason or last.reason
+        new = Answer(question.statement, vote, guest, reason, request.done)
+        return await publish_answer(peer, tally, new, last)
+
+
+async def publish_answer(peer: Peer, tally: Tally, new: Answer, last: Answer | None) -> api.Done:
+    """Publish an answer, whose ``statement`` is not used. A trace on the board can be renewed."""
+    question = tally.question
+    if last is None:
+        is_same = new.vote is None
+    else:
+        is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
+        is_same = replace(new, statement=last.statement) == last
+        is_same = is_same and (question.kind != TASK or is_fresh)
+    if is_same:
+        return api.Done(question.key, [])
+    branch = [last.statement.key] if last else []
+    said = content.encode_answer(
+        question, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done
+    )
+    return await publish_about(peer, question, said)
+
+
+async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
+    """Close a question with each member's latest answer that is dated before the deadline."""
+    async with peer.circles.lock:
+        tally = await queries.open_tally(peer, request.id)
+        if tally.state != OPEN:
+            return api.Done(tally.question.key, [])
+        check_closer(tally, peer.id, now_ms())
+        feeds = {peer.id, *queries.electors(tally), *(e.author for e in tally.poll.answers)}
+        if not await asyncio.to_thread(_is_indexed, peer, [*feeds]):
+            raise ApiError("refused", STILL_INDEXING, TRY_LATER)
+        tally = await queries.open_tally(peer, request.id)  # now with all that was indexed
+        if tally.state != OPEN:
+            return api.Done(tally.question.key, [])
+        if not request.anyway and (doubts := cautions(peer, tally, now_ms())):
+            hint = N_("To close it all the same, add: --anyway")
+            raise ApiError("refused", caution(doubts[0]), hint)
+        if tally.circle and rules.is_closed_by_steward(tally.question):
+            await stewarded(peer, tally.circle.id)
+        after, count = tally.circle.last if tally.circle else None, tally.count
+        closing = content.encode_close(tally.question, after, count.answers, count.totals)
+        return await publish_about(peer, tally.question, closing)
+
+
+def check_closer(tally: Tally, own: FeedId, now: float) -> None:
+    """Raise ApiError unless the owner can close an open question."""
+    question = tally.question
+    if question.kind in (SIGN_UP, TASK):
+        raise ApiError("usage", N_("A sign-up or a task is never closed."))
+    if question.circle is not None and tally.circle is None:
+        raise ApiError("refused", CANNOT_ANSWER["no-circle"])
+    if tally.closer != own and rules.is_closed_by_steward(question):
+        raise ApiError("refused", N_("Only the steward of the circle can do this."))
+    if tally.closer != own:
+        raise ApiError("refused", N_("Only the person who asked can do this."))
+    if question.origin is not None and not queries.is_overdue(question, now):
+        raise ApiError("refused", N_("A question that was passed down is never closed early."))
+    if len(tally.count.answers) > COUNTED_MAX:
+        raise ApiError(
+            "limit",
+            N_("A result can list at most {most} answers.", most=COUNTED_MAX),
+            N_("The running count stays. For more people, use a circle of circles."),
+        )
+
+
+def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
+    """Return why the closer should think twice. Call it in the event loop."""
+    question = tally.question
+    people = queries.electors(tally) or [*{each.author for each in tally.count.answers}]
+    since_ms = min(question.deadline_ms or now, now - RECENT_MS)
+    if queries.is_overdue(question, now):
+        since_ms = question.deadline_ms or now
+    blocked = [feed for feed in queries.electors(tally) if peer.relation(feed) == BLOCKS]
+    unheard = list(peer.replication.unheard(people, since_ms / 1000))
+    found = [Note("closer-blocks", blocked)] if blocked else []
+    found += [Note("unheard", unheard, len(people))] if unheard else []
+    return found + ([] if queries.is_overdue(question, now) else [Note("not-due")])
+
+
+async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
+    """Say what follows from a question. Without a choice, that of the verdict is repeated."""
+    async with peer.circles.lock:
+        tally = await queries.open_tally(peer, request.id)
+        question, verdict = tally.question, tally.verdict
+        body = request.body.replace("\r\n", "\n").strip()
+        choices = parse_choices(question, request.choices, now_ms())
+        if question.origin is not None:
+            return await _write_result(peer, tally, body)
+        if question.asker != peer.id:
+            raise ApiError("refused", N_("Only the person who asked can do this."))
+        if tally.state == OPEN and tally.closer is not None and queries.is_open(tally, now_ms()):
+            raise ApiError("refused", N_("This question is not closed yet."))
+        if verdict and verdict.name == rules.TIE and not {*choices} <= {*verdict.choices}:
+            raise ApiError("usage", N_("Choose one of the options that are tied."))
+        if not choices and verdict is not None and verdict.name != rules.TIE:
+            choices = verdict.choices
+        if not (body or request.choices):
+            raise ApiError("usage", N_("Write what follows from the result, or choose an option."))
+        return await publish_about(peer, question, content.encode_outcome(question, choices, body))
+
+
+async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
+    """Write the verdict of the question above a copy as its outcome."""
+    if copy.circle is None or copy.circle.steward != peer.id:
+        raise ApiError("refused", N_("Only the steward of the circle can do this."))
+    above = await asyncio.to_thread(queries.above, peer, copy)
+    if above is None or above.verdict is None:
+        raise ApiError("refused", N_("The wider circle has no result yet."))
+    close, totals = above.close.statement.key if above.close else None, above.count.totals
+    if above.question.origin is not None and above.outcome is not None:
+        close, totals = above.outcome.close, above.outcome.totals
+    outcome = content.encode_outcome(copy.question, above.verdict.choices, body)
+    outcome["result"] = {"close": close, "verdict": above.verdict.name, "totals": [*totals]}
+    return await publish_about(peer, copy.question, outcome)
+
+
+async def publish_about(peer: Peer, question: Question, said: Content) -> api.Done:
+    """Publish a content for the readers of a question."""
+    (stored,) = await peer.publish([addressed(said, question.statement.readers)])
+    return api.Done(question.key, [stored.key])
+
+
+async def _ask_in(peer: Peer, question: Question, circle: Circle) -> api.Done:
+    if peer.id not in circle.members or not circle.has_joined(peer.id):
+        raise ApiError("refused", N_("Only members can ask in this circle."))
+    if question.counts_people and (not circle.seats or question.kind in (SIGN_UP, TASK)):
+        raise ApiError("usage", _NO_SEATS)
+    if question.counts_people and queries.is_overdue(question, now_ms() + HEAD_START_MS + DAY_MS):
+        words = N_("A question that is passed down needs at least four days.")
+        raise ApiError("usage", words, N_("Each level of circles ends three days earlier."))
+    stored = await peer.circles.publish(content.encode_question(question), circle)
+    return api.Done(stored.key, [stored.key])
+
+
+async def _ask_outside(peer: Peer, question: Question, readers: str) -> api.Done:
+    if question.counts_people:
+        raise ApiError("usage", _NO_SEATS)
+    if question.quorum:
+        raise ApiError("usage", N_("Only a question in a circle can require a share of answers."))
+    (stored,) = await peer.publish([addressed(content.encode_question(question), readers)])
+    return api.Done(stored.key, [stored.key])
+
+
+_NO_SEATS = N_("Only votes, dates and pledges in a circle with seats can be passed down.")
+
+
+def _is_indexed(peer: Peer, feeds: Sequence[FeedId]) -> bool:
+    return all(map(peer.statements(POLLS).has_feed, feeds)) and peer.circles.has_feed(peer.id)
+
+
+def _vote_of(peer: Peer, tally: Tally, request: api.Answer, last: Answer | None) -> Vote | None:
+    """Return what a request says, or None for a withdrawal. Raises ApiError."""
+    question, refusal = tally.question, queries.why_not_answer(tally, peer.id, now_ms())
+    if request.contest:
+        seat = tally.circle.seats.get(peer.id) if tally.circle else None
+        if refusal != "delegate" or seat is None or tally.state != OPEN:
+            raise ApiError("refused", N_("Only a delegate can contest a report, before the close."))
+        return Vote(report=Report(seat, None, None))
+    is_release = request.withdraw and (question.kind == SIGN_UP or refusal == "delegate")
+    if refusal is not None and not (is_release and tally.state == OPEN):
+        raise ApiError("refused", CANNOT_ANSWER[refusal])
+    if request.withdraw:
+        return None
+    if request.done:
+        if last is None or tally.verdict is None or last not in queries.acting(tally):
+            raise ApiError("refused", N_("You have no part in a pledge that is met."))
+        return last.vote
+    vote = _parse_vote(peer, tally, request)
+    if question.kind == SIGN_UP:
+        held, free = last.vote.choices if last and last.vote else (), queries.free_places(tally)
+        if full := [each for each in vote.choices if not free[each] and each not in held]:
+            raise ApiError("refused", N_("“{text}” is full.", text=question.options[full[0]]))
+    for other in queries.copies_of(peer, question) if question.origin or tally.circle else ():
+        given = queries.own_answer(other, peer.id)
+        if other.question.key != question.key and given and given.vote and not given.vote.report:
+            words = N_("You have answered this question in another circle.")
+            raise ApiError("refused", words, N_("Each person counts once."))
+    return vote
+
+
+def _parse_vote(peer: Peer, tally: Tally, request: api.Answer) -> Vote:
+    question, now = tally.question, now_ms()
+    choices, maybe = (parse_choices(question, e, now) for e in (request.choices, request.maybe))
+    companions = [feed for feed in parse_people(request.companions) if feed != peer.id]
+    if question.kind != DATE and (not choices or (len(choices) > 1 and question.kind != SIGN_UP)):
+        raise ApiError("usage", N_("Choose one of the options."))
+    if maybe and question.kind != DATE:
+        raise ApiError("usage", N_("Only a date can be possible “if need be”."))
+    if (companions and question.kind != PLEDGE) or (request.amount and not question.unit):
+        raise ApiError("usage", N_("This question takes no such amount or condition."))
+    if question.unit and not request.amount.strip():
+        raise ApiError("usage", N_("Say how much you give."))
+    if len(companions) > COMPANIONS_MAX:
+        raise ApiError("limit", N_("Name at most {most} people.", most=COMPANIONS_MAX))
+    people = queries.electors(tally) if tally.circle is None else tally.circle.members
+    voters = [f for f in people if rules.voter_of(question, tally.circle, f) == f]
+    if people and not {*companions} <= {*voters}:
+        raise ApiError("usage", N_("Name only people who can answer this question."))
+    amount = parse_amount(request.amount, question.unit) if question.unit else 1
+    return Vote(choices, (*(e for e in maybe if e not in choices),), amount, (*companions,))

@@ -1,0 +1,343 @@
+"""Builds the results of the methods from circles and tallies. Pages and commands show these."""
+
+from collections.abc import Iterator, Sequence
+
+from msgspec.structs import asdict
+
+from lichen.apps.circles import api, board, queries, rules
+from lichen.apps.circles.api import Note
+from lichen.apps.circles.content import (
+    DATE,
+    PLEDGE,
+    SIGN_UP,
+    TASK,
+    Answer,
+    Outcome,
+    Report,
+    Vote,
+    parse_report,
+)
+from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
+from lichen.apps.circles.view import POLLS
+from lichen.feed.circles import NAME_CHARACTERS_MAX
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import BLOCKS, Circle, Peer, Statement, believable_ms, clean_line, network_of
+
+# Circles
+
+
+def name_of(circle: Circle | None) -> str:
+    """Return the name of a circle as one line."""
+    return clean_line(circle.name, NAME_CHARACTERS_MAX) if circle else ""
+
+
+def role_of(circle: Circle, own: FeedId) -> str:
+    """Return what the owner is in a circle."""
+    if own not in circle.members:
+        return "applicant" if circle.has_joined(own) else "outsider"
+    if not circle.has_joined(own):
+        return "outsider" if own in circle.requests else "listed"
+    return "steward" if own == circle.steward else "member"
+
+
+def circle_summary(circle: Circle, own: FeedId) -> api.CircleSummary:
+    """Return a circle for a list."""
+    role, count = role_of(circle, own), len(circle.members)
+    return api.CircleSummary(
+        circle.id, name_of(circle), circle.group, circle.steward, count, role, circle.parent
+    )
+
+
+def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
+    """Return a circle with its members."""
+    old = circle.continues and peer.circles.get(circle.continues)
+    pairs = [(old, circle)] if old and circle.founder in old.ever_members else []
+    pairs += [(circle, new) for new in peer.circles.successors(circle)]
+    return api.CircleDetails(
+        **asdict(circle_summary(circle, peer.id)),
+        members=list(circle.members),
+        applicants=[_applicant(peer, circle, feed) for feed in applicants_of(peer, circle)],
+        rule=circle.rule,
+        quorum=circle.quorum,
+        parent_name=name_of(peer.circles.get(circle.parent or "")),
+        seats=seats_of(peer, circle),
+        moves=[
+            api.Move(
+                circle_summary(old, peer.id),
+                circle_summary(new, peer.id),
+                len({*old.members} & {*new.members}),
+            )
+            for old, new in pairs
+        ],
+        notes=[*_feed_notes(peer, circle.members), *_fork_notes(peer, circle.steward)],
+    )
+
+
+def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return who waits to be admitted, without people whom the owner blocks."""
+    return [feed for feed in circle.applicants() if peer.relation(feed) != BLOCKS]
+
+
+def seats_of(peer: Peer, circle: Circle) -> list[api.Seat]:
+    """Return the seats of a circle."""
+    return [
+        api.Seat(
+            child,
+            seat_name(peer, circle, child),
+            [feed for feed, seat in circle.seats.items() if seat == child],
+            peer.circles.get(child) is not None,
+        )
+        for child in dict.fromkeys(circle.seats.values())
+    ]
+
+
+def seat_name(peer: Peer, parent: Circle, child: MsgId) -> str:
+    """Return the name of a child circle: from its minutes, or else as a delegate gave it."""
+    asked = (parent.requests.get(feed) for feed in parent.members)
+    given = next((each.seat_name for each in asked if each and each.seat == child), "")
+    return name_of(peer.circles.get(child)) or clean_line(given, NAME_CHARACTERS_MAX)
+
+
+def _applicant(peer: Peer, circle: Circle, feed: FeedId) -> api.Applicant:
+    request = circle.requests[feed]
+    given = clean_line(request.seat_name, NAME_CHARACTERS_MAX)
+    return api.Applicant(feed, request.seat, name_of(peer.circles.get(request.seat or "")) or given)
+
+
+def _feed_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
+    """Name the feeds that cannot arrive."""
+    relations, replication = peer.relations(), peer.replication
+    notes = [
+        Note("blocked", [feed for feed in feeds if relations.get(feed) == BLOCKS]),
+        Note("blocks-you", [feed for feed in feeds if replication.is_blocked_by(feed)]),
+        Note("paused", list(replication.paused(feeds))),
+    ]
+    return [each for each in notes if each.people]
+
+
+def _fork_notes(peer: Peer, feed: FeedId | None) -> list[Note]:
+    return [Note("forked", [feed])] if feed and peer.log.is_forked(feed) else []
+
+
+# Questions
+
+
+def shown_ms(statement: Statement) -> float:
+    """Return the time to show for a message."""
+    return believable_ms(statement.claimed_ms, statement.received_ms)
+
+
+def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
+    """Return a question for a list."""
+    question, totals, count = tally.question, tally.count.totals, len(tally.question.options)
+    own = queries.own_answer(tally, peer.id)
+    return api.PollSummary(
+        id=question.key,
+        kind=question.kind,
+        title=question.title,
+        asker=question.asker,
+        asked_ms=shown_ms(question.statement),
+        deadline_ms=question.deadline_ms,
+        circle=question.circle,
+        circle_name=name_of(tally.circle),
+        is_private=bool(question.statement.readers),
+        options=[
+            api.Option(
+                label,
+                question.numbers[index] if question.numbers else None,
+                totals[index],
+                totals[count + index] if question.kind == DATE else 0,
+                tally.latest.totals[index],
+            )
+            for index, label in enumerate(question.options)
+        ],
+        unit=question.unit,
+        zone=question.zone,
+        state=tally.state,
+        closer=tally.closer,
+        verdict=tally.verdict,
+        outlook=tally.latest.verdict,
+        answer_count=len(tally.close.marks if tally.close else tally.count.answers),
+        origin=question.origin,
+        task=board.task_of(tally, now_ms) if question.kind == TASK else None,
+        is_answered=own is not None and own.vote is not None,
+        duty=queries.duty_of(peer, tally, now_ms),
+    )
+
+
+def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
+    """Return a question with its answers."""
+    question, electorate = tally.question, tally.electorate
+    applied, quorum = rules.rules_of(question, electorate)
+    answered = {rules.voter_of(question, electorate, e.author) for e in tally.latest.answers}
+    child = queries.passes_to(peer, tally, now_ms)
+    return api.PollDetails(
+        **asdict(poll_summary(peer, tally, now_ms)),
+        body=question.body,
+        rules=sorted(applied),
+        quorum=quorum,
+        counts_people=question.counts_people,
+        electorate=len(rules.voters_of(question, electorate)) if electorate else None,
+        closed_ms=shown_ms(tally.close.statement) if tally.close else None,
+        answers=_answer_rows(peer, tally),
+        unanswered=[
+            feed
+            for feed in queries.electors(tally)
+            if rules.voter_of(question, electorate, feed) not in answered and question.kind != TASK
+        ],
+        outcome=_outcome_row(tally.outcome) if tally.outcome else None,
+        notes=[
+            *_state_notes(peer, tally, now_ms),
+            *_late_notes(tally),
+            *_copy_notes(peer, tally),
+            *_feed_notes(peer, queries.electors(tally) if tally.state != CHECKED else ()),
+        ],
+        cannot_answer=queries.why_not_answer(tally, peer.id, now_ms),
+        if_chosen=_if_chosen(tally, peer.id),
+        passes_to=[circle_summary(child, peer.id)] if child else [],
+    )
+
+
+def _outcome_row(outcome: Outcome) -> api.OutcomeRow:
+    key, author = outcome.statement.key, outcome.statement.author
+    return api.OutcomeRow(key, author, [*outcome.choices], outcome.body, [*outcome.totals])
+
+
+def _if_chosen(tally: Tally, own: FeedId) -> list[int | None]:
+    question = tally.question
+    if question.kind != PLEDGE or question.unit:
+        return []
+    others = [each for each in tally.latest.answers if each.author != own]
+    draft = Statement(question.key, own, 0, {})
+    verdicts = (
+        rules.count_of(question, tally.circle, [*others, Answer(draft, Vote((step,)))]).verdict
+        for step in range(len(question.options))
+    )
+    return [each.choices[0] if each and each.choices else None for each in verdicts]
+
+
+def _said(answer: Answer) -> object:
+    """Return what makes two answers the same for the count, whatever their reasons."""
+    return answer.author, answer.guest.casefold(), answer.vote
+
+
+def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
+    """Return the latest answers of members, and the counted ones that they have replaced."""
+    question, circle = tally.question, tally.circle
+    counted, acting = {*map(_said, tally.count.answers)}, {*map(_said, queries.acting(tally))}
+    voters = {each.author for each in (*tally.count.answers, *tally.latest.answers)}
+    voters |= set(queries.electors(tally))
+    last = {(e.author, e.guest.casefold()): e for e in tally.poll.answers if e.author in voters}
+    replaced = {
+        place: each
+        for each in tally.count.answers
+        if _said(last[place := (each.author, each.guest.casefold())]) != _said(each)
+    }
+    latest = [each for place, each in last.items() if each.vote or place in replaced]
+    hidden = network_of(peer, peer.id).hidden
+    copies = queries.copies_of(peer, question) if question.counts_people else []
+    rows = []
+    for each in sorted([*replaced.values(), *latest], key=lambda e: shown_ms(e.statement)):
+        vote = each.vote or Vote()
+        seat = rules.voter_of(question, tally.electorate, each.author)
+        rows.append(
+            api.AnswerRow(
+                message=each.statement.key,
+                author=each.author,
+                guest=each.guest,
+                at_ms=shown_ms(each.statement),
+                choices=[*vote.choices],
+                maybe=[*vote.maybe],
+                amount=vote.amount if question.unit and vote.choices else None,
+                companions=[*vote.companions],
+                reason="" if each.author in hidden else each.reason,
+                is_counted=_said(each) in counted,
+                is_latest=last[each.author, each.guest.casefold()] is each,
+                is_withdrawn=each.vote is None,
+                is_acting=_said(each) in acting,
+                is_done=each.is_done,
+                seat=seat_name(peer, circle, MsgId(seat))
+                if circle and seat not in (None, each.author) and seat
+                else None,
+                totals=[*vote.report.totals] if vote.report and vote.report.totals else None,
+                report=_compare(vote.report, copies) if vote.report else None,
+            )
+        )
+    return rows
+
+
+def _compare(report: Report, copies: Sequence[Tally]) -> str:
+    """Compare a report with the close of the child's copy, if that is stored here."""
+    if report.totals is None:
+        return "contests"
+    closed = [e for e in copies if e.question.circle == report.circle and e.close is not None]
+    if not closed:
+        return "unchecked"
+    is_same = any(e.state != INVALID and e.count.totals == report.totals for e in closed)
+    return "matches" if is_same else "differs"
+
+
+def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
+    question, close = tally.question, tally.close
+    closer = [tally.closer] if tally.closer else []
+    if not queries.is_in_order(tally):
+        yield Note("outsider" if tally.circle else "no-circle", [question.asker])
+    if tally.state == OPEN and closer and queries.is_overdue(question, now_ms):
+        yield Note("waiting" if question.circle else "running", closer)
+    if tally.state == REPORTED and close is not None:
+        yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
+    if tally.state == INVALID:
+        yield Note(tally.problem, closer)
+    if close and not queries.is_overdue(question, close.statement.claimed_ms + 1):
+        is_top = tally.verdict == rules.Verdict(MET, (len(question.options) - 1,))
+        yield from [] if is_top else [Note("early", closer)]
+    if question.kind == SIGN_UP and any(map(int.__lt__, question.numbers, tally.latest.totals)):
+        yield Note("overfull")
+    yield from _fork_notes(peer, tally.closer if close else None)
+
+
+def _late_notes(tally: Tally) -> Iterator[Note]:
+    """Report the answers that the count lacks, and whether they matter."""
+    if tally.state == INVALID:
+        return
+    counted, verdict = {*map(_said, tally.count.answers)}, tally.verdict
+    late = [each for each in tally.latest.answers if _said(each) not in counted]
+    present = {each.author for each in tally.latest.answers}
+    gone = [each.author for each in tally.count.answers if each.author not in present]
+    is_final = tally.state == CHECKED and tally.question.origin is None
+    if gone:
+        yield Note("withdrawn", gone)
+    if tally.question.kind == PLEDGE and verdict is not None and verdict.name == MET:
+        step = verdict.choices[0] if is_final else None
+        if step is not None and tally.latest.totals[step] < tally.question.numbers[step]:
+            yield Note("broken")
+    elif late or gone:
+        is_decisive = is_final and tally.latest.verdict != verdict
+        count = len({*gone, *(each.author for each in late)})
+        yield Note("would-change" if is_decisive else "not-counted", count=count)
+
+
+def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
+    """Say who sees the totals of a copy, and compare its report and its result."""
+    question, close = copy.question, copy.close
+    if question.origin is None:
+        return
+    if copy.state == OPEN:
+        yield Note("totals-private" if question.statement.readers else "totals-public")
+    about = peer.statements(POLLS).read(close.statement.key, _reports) if close else ()
+    for each in about:
+        report = parse_report(question, each.content.get("report"))
+        is_ours = copy.circle is not None and each.author in copy.circle.ever_members
+        if is_ours and report is not None and _compare(report, [copy]) == "differs":
+            yield Note("report-differs", [each.author])
+    top = queries.tally_of(peer, question.origin)
+    if copy.verdict is not None and copy.outcome is not None:
+        code = "result-unchecked"
+        if top is not None and top.state != OPEN:
+            code = "result-matches" if top.verdict == copy.verdict else "result-differs"
+        yield Note(code, [copy.outcome.statement.author])
+
+
+def _reports(_close: str, statements: Sequence[Statement]) -> list[Statement]:
+    """Return each author's latest report of a close."""
+    return [*{e.author: e for e in sorted(statements, key=lambda e: e.sequence)}.values()]

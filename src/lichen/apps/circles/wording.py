@@ -1,0 +1,346 @@
+"""The sentences about circles and questions that pages, commands and the minutes share."""
+
+import datetime as dt
+from collections.abc import Callable, Sequence
+
+from lichen.apps.circles import api, board, rules
+from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.input import zone_of
+from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
+from lichen.feed.message import FeedId
+from lichen.words import N_, N_many, Phrase, Words
+
+NAMES_MAX = 8
+"""The people that one sentence names."""
+KIND_NAMES = {
+    PROPOSAL: N_("Proposal"),
+    CHOICE: N_("Choice"),
+    DATE: N_("Finding a date"),
+    PLEDGE: N_("Pledge"),
+    SIGN_UP: N_("Sign-up"),
+    TASK: N_("Task"),
+}
+FIXED_LABELS = {
+    PROPOSAL: (N_("Agree"), N_("Disagree"), N_("Abstain"), N_("Veto")),
+    TASK: (N_("Still needed"), N_("I will do it"), N_("Done")),
+}
+RULE_NAMES = {
+    MAJORITY: N_("More agree than disagree"),
+    TWO_THIRDS: N_("At least two thirds agree"),
+    CONSENT: N_("More agree than disagree, and nobody uses a veto"),
+}
+ROLES = {
+    "steward": N_("You are the steward."),
+    "member": N_("You are a member."),
+    "applicant": N_("You have asked to join."),
+    "listed": N_("The steward lists you as a member, but you have not joined."),
+    "outsider": N_("You are not a member."),
+}
+DUTIES = {
+    "answer": N_("Waits for your answer"),
+    "close": N_("Waits for you to close it"),
+    "pass-down": N_("Waits for you to pass it down"),
+    "act": N_("You have promised to act"),
+}
+TASK_STATUSES = {
+    board.NEEDED: N_("Needed"),
+    board.TAKEN: N_("In progress"),
+    board.DONE: N_("Done"),
+    board.FADED: N_("Faded"),
+}
+CANNOT_ANSWER = {
+    "no-circle": N_("The circle of this question is not here, so nothing can be counted."),
+    "not-a-member": N_("Only members of the circle can answer."),
+    "delegate": N_("This question counts people: answer it in your own circle."),
+    "closed": N_("This question is closed."),
+    "late": N_("The deadline has passed."),
+}
+REPORTS = {
+    "matches": N_("matches the result of that circle"),
+    "differs": N_("differs from the result of that circle"),
+    "unchecked": N_("cannot be checked from here"),
+    "contests": N_("contests the totals of this seat"),
+}
+_VERDICTS = {
+    rules.PASSED: N_("Passed"),
+    rules.REJECTED: N_("Rejected"),
+    rules.NO_QUORUM: N_("Not decided: too few answered"),
+    rules.NOTHING: N_("Nothing was chosen"),
+    rules.NOT_MET: N_("Not enough came together"),
+}
+
+
+def caution(note: api.Note) -> Phrase:
+    """Return why a closer should think twice, without names."""
+    if note.code == "unheard":
+        return N_("No news from {some} of {all}.", some=len(note.people), all=note.count)
+    if note.code == "closer-blocks":
+        return N_many(
+            "You block {n} member, whose answer cannot arrive.",
+            "You block {n} members, whose answers cannot arrive.",
+            len(note.people),
+        )
+    return N_("The deadline has not passed. Everybody will see that you closed it early.")
+
+
+class Wording:
+    """Writes plain text in one language. ``name`` returns what a person is called."""
+
+    def __init__(self, words: Words, name: Callable[[FeedId], str]) -> None:
+        self._words, self._name, self._say = words, name, words.translate
+
+    def people(self, feeds: Sequence[FeedId]) -> str:
+        """Return the names of some people, and the number of the rest."""
+        names = ", ".join(self._words.isolate(self._name(feed)) for feed in feeds[:NAMES_MAX])
+        more = len(feeds) - NAMES_MAX
+        return self._say(N_("{names} and {n} more", names=names, n=more)) if more > 0 else names
+
+    def circle(self, name: str) -> str:
+        """Return the name of a circle, which may be empty or unknown."""
+        return name or self._say(N_("Another circle"))
+
+    def title(self, poll: api.PollSummary) -> str:
+        """Return the title of a question."""
+        return poll.title or self._say(KIND_NAMES[poll.kind])
+
+    def rule(self, applied: Sequence[str], quorum: int) -> str:
+        """Return what a proposal needs."""
+        strict = [each for each in applied if each != MAJORITY] or [MAJORITY]
+        parts = [RULE_NAMES[each] for each in strict]
+        parts += [N_("At least {share}% of the members answer", share=quorum)] if quorum else []
+        return "; ".join(map(self._say, parts))
+
+    # Options and answers
+
+    def amount(self, poll: api.PollSummary, number: int) -> str:
+        """Return a step or a total of a pledge, with its unit."""
+        if poll.unit:
+            return f"{self._words.number(number / PARTS)} {self._words.isolate(poll.unit)}"
+        return self._say(N_many("{n} person", "{n} people", number))
+
+    def option(self, poll: api.PollSummary, index: int) -> str:
+        """Return the label of an option."""
+        option = poll.options[index]
+        if poll.kind in FIXED_LABELS:
+            return self._say(FIXED_LABELS[poll.kind][index])
+        if poll.kind == PLEDGE:
+            return self.amount(poll, option.number or 0)
+        return self.date(option.number or 0, poll.zone) if poll.kind == DATE else option.label
+
+    def options(self, poll: api.PollSummary, indexes: Sequence[int]) -> str:
+        """Return the labels of several options."""
+        return "; ".join(self.option(poll, index) for index in indexes)
+
+    def date(self, epoch_ms: int, zone_name: str) -> str:
+        """Return a time with its weekday; midnight stands for the day. A foreign zone is named."""
+        from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
+
+        zone, locale = zone_of(zone_name), self._words.tag.partition("-")[0]
+        moment = dt.datetime.fromtimestamp(epoch_ms // 1000, zone.rules)
+        day = format_date(moment.date(), "full", locale)
+        if moment.time() == dt.time():
+            return day
+        text = f"{day}, {format_time(moment.time(), 'short', locale=locale)}"
+        is_local = moment.utcoffset() == moment.astimezone(zone_of("").rules).utcoffset()
+        return text if is_local else f"{text} ({zone.name})"
+
+    def total(self, poll: api.PollSummary, index: int) -> str:
+        """Return the total of an option."""
+        option, number = poll.options[index], self._words.number
+        if poll.kind == DATE and option.maybe:
+            return self._say(
+                N_("{yes} yes, {maybe} if need be", yes=option.total, maybe=option.maybe)
+            )
+        if poll.kind in (PLEDGE, SIGN_UP):
+            scale = PARTS if poll.unit else 1
+            some, needed = option.total / scale, (option.number or 0) / scale
+            return self._say(N_("{some} of {all}", some=some, all=needed))
+        return number(option.total)
+
+    def totals(self, poll: api.PollSummary, totals: Sequence[int]) -> str:
+        """Return reported totals, each with its option."""
+        scale = PARTS if poll.unit else 1
+        return "; ".join(
+            f"{self.option(poll, index)}: {self._words.number(total / scale)}"
+            for index, total in enumerate(totals[: len(poll.options)])
+        )
+
+    def answer(self, poll: api.PollSummary, row: api.AnswerRow) -> str:
+        """Return what an answer says."""
+        if row.is_withdrawn:
+            return self._say(N_("Withdrawn"))
+        if row.report is not None:
+            parts = [self.totals(poll, row.totals or ()), self._say(REPORTS[row.report])]
+        elif poll.kind == PLEDGE:
+            parts = [
+                self.amount(poll, row.amount) if row.amount else "",
+                self._say(N_("from {step}", step=self.options(poll, row.choices))),
+                (
+                    row.companions
+                    and self._say(N_("only with {people}", people=self.people(row.companions)))
+                )
+                or "",
+            ]
+        else:
+            maybe = N_("if need be: {dates}", dates=self.options(poll, row.maybe))
+            parts = [self.options(poll, row.choices), self._say(maybe) if row.maybe else ""]
+        return " · ".join(filter(None, parts)) or self._say(N_("None of these"))
+
+    # Results
+
+    def verdict(self, poll: api.PollSummary, verdict: rules.Verdict) -> str:
+        """Return a verdict in a few words."""
+        named = self.options(poll, verdict.choices)
+        return self._say(
+            {
+                rules.CHOSEN: N_("Chosen: {option}", option=named),
+                rules.TIE: N_("A tie: {options}", options=named),
+                rules.MET: N_("Met at {step}", step=named),
+                **_VERDICTS,
+            }[verdict.name]
+        )
+
+    def status(self, poll: api.PollSummary, now_ms: float) -> str:
+        """Return the state of a question in one line."""
+        if poll.task is not None:
+            return self.task(poll.task, now_ms)
+        if poll.verdict is not None:
+            verdict = self.verdict(poll, poll.verdict)
+            unchecked = N_("{result} (not checked yet)", result=verdict)
+            return self._say(unchecked) if poll.state == rules.REPORTED else verdict
+        if poll.state == rules.INVALID:
+            return self._say(N_("The result is invalid"))
+        if poll.state != rules.OPEN:
+            return self._say(N_("Waiting for the result of the wider circle"))
+        if poll.deadline_ms is None:
+            return self._say(N_("Open"))
+        when = self._words.moment(poll.deadline_ms / 1000)
+        is_over = poll.deadline_ms < now_ms
+        return self._say(
+            N_("The deadline was {time}", time=when)
+            if is_over
+            else N_("Open until {time}", time=when)
+        )
+
+    def task(self, task: board.Task, now_ms: float) -> str:
+        """Return who has a task, or how many want it done."""
+        if task.status == board.DONE:
+            return self._say(N_("Done by {people}", people=self.people(task.by)))
+        if task.status == board.TAKEN:
+            until = self._words.moment(max(task.lapses_ms.values()) / 1000)
+            return self._say(
+                N_("Taken by {people} until {time}", people=self.people(task.by), time=until)
+            )
+        last = self._words.ago(task.last_ms / 1000, now_ms / 1000)
+        return self._say(
+            N_many("{n} person, last: {time}", "{n} people, last: {time}", task.people, time=last)
+        )
+
+    def progress(self, poll: api.PollSummary) -> str:
+        """Return how near the next step of an open pledge is."""
+        met = poll.outlook.choices[0] if poll.outlook and poll.outlook.choices else -1
+        parts = [N_("Enough so far for {step}.", step=self.option(poll, met))] if met >= 0 else []
+        ahead = [
+            (gap, index)
+            for index, each in enumerate(poll.options)
+            if index > met and (gap := (each.number or 0) - each.latest) > 0
+        ]
+        if ahead:
+            gap, index = min(ahead)
+            more, step = self.amount(poll, gap), self.option(poll, index)
+            parts.append(N_("Still missing for {step}: {more}.", more=more, step=step))
+        return " ".join(map(self._say, parts))
+
+    def note(self, note: api.Note) -> str:
+        """Return the sentence of a note."""
+        return self._say(_notes(self.people(note.people), note.count)[note.code])
+
+    def move(self, move: api.Move) -> str:
+        """Return how many members have moved to a new circle."""
+        return self._say(
+            N_("{some} of {all} have moved.", some=move.moved, all=move.old.member_count)
+        )
+
+    def minutes(self, row: api.MinutesRow, now_ms: float) -> str:
+        """Return a row of the minutes as a sentence."""
+        if row.poll is not None:
+            title, result = self.title(row.poll), self.status(row.poll, now_ms)
+            return self._say(N_("“{title}”: {result}", title=title, result=result))
+        people, name = self.people(row.people), self.circle(row.text)
+        rule, _, quorum = row.text.partition(" ")
+        needs = self.rule([rule], int(quorum)) if row.event == "rule" else ""
+        return self._say(
+            {
+                "founded": N_("{people} founded the circle.", people=people),
+                "admitted": N_("Admitted: {people}", people=people),
+                "left": N_("Left: {people}", people=people),
+                "removed": N_("Removed: {people}", people=people),
+                "declined": N_("Not admitted: {people}", people=people),
+                "steward": N_("{people} became the steward.", people=people),
+                "name": N_("The circle is called “{name}”.", name=row.text),
+                "rule": N_("A proposal passes if: {rule}", rule=needs),
+                "seated": N_("Delegate of {name}: {people}", name=name, people=people),
+                "unseated": N_("No longer a delegate: {people}", people=people),
+                "parent": N_("The circle is part of {name}.", name=name),
+                "no-parent": N_("The circle is no longer part of another."),
+                "closed": N_("A question was closed that is not here."),
+            }[row.event]
+        )
+
+
+def _notes(who: str, n: int) -> dict[str, Phrase]:
+    return {
+        "blocked": N_("You block {people}, so their answers do not arrive here.", people=who),
+        "blocks-you": N_(
+            "You are blocked by {people}, whose answers cannot reach you.", people=who
+        ),
+        "paused": N_(
+            "New answers from {people} are not fetched: a size limit is reached.", people=who
+        ),
+        "forked": N_(
+            "The feed of {people} has split in two, so others may see a different result.",
+            people=who,
+        ),
+        "no-circle": CANNOT_ANSWER["no-circle"],
+        "outsider": N_("{people} asked this without being a member of the circle.", people=who),
+        "waiting": N_("Waiting for {people} to close it.", people=who),
+        "running": N_("This stays a running count unless {people} closes it.", people=who),
+        "unchecked": N_many(
+            "{n} counted answer is not here, so the result cannot be checked yet.",
+            "{n} counted answers are not here, so the result cannot be checked yet.",
+            n,
+        )
+        if n
+        else N_("The member list is not complete here, so the result cannot be checked yet."),
+        "early": N_("{people} closed this before its deadline.", people=who),
+        "overfull": N_("More people signed up than are needed. Nobody loses a place."),
+        "withdrawn": N_("Counted, but withdrawn since: {people}", people=who),
+        "broken": N_("The conditions of this pledge no longer hold."),
+        "not-counted": N_many("{n} answer is not counted.", "{n} answers are not counted.", n),
+        "would-change": N_many(
+            "{n} answer is not counted, and would change the result.",
+            "{n} answers are not counted, and would change the result.",
+            n,
+        ),
+        "totals-public": N_("The totals of this circle will be reported in public."),
+        "totals-private": N_(
+            "Everybody who can read the wider circle will see the totals of this one. "
+            "If all answer alike, these show your answer."
+        ),
+        "report-differs": N_("{people} reported other totals to the wider circle.", people=who),
+        "result-matches": N_("This result matches the one of the widest circle."),
+        "result-differs": N_(
+            "{people} gave another result than the widest circle did.", people=who
+        ),
+        "result-unchecked": N_(
+            "{people} brought this result from the wider circle. It cannot be checked from here.",
+            people=who,
+        ),
+        rules.MALFORMED: N_("The result that {people} published cannot be read.", people=who),
+        rules.NOT_AN_ANSWER: N_("{people} counted something that is no answer.", people=who),
+        rules.NOT_A_MEMBER: N_("{people} counted somebody who could not answer.", people=who),
+        rules.TWICE: N_("{people} counted somebody twice.", people=who),
+        rules.WRONG_TOTALS: N_(
+            "The totals that {people} gave do not match the answers.", people=who
+        ),
+    }
