@@ -47,7 +47,7 @@ from lichen.words import N_
 DURATION_MS = 7 * DAY_MS
 """How long a question is open unless the asker says otherwise."""
 DURATION_MS_MAX = 100 * 365 * DAY_MS
-SYNONYMS = {"yes": "agree", "no": "disagree", "take": "taken"}
+SYNONYMS = {"yes": "agree", "no": "disagree", "veto": "block", "take": "taken"}
 _NUMBER = re.compile(r"(\d+|\d{1,3}(?:[.,' ]\d{3})+|\d{1,2}(?:,\d\d)+,\d{3})(?:[.,](\d\d?))?")
 _SLOT = re.compile(r"(.+?)(?: ?= ?|: |(?<!\d):| [x\u00d7] ?| ?\((?=\d+\)))(\d{1,4})\)?")
 _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
