@@ -218,7 +218,7 @@ def test_a_private_match_is_pointed_out(visit: Visit) -> None:
         link = re.search(r'href="([^"]*)">(?:<svg.*?</svg>)?Show private results', page)
         assert link is not None
         assert " pig" in (await site.get(link[1])).text
-        assert "No private post or issue" in await page_of(site, "rye is:private")
+        assert "No private post, issue" in await page_of(site, "rye is:private")
         for query, has_private in (("marzipan", True), ("rye", False), ("marzipan -pig", False)):
             answer = await site.call("social.search", {"query": query})
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
@@ -334,3 +334,36 @@ def test_the_method_refuses_with_a_hint(play: Play) -> None:
             assert refused.value.hint or "whole" in words
 
     play(scene)
+
+
+@pytest.mark.parametrize("is_private", [False, True])
+def test_questions_circles_and_gatherings_are_found(visit: Visit, is_private: bool) -> None:
+    async def scene(site: Any) -> None:
+        async def publish(**content: Any) -> Any:
+            recps = {"recps": [site.own]} if is_private else {}
+            return (await site.call("publish", content | recps))["key"]
+
+        details = {"type": "chooseOne", "choices": ["Lentils", 7, None]}
+        poll = await publish(type="poll", title="Supper", body="Saturday", details=details)
+        gathering = await publish(type="gathering", title="Picnic")
+        expected = {
+            "supper saturday lentils": poll,
+            "tie": await publish(type="poll-resolution", root=poll, body="A tie", choices=[0]),
+            "mill": await publish(type="circle", name="Mill Lane"),
+            "picnic": gathering,
+            "blankets": await publish(type="about", about=gathering, description="Blankets"),
+            "odd": await publish(type="poll", title="Odd", body=[], details={"choices": "x"}),
+        }
+        await publish(type="about", about=poll, name="Nickname", description="Other")
+        await site.receive()
+        scope, other = ("is:private", "") if is_private else ("", "is:private")
+        for words, key in expected.items():
+            found = (await site.call("social.search", {"query": f"{words} {scope}"}))["found"]
+            assert [each["message"]["key"] for each in found] == [key], words
+            assert not (await site.call("social.search", {"query": f"{words} {other}"}))["found"]
+        assert not (await site.call("social.search", {"query": "nickname is:private"}))["found"]
+        assert "<mark>Lentils</mark>" in await page_of(site, f"lentils {scope}")
+        link = f'href="/gatherings/{segment_of(gathering)}"><bdi>Picnic</bdi></a>'
+        assert link in await page_of(site, f"picnic {scope}")
+
+    visit(scene)

@@ -30,7 +30,7 @@ from lichen.apps.social.search.words import (
     named_text,
 )
 from lichen.feed.message import FeedId
-from lichen.feed.refs import feed_key_bytes
+from lichen.feed.refs import feed_key_bytes, is_msg_id
 from lichen.feed.revisions import DELETION, REVISES, Content, revise
 from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
@@ -43,6 +43,10 @@ SPAN_BITS = 12
 """The size of a span as a power of two: a million messages make about 250 spans."""
 
 _TEXT_MEMBERS = frozenset(TEXT_MEMBERS)
+_PRIVATE_TYPES = frozenset(
+    {"post", "issue", "pull-request", "circle", "poll", "poll-resolution", "gathering"}
+)
+"""The private types that are indexed. Others hold keys and the facts of apps."""
 _ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
 _ADD_NAME = "INSERT OR REPLACE INTO search_names(rowid, named) VALUES (?, ?)"
 _ADD_TIME = "INSERT OR REPLACE INTO {}_times(received_no, written_s, author) VALUES (?, ?, ?)"
@@ -123,17 +127,23 @@ class SearchView:
 
 
 class PrivateSearchView(SearchView):
-    """The same for the posts of private conversations and groups."""
+    """The same for what people write in private conversations and groups."""
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 4
+    version = 5
     table = "private_search"
     schema = _tables(table)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Index posts and issues. Other private types hold keys and the facts of apps."""
-        self._add(db, [row for row in rows if row.type in {"post", "issue", "pull-request"}])
+        """Index posts, issues, circles, questions and gatherings."""
+        self._add(db, [row for row in rows if row.type in _PRIVATE_TYPES or _describes(row)])
+
+
+def _describes(row: FoldRow) -> bool:
+    """Return whether a row describes a message, such as a gathering, without giving it a name."""
+    content = row.content if row.type == "about" and isinstance(row.content, dict) else {}
+    return is_msg_id(content.get("about")) and "name" not in content
 
 
 def _replaces(db: apsw.Connection, revision: FoldRow, original: int) -> bool:

@@ -29,6 +29,7 @@ TEXT_MEMBERS = (
     "name",
     "summary",
     "text",
+    "body",
     "description",
     "commits",
     "contentWarning",
@@ -67,11 +68,14 @@ def searched_text(text: str) -> str:
 
 
 def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
-    """Return the texts in these members, and the titles of the commits that a push lists."""
+    """Return the texts in these members, the titles of a push's commits, and a poll's choices."""
     texts = [value for key in members if isinstance(value := content.get(key), str) and value]
     if isinstance(commits := content.get("commits"), list):
         titles = (each.get("title") for each in commits if isinstance(each, dict))
         texts += [title for title in titles if isinstance(title, str)]
+    details = content.get("details")
+    if isinstance(details, dict) and isinstance(choices := details.get("choices"), list):
+        texts += [choice for choice in choices if isinstance(choice, str)]
     return texts
 
 
