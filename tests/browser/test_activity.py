@@ -42,6 +42,9 @@ def test_from_a_reply_to_a_muted_thread(
     wait_until(lambda: page.evaluate("told"))
     assert page.evaluate("told") == [f"{HOSTILE} replied"]
     audit_page(page)
+    ada.call("activity.markRead", {"kind": "reply"})  # like a reminder, it comes without a message
+    page.clock.fast_forward(60_000)
+    expect(number).to_have_text("2")
 
     number.click()
     expect(page.get_by_text(f"{HOSTILE} calls you “{HOSTILE}”")).to_be_visible()

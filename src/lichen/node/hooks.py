@@ -40,5 +40,9 @@ class ActivityItem(Hidden, frozen=True):
     """The title of what it is about: untrusted, and perhaps private."""
     path: str
     at_ms: float
-    """When it became true here."""
+    """When it became true here: ``received_ms`` of the message that caused it, or when it was due.
+
+    It decides the order. After a restore, an item counts as read if that message or time is old.
+    """
     is_private: bool = False
+    """Notifications only count such an item."""

@@ -1,1 +1,1 @@
-"""Activity: mentions, replies, reactions, follows and names, with notifications."""
+"""Activity: mentions, replies, reactions, follows, names and updates, with notifications."""

@@ -3,23 +3,24 @@
 import msgspec
 
 from lichen.apps.activity.rules import GATHERING
+from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Request
+from lichen.sdk import Json, Request
 from lichen.sdk.web import segment_of
 
 LIMIT_MAX = 200
 """The most items in one answer."""
 
 
-class Item(msgspec.Struct, frozen=True, rename="camel"):
-    """A public message that concerns the owner."""
+class Item(Hidden, frozen=True, rename="camel"):
+    """A public message that concerns the owner, or an update from an app."""
 
     kind: str
-    """``mention``, ``reply``, ``reaction``, ``follow``, ``name`` or ``gathering``."""
+    """``mention``, ``reply``, ``reaction``, ``follow``, ``name``, ``gathering`` or ``update``."""
     key: MsgId
     author: FeedId
     received_no: int
-    """Its position in the log, for ``before``."""
+    """Its position in the log, for ``before``. Updates can share one with other items."""
     shown_ms: float = msgspec.field(name="timestamp")
     """Its claimed time, but never later than its receipt."""
     subject: MsgId | None
@@ -27,16 +28,25 @@ class Item(msgspec.Struct, frozen=True, rename="camel"):
     thread: MsgId | None
     detail: str
     """The given name, or the reaction unless it is a plain like. For a gathering, what changed:
-    ``time``, ``place``, ``time and place`` or ``text``."""
+    ``time``, ``place``, ``time and place`` or ``text``. For an update, its sentence in English,
+    with ``{name}`` for the author."""
     text: str
     """The first words of ``subject``."""
     is_unread: bool
     is_checked: bool
     """Whether its signature has been verified."""
+    link: str = ""
+    """For an update, the path of its page."""
+    phrase: Json = None
+    """For an update, its sentence in the form that a client can translate."""
+    is_private: bool = False
+    """It is an update about something private."""
 
     @property
     def path(self) -> str:
         """Return the path of the page that shows the subject, or else the author."""
+        if self.link:
+            return self.link
         if self.subject is None:
             return f"/people/{segment_of(self.author)}"
         if self.kind == GATHERING:
@@ -52,17 +62,22 @@ class ActivityPage(msgspec.Struct, frozen=True, rename="camel"):
     """The number of unread items of each kind."""
     up_to: int
     """The value to pass to ``activity.markRead``."""
+    up_to_update: int = 0
+    """The same for updates, which can appear without a message."""
 
 
 class ListActivity(Request[ActivityPage]):
-    """Return what concerns the owner, newest first, except hidden and private messages."""
+    """Return what concerns the owner, newest first, except hidden and private messages.
+
+    Updates from apps are included, also private ones.
+    """
 
     METHOD = "activity.list"
     kind: str | None = None
     """Only items of this kind."""
     unread: bool = False
     limit: int = 30
-    """At most 200."""
+    """At most 200. Further items with the ``receivedNo`` of the last one are added."""
     before: int | None = None
     """Continue before this ``receivedNo``."""
 
@@ -75,6 +90,8 @@ class MarkRead(Request[None]):
     """Only items of this kind."""
     up_to: int | None = None
     """Only items up to this ``receivedNo``."""
+    up_to_update: int | None = None
+    """Only the updates that existed when ``activity.list`` returned this value."""
 
 
 class ChosenThread(msgspec.Struct, frozen=True):

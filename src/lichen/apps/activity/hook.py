@@ -12,7 +12,8 @@ from contextlib import asynccontextmanager, suppress
 
 import msgspec
 
-from lichen.apps.activity.news import PAUSE_S_MIN, News, news_after
+from lichen.apps.activity.inbox import Cursor
+from lichen.apps.activity.news import PAUSE_S_MIN, News, cursor_now, news_after
 from lichen.feed.canonical import JsonValue
 from lichen.node.processes import run_limited
 from lichen.sdk import ApiError, Peer, StoreError, log
@@ -23,6 +24,8 @@ COMMAND_NOTE, FAILURE_NOTE = "hook", "hook-failure"
 PLACEHOLDER = "{summary}"
 LOOK_S = 2.0
 """The interval between checks for new messages."""
+CLOCK_S = 30.0
+"""The interval between checks while no message arrives: an update can come with the time alone."""
 CPU_S_MAX = 10
 """The CPU time limit of a hook; its wall-clock limit is three times as long."""
 ADDRESS_BYTES_MAX = 1 << 40
@@ -59,7 +62,7 @@ async def try_hook(peer: Peer) -> None:
 @asynccontextmanager
 async def running_hook(peer: Peer) -> AsyncIterator[None]:
     """Run the hook for new activity while the peer is running."""
-    task = asyncio.create_task(_watch(peer, peer.log.last_no))
+    task = asyncio.create_task(_watch(peer, cursor_now(peer)))
     try:
         yield
     finally:
@@ -68,13 +71,17 @@ async def running_hook(peer: Peer) -> AsyncIterator[None]:
             await task
 
 
-async def _watch(peer: Peer, after: int) -> None:
+async def _watch(peer: Peer, after: Cursor) -> None:
+    due_s = 0.0
     while True:
         await asyncio.sleep(LOOK_S)
         command = command_of(peer)
         if not command:
-            after = peer.log.last_no
+            after = cursor_now(peer)
             continue
+        if after.received_no >= peer.log.last_no and time.monotonic() < due_s:
+            continue
+        due_s = time.monotonic() + CLOCK_S
         try:
             news, after = await news_after(peer, _words(), after, time.time())
             if news is None:

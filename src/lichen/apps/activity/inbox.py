@@ -12,10 +12,12 @@ from operator import attrgetter
 from weakref import WeakKeyDictionary
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.activity import rules
-from lichen.apps.activity.rules import FOLLOWED, GATHERING, KINDS, Concern, Interests
+from lichen.apps.activity.rules import FOLLOWED, GATHERING, KINDS, UPDATE, Concern, Interests
 from lichen.apps.activity.threads import Choice, choices_of
+from lichen.apps.activity.updates import Update, newest_number, updates_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.network import as_numbers
 from lichen.sdk import (
@@ -46,12 +48,20 @@ NUMBER = attrgetter("received_no")
 
 
 class Event(msgspec.Struct, frozen=True, gc=False):
-    """A message that concerns the owner."""
+    """A message that concerns the owner, or an update."""
 
     received_no: int
     feed: FeedId
     shown_ms: float
     concern: Concern
+    update: Update | None = None
+
+
+class Cursor(msgspec.Struct, frozen=True):
+    """How far somebody has looked: a ``received_no``, and the number of an update."""
+
+    received_no: int = 0
+    update_no: int = 0
 
 
 class Inbox(msgspec.Struct, frozen=True):
@@ -65,6 +75,7 @@ class Inbox(msgspec.Struct, frozen=True):
     newest_no: int
     is_whole: bool
     moved_ms: float
+    newest_update_no: int = 0
 
 
 class _Basis(msgspec.Struct, frozen=True):
@@ -232,7 +243,7 @@ _collectors: WeakKeyDictionary[asyncio.Lock, _Collector] = WeakKeyDictionary()
 
 
 async def inbox_of(peer: Peer, *, shows_hidden: bool = False) -> Inbox:
-    """Return the current inbox. Nothing is read if nothing has changed."""
+    """Return the current inbox. The log is not read if nothing has changed."""
     await peer.folded(IndexView.name)
     await peer.private.folded(FactsView.name)
     # A page waits only briefly for its count. The work continues, so that the next page has it.
@@ -253,4 +264,10 @@ async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
         if collector.basis != basis:
             await asyncio.to_thread(collector.collect, peer, basis)
         _collectors[lock] = collector
-        return collector.inbox()
+        inbox = collector.inbox()
+    updates = [
+        Event(each.received_no, each.item.author, each.shown_ms, Concern(UPDATE), each)
+        for each in await updates_of(peer)
+    ]
+    events = {**inbox.events, UPDATE: updates}
+    return replace(inbox, events=events, newest_update_no=newest_number(peer))

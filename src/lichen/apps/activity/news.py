@@ -6,8 +6,9 @@ import msgspec
 
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.api import Item
-from lichen.apps.activity.inbox import inbox_of
-from lichen.apps.activity.rules import GATHERING, KINDS
+from lichen.apps.activity.inbox import Cursor, Event, inbox_of
+from lichen.apps.activity.rules import GATHERING, KINDS, UPDATE
+from lichen.apps.activity.updates import newest_number
 from lichen.sdk import LogPage, Opened, Peer, decode_row, names_of, network_of
 from lichen.store.views.intervals import first_gap
 from lichen.store.views.private import PrivateView
@@ -35,18 +36,25 @@ class News(msgspec.Struct, frozen=True):
     items: tuple[Item, ...] = ()
 
 
-async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[News | None, int]:
-    """Return the notification for messages after a ``received_no``, and the next cursor.
+def cursor_now(peer: Peer) -> Cursor:
+    """Return the cursor after all messages, and after the updates that were seen so far."""
+    return Cursor(peer.log.last_no, newest_number(peer))
+
+
+async def news_after(
+    peer: Peer, words: Words, after: Cursor, now: float
+) -> tuple[News | None, Cursor]:
+    """Return the notification for what came after a cursor, and the next cursor.
 
     It is delayed until the log is indexed and the signatures of its items are verified. Private
-    messages are only counted.
+    messages and private updates are only counted.
     """
-    if after >= peer.log.last_no:
-        return None, peer.log.last_no
+    end = cursor_now(peer)  # a restored folder can end before a browser's cursor
+    after = Cursor(min(after.received_no, end.received_no), min(after.update_no, end.update_no))
     inbox = await inbox_of(peer)
     await peer.private.folded(PrivateView.name)
     opened = peer.private.views.folded(PrivateView.name)
-    if not inbox.is_whole or first_gap(opened, inbox.newest_no, after + 1):
+    if not inbox.is_whole or first_gap(opened, inbox.newest_no, after.received_no + 1):
         return None, after
     oldest_ms = (now - AGE_S_MAX) * 1000
     fresh = {
@@ -57,27 +65,33 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
         ]
         for kind in KINDS
     }
-    events = queries.newest(fresh, KINDS, ITEMS_MAX)
+    public = fresh | {UPDATE: [each for each in fresh[UPDATE] if not _is_private(each)]}
+    events = queries.newest(public, KINDS, ITEMS_MAX)[:ITEMS_MAX]
     items = tuple(await asyncio.to_thread(queries.items_of, peer, events, fresh))
-    part = LogPage(PRIVATE_MAX, after, inbox.newest_no + 1)
+    part = LogPage(PRIVATE_MAX, after.received_no, inbox.newest_no + 1)
     private = await asyncio.to_thread(_private_posts, peer, part, oldest_ms)
-    if not items and not private:
-        return None, max(after, inbox.newest_no)
+    end = Cursor(max(after.received_no, inbox.newest_no), inbox.newest_update_no)
+    if not (items or private or fresh[UPDATE]):
+        return None, end
     if not all(each.is_checked for each in items):
         return None, after
     counts = {kind: len(each) for kind, each in fresh.items()}
     count = sum(counts.values()) + len(private)
     summary = sentences.summary(words, counts, len(private))
     if not items:
-        path = "/groups" if private[0].group else "/private"
-        return News(count, summary, summary, path=path), inbox.newest_no
+        path = "/activity" if fresh[UPDATE] else "/groups" if private[0].group else "/private"
+        return News(count, summary, summary, path=path), end
     last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
     name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
-    line = sentences.sentence(words, last.kind, last.detail).format(name=name, detail=last.detail)
+    line = sentences.sentence(words, last).format(name=name, detail=last.detail)
     if count == 1:
-        return News(count, summary, line, last.text, last.path, items), inbox.newest_no
-    return News(count, summary, summary, line, items=items), inbox.newest_no
+        return News(count, summary, line, last.text, last.path, items), end
+    return News(count, summary, summary, line, items=items), end
+
+
+def _is_private(event: Event) -> bool:
+    return event.update is not None and event.update.item.is_private
 
 
 def _private_posts(peer: Peer, part: LogPage, oldest_ms: float) -> list[Opened]:

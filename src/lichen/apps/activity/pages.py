@@ -7,8 +7,8 @@ from itertools import islice
 import msgspec
 
 from lichen.apps.activity import hook, queries, sentences, threads
-from lichen.apps.activity.inbox import inbox_of
-from lichen.apps.activity.news import PAUSE_S_MIN, news_after
+from lichen.apps.activity.inbox import Cursor, inbox_of
+from lichen.apps.activity.news import PAUSE_S_MIN, cursor_now, news_after
 from lichen.apps.activity.rules import DEFAULT, KINDS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
@@ -40,9 +40,10 @@ async def show_activity(visit: Visit) -> Answer:
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
     fresh = queries.unread_by_kind(peer, inbox)
-    events = queries.newest(inbox.events, kinds, PAGE_ITEMS + 1, before)
+    events = queries.newest(inbox.events, kinds, PAGE_ITEMS, before)
+    last_no = events[-1].received_no if events else None
     items = await asyncio.to_thread(
-        queries.items_of, peer, events[:PAGE_ITEMS], fresh, shows_hidden=shows_hidden
+        queries.items_of, peer, events, fresh, shows_hidden=shows_hidden
     )
     causes = await asyncio.to_thread(queries.causes_of, peer, items) if shows_hidden else {}
     named = {feed for why in causes.values() for feed in why.named}
@@ -50,23 +51,24 @@ async def show_activity(visit: Visit) -> Answer:
     counts = {each: len(fresh[each]) for each in KINDS}
     unread = sum(counts[each] for each in kinds)
     if inbox.is_whole and unread == sum(each.is_unread for each in items):
-        queries.mark_read(peer, kinds, inbox.newest_no)
+        await queries.mark_read(peer, kinds, inbox.newest_no, inbox.newest_update_no)
         # Count again: a script's request does not move the read marks.
-        counts |= {each: len(list(queries.unread(peer, inbox, each, 0))) for each in kinds}
+        counts |= {each: len(list(queries.unread(peer, inbox, each))) for each in kinds}
         unread = sum(counts[each] for each in kinds)
     return Shown(
         "activity/list.html",
         {
             "kind": kind,
             "items": items,
-            "sentences": [
-                sentences.sentence(visit.words, each.kind, each.detail) for each in items
-            ],
+            "sentences": [sentences.sentence(visit.words, each) for each in items],
             "counts": counts,
             "unread": unread,
             "newest_no": inbox.newest_no,
+            "newest_update_no": inbox.newest_update_no,
             "is_first": not before,
-            "older": events[PAGE_ITEMS - 1].received_no if len(events) > PAGE_ITEMS else None,
+            "older": last_no
+            if events and queries.newest(inbox.events, kinds, 1, last_no)
+            else None,
             "causes": causes,
             "shows_hidden": shows_hidden,
             "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
@@ -79,7 +81,8 @@ async def mark_read(visit: Visit) -> Answer:
     """Mark events as read up to the newest one that the page showed."""
     kind = visit.form.get("kind", "")
     newest = number_in(visit.form, "newest") or 0
-    queries.mark_read(visit.peer, queries.parse_kinds(kind), newest)
+    update_no = number_in(visit.form, "update")
+    await queries.mark_read(visit.peer, queries.parse_kinds(kind), newest, update_no)
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
 
@@ -137,22 +140,26 @@ async def choose(visit: Visit) -> Answer:
 
 async def send_news(visit: Visit) -> Answer:
     """Send the browser its next notification; without ``after``, only the cursor."""
-    asked = query_number(visit, "after")
-    after = visit.peer.log.last_no if asked is None else asked
+    after = _cursor_of(visit, cursor_now(visit.peer))
     news, after = await news_after(visit.peer, visit.words, after, visit.now)
-    body = {"news": news, "after": after, "pauseMs": PAUSE_S_MIN * 1000 if news else 0}
+    body = {
+        "news": news,
+        "after": after.received_no,
+        "update": after.update_no,
+        "pauseMs": PAUSE_S_MIN * 1000 if news else 0,
+    }
     return Sent(msgspec.json.encode(body), "application/json", {"cache-control": "no-store"})
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
     """Return the number of unread events."""
-    return await _count(visit, KINDS, 0)
+    return await _count(visit, KINDS, queries.START)
 
 
 async def watch_fresh(visit: Visit) -> JsonValue:
     """Return a label for the events since the page was rendered; null if there are none."""
     kind = visit.query.get("kind", "")
-    after = query_number(visit, "after") or 0
+    after = _cursor_of(visit, queries.START)
     count = await _count(visit, (kind,) if kind in KINDS else KINDS, after)
     if count == 0:
         return None
@@ -167,7 +174,15 @@ async def watch_thread(visit: Visit) -> JsonValue:
     return None if state == DEFAULT else {"text": sentences.state_words(visit.words, state)}
 
 
-async def _count(visit: Visit, kinds: Sequence[str], after: int) -> int:
+def _cursor_of(visit: Visit, default: Cursor) -> Cursor:
+    received_no, update_no = query_number(visit, "after"), query_number(visit, "update")
+    return Cursor(
+        default.received_no if received_no is None else received_no,
+        default.update_no if update_no is None else update_no,
+    )
+
+
+async def _count(visit: Visit, kinds: Sequence[str], after: Cursor) -> int:
     inbox = await inbox_of(visit.peer)
     events = (each for kind in kinds for each in queries.unread(visit.peer, inbox, kind, after))
     return len(list(islice(events, COUNTED_MAX)))
@@ -181,8 +196,8 @@ PAGES = (
     Page("/activity/thread/{message}", show_choice),
     Page("/activity/thread/{message}", choose, "POST"),
 )
-PRIVATE_PAGES = ("/activity/settings", "/activity/thread/{message}")
-"""These pages show private facts."""
+PRIVATE_PAGES = ("/activity", "/activity/settings", "/activity/thread/{message}")
+"""These pages show private facts or private updates."""
 WATCHES = (
     Watch("activity.unread", watch_unread),
     Watch("activity.fresh", watch_fresh),

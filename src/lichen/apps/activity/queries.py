@@ -1,20 +1,27 @@
 """Queries on the inbox: pages of items, and read marks.
 
-Each kind has a read mark on this machine. A mention or reply is also read once its thread is.
-Messages written before the identity migrated to this machine count as read.
+Each kind has a read mark on this machine, and each update has its own. A mention or reply is also
+read once its thread is. Messages written before the identity migrated to this machine count as
+read.
 """
 
 import heapq
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import islice, takewhile
 
+from lichen.apps.activity import updates
 from lichen.apps.activity.api import Item
-from lichen.apps.activity.inbox import NUMBER, Event, Inbox, announcement_of
-from lichen.apps.activity.rules import GATHERING, KINDS, MENTION, REPLY, excerpt_of
+from lichen.apps.activity.inbox import NUMBER, Cursor, Event, Inbox, announcement_of
+from lichen.apps.activity.rules import GATHERING, KINDS, MENTION, REPLY, UPDATE, excerpt_of
 from lichen.feed.message import MsgId
 from lichen.sdk import ApiError, Cause, Peer, SocialNetwork, decode_row, network_of
+from lichen.text.lines import clean_line
 from lichen.words import N_
+
+START = Cursor()
+TEXT_CHARACTERS_MAX = 200
+"""The length of an update's text."""
 
 
 def parse_kinds(kind: str | None) -> Sequence[str]:
@@ -26,14 +33,18 @@ def parse_kinds(kind: str | None) -> Sequence[str]:
     return (kind,)
 
 
-def unread(peer: Peer, inbox: Inbox, kind: str, after: int = 0) -> Iterator[Event]:
-    """Yield the unread events of a kind that came after a ``received_no``, newest first."""
+def unread(peer: Peer, inbox: Inbox, kind: str, after: Cursor = START) -> Iterator[Event]:
+    """Yield the unread events of a kind that came after a cursor, newest first."""
     read_to, is_post = peer.read_to, kind in {MENTION, REPLY}
-    read_no = max(after, read_to(_mark_of(peer, kind)))
+    read_no = max(after.received_no, read_to(_mark_of(peer, kind)))
     for event in inbox.events[kind]:
-        if event.received_no <= read_no:
+        if event.update is not None:
+            is_new = event.update.number > after.update_no and event.shown_ms >= inbox.moved_ms
+            if is_new and not updates.is_read(peer, event.update):
+                yield event
+        elif event.received_no <= read_no:
             return
-        if event.shown_ms >= inbox.moved_ms:
+        elif event.shown_ms >= inbox.moved_ms:
             thread = event.concern.thread if is_post else None
             if thread is None or read_to(thread) < event.received_no:
                 yield event
@@ -44,10 +55,21 @@ def unread_by_kind(peer: Peer, inbox: Inbox) -> dict[str, list[Event]]:
     return {kind: list(unread(peer, inbox, kind)) for kind in KINDS}
 
 
-def mark_read(peer: Peer, kinds: Iterable[str], received_no: int) -> None:
-    """Mark the events of these kinds as read, up to a ``received_no``."""
-    for kind in kinds:
+async def mark_read(
+    peer: Peer, kinds: Collection[str], received_no: int, update_no: int | None
+) -> None:
+    """Mark the events of these kinds as read, up to a ``received_no``.
+
+    For updates, ``update_no`` is the limit instead, if it is given.
+    """
+    for kind in set(kinds) - {UPDATE}:
         peer.mark_read(_mark_of(peer, kind), min(received_no, peer.log.last_no))
+    if UPDATE in kinds:
+        found = await updates.updates_of(peer)
+        if update_no is None:
+            updates.mark_read(peer, (each for each in found if each.received_no <= received_no))
+        else:
+            updates.mark_read(peer, (each for each in found if each.number <= update_no))
 
 
 def newest(
@@ -56,12 +78,18 @@ def newest(
     limit: int,
     before: int | None = None,
 ) -> list[Event]:
-    """Return the newest events of some kinds, or those before a ``received_no``."""
+    """Return the newest events of some kinds, or those before a ``received_no``.
+
+    Events with the same ``received_no`` stay together even beyond the limit, or paging would skip
+    some.
+    """
     runs = [
         islice(events[kind], _index_before(events[kind], before) if before else 0, None)
         for kind in kinds
     ]
-    return list(islice(heapq.merge(*runs, key=NUMBER, reverse=True), limit))
+    merged = heapq.merge(*runs, key=_order_of, reverse=True)
+    found = list(islice(merged, limit))
+    return [*found, *takewhile(lambda each: each.received_no == found[-1].received_no, merged)]
 
 
 def items_of(
@@ -75,29 +103,55 @@ def items_of(
     messages = {each.received_no: each for each in peer.log.at_numbers([*map(NUMBER, events)])}
     subjects = {each.concern.subject for each in events if each.concern.subject}
     texts = excerpts(peer, subjects, shows_hidden=shows_hidden)
-    return [
-        Item(
-            kind=event.concern.kind,
-            key=stored.key,
-            author=event.feed,
-            received_no=event.received_no,
-            shown_ms=event.shown_ms,
-            subject=event.concern.subject,
-            thread=event.concern.thread,
-            detail=event.concern.detail,
-            text=texts.get(event.concern.subject or stored.key, ""),
-            is_unread=_contains(fresh[event.concern.kind], event),
-            is_checked=peer.log.is_checked(stored),
-        )
-        for event in events
-        # The audit may have removed it since.
-        if (stored := messages.get(event.received_no)) is not None
-    ]
+    unread_marks = {each.update.mark for each in fresh[UPDATE] if each.update}
+    items = []
+    for event in events:
+        if event.update is not None:
+            is_unread = event.update.mark in unread_marks
+            items.append(_item_of_update(peer, event.update, is_unread=is_unread))
+        elif stored := messages.get(event.received_no):  # the audit may have removed it since
+            item = Item(
+                kind=event.concern.kind,
+                key=stored.key,
+                author=event.feed,
+                received_no=event.received_no,
+                shown_ms=event.shown_ms,
+                subject=event.concern.subject,
+                thread=event.concern.thread,
+                detail=event.concern.detail,
+                text=texts.get(event.concern.subject or stored.key, ""),
+                is_unread=_contains(fresh[event.concern.kind], event),
+                is_checked=peer.log.is_checked(stored),
+            )
+            items.append(item)
+    return items
+
+
+def _item_of_update(peer: Peer, update: updates.Update, *, is_unread: bool) -> Item:
+    item = update.item
+    stored = peer.log.get(item.message)
+    return Item(
+        kind=UPDATE,
+        key=item.message,
+        author=item.author,
+        received_no=update.received_no,
+        shown_ms=update.shown_ms,
+        subject=item.message,
+        thread=None,
+        detail=str(item.sentence),
+        text=clean_line(item.text, TEXT_CHARACTERS_MAX),
+        is_unread=is_unread,
+        is_checked=stored is None or peer.log.is_checked(stored),
+        link=item.path,
+        phrase=item.sentence.to_json(),
+        is_private=item.is_private,
+    )
 
 
 def causes_of(peer: Peer, items: Sequence[Item]) -> dict[MsgId, Cause]:
     """Return which items are normally hidden, and why."""
-    network, threads = network_of(peer, peer.id), {each.key: each.thread for each in items}
+    network = network_of(peer, peer.id)
+    threads = {each.key: each.thread for each in items if each.kind != UPDATE}
     return {
         row.key: why
         for row in map(decode_row, peer.log.with_keys(threads).values())
@@ -124,6 +178,11 @@ def _title_of(peer: Peer, key: MsgId) -> str:
     contents = (row.content for row in announcement_of(peer, key)[1:])
     titles = (each.get("title") for each in contents if isinstance(each, dict))
     return excerpt_of({"title": next(titles, None)})
+
+
+def _order_of(event: Event) -> tuple[int, bool]:
+    """Return the sort key of an event: an update follows the message at its position."""
+    return event.received_no, event.update is not None
 
 
 def _index_before(events: Sequence[Event], before: int) -> int:

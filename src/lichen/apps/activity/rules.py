@@ -16,7 +16,9 @@ from lichen.text.lines import clean_line
 
 MENTION, REPLY, REACTION, FOLLOW, NAME = "mention", "reply", "reaction", "follow", "name"
 GATHERING = "gathering"
-KINDS = (MENTION, REPLY, REACTION, FOLLOW, NAME, GATHERING)
+UPDATE = "update"
+"""The kind of the items that other apps add."""
+KINDS = (MENTION, REPLY, REACTION, FOLLOW, NAME, GATHERING, UPDATE)
 TIME, PLACE, TIME_AND_PLACE, TEXT = "time", "place", "time and place", "text"
 """What changed in a gathering."""
 FOLLOWED, MUTED, DEFAULT = "followed", "muted", "default"

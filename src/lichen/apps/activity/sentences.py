@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 
 from lichen.apps.activity import rules
+from lichen.apps.activity.api import Item
 from lichen.apps.activity.rules import (
     FOLLOW,
     FOLLOWED,
@@ -12,12 +13,17 @@ from lichen.apps.activity.rules import (
     NAME,
     REACTION,
     REPLY,
+    UPDATE,
 )
-from lichen.words import Words
+from lichen.words import Words, parse_phrase
 
 
-def sentence(words: Words, kind: str, detail: str) -> str:
+def sentence(words: Words, item: Item) -> str:
     """Return what happened, with ``{name}`` and ``{detail}`` still to be filled in."""
+    kind, detail = item.kind, item.detail
+    if kind == UPDATE:
+        text = words.translate(parse_phrase(item.phrase) or detail)
+        return text.replace("{", "{{").replace("}", "}}").replace("{{name}}", "{name}")
     if kind == GATHERING:
         return {
             rules.TIME: words.gettext("{name} changed the time of a gathering"),
@@ -47,6 +53,7 @@ def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
         GATHERING: words.ngettext(
             "{n} change to a gathering", "{n} changes to gatherings", counts[GATHERING]
         ),
+        UPDATE: words.ngettext("{n} update", "{n} updates", counts.get(UPDATE, 0)),
         "private": words.ngettext("{n} private message", "{n} private messages", private),
     }
     counts = {**counts, "private": private}

@@ -1,6 +1,7 @@
 """The ``activity.`` methods."""
 
 import asyncio
+import sys
 
 import msgspec
 
@@ -19,13 +20,17 @@ async def _list_items(peer: Peer, request: api.ListActivity) -> api.ActivityPage
     events = queries.newest(fresh if request.unread else inbox.events, kinds, request.limit, before)
     items = await asyncio.to_thread(queries.items_of, peer, events, fresh)
     return api.ActivityPage(
-        items, {kind: len(each) for kind, each in fresh.items()}, inbox.newest_no
+        items,
+        {kind: len(each) for kind, each in fresh.items()},
+        inbox.newest_no,
+        inbox.newest_update_no,
     )
 
 
 async def _mark_read(peer: Peer, request: api.MarkRead) -> None:
     kinds, up_to = queries.parse_kinds(request.kind), check_number("upTo", request.up_to)
-    queries.mark_read(peer, kinds, peer.log.last_no if up_to is None else up_to)
+    update_no = check_number("upToUpdate", request.up_to_update)
+    await queries.mark_read(peer, kinds, sys.maxsize if up_to is None else up_to, update_no)
 
 
 async def _list_threads(peer: Peer, _request: api.ListThreads) -> list[api.ChosenThread]:

@@ -77,7 +77,8 @@ async def activity_command(
     """List what concerns you, newest first: mentions, replies, reactions, follows and names.
 
     Replies are those in threads that you wrote in or follow. Hidden people and private messages
-    are left out. With --json there is a line for each item.
+    are left out. Updates, such as new questions and reminders, come from private circles too. With
+    --json there is a line for each item.
     """
     chosen = [(state, text) for state, text in states.items() if text is not None]
     is_listing = bool(is_marking or kind or unread or before)
@@ -107,10 +108,10 @@ async def _show_items(
     out.flush()
     if not items:
         out.info(_("There is no such activity."))
-    elif len(items) == request.limit:
+    elif len(items) >= request.limit:
         out.info(_("For older items add: --before {n}").format(n=items[-1].received_no))
     if is_marking:
-        await api.MarkRead(request.kind, page.up_to).call(client)
+        await api.MarkRead(request.kind, page.up_to, page.up_to_update).call(client)
     elif any(page.unread.values()):
         out.info(_("Unread: {summary}").format(summary=sentences.summary(WORDS, page.unread)))
         out.info(_("Next: lichen activity --mark-read"))
@@ -131,7 +132,8 @@ async def _read_since(
         if len(items) >= request.limit:
             break
         page = await replace(paged, before=page.items[-1].received_no).call(client)
-    return replace(first, items=items[: request.limit])
+    last_no = min((each.received_no for each in items[: request.limit]), default=0)
+    return replace(first, items=[each for each in items if each.received_no >= last_no])
 
 
 async def _show_threads(out: Output, client: "Client") -> None:
@@ -147,9 +149,11 @@ def _item_lines(item: api.Item, names: Names, out: Output) -> str:
     name = out.style(names.name(item.author), "bold")
     head = [
         out.style(local_time(item.shown_ms), "dim"),
-        sentences.sentence(WORDS, item.kind, detail).format(name=name, detail=detail),
+        sentences.sentence(WORDS, item).format(name=name, detail=detail),
         out.style(short_id(item.subject or item.key), "dim"),
     ]
+    if item.is_private:
+        head.append(_("private"))
     if item.is_unread:
         head.append(out.style(_("new"), "yellow"))
     if not item.is_checked:

@@ -1,9 +1,10 @@
-// Desktop notifications, if they are turned on in this browser.
+// Desktop notifications, if they are turned on in this browser, and the number in the menu.
 //
 // A background tab has no live connection, so it polls the peer. All tabs
 // share one cursor into the log, and take turns, so that no notification is repeated.
 
 const ASK_MS = 10_000;
+const RECOUNT_MS = 60_000;
 const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
 
 function record() {
@@ -27,13 +28,14 @@ function showState() {
 }
 
 async function ask() {
-  const { after = "", at = 0, pauseMs = 0 } = record() ?? {};
+  const { after = "", update = "", at = 0, pauseMs = 0 } = record() ?? {};
   if (Math.abs(Date.now() - at) < pauseMs) return;
-  const told = await fetch(`/activity/news?after=${after}`)
+  const told = await fetch(`/activity/news?after=${after}&update=${update}`)
     .then((response) => (response.ok ? response.json() : null))
     .catch(() => null);
   if (told === null || state() !== "on") return;
-  localStorage.setItem(KEY, JSON.stringify({ after: told.after, at: Date.now(), pauseMs: told.pauseMs }));
+  const next = { after: told.after, update: told.update, at: Date.now(), pauseMs: told.pauseMs };
+  localStorage.setItem(KEY, JSON.stringify(next));
   if (told.news) notify(told.news);
 }
 
@@ -49,6 +51,21 @@ async function askInTurn() {
   if (state() === "on") await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask());
 }
 
+// The live connection reports only after a message, but a reminder comes without one.
+function recount() {
+  if (document.hidden) return;
+  const line = new EventSource("/live?watch=activity.unread");
+  line.addEventListener("error", () => line.close());
+  line.addEventListener("message", ({ data }) => {
+    line.close();
+    const { answer } = JSON.parse(data);
+    for (const element of document.querySelectorAll('[data-watch="activity.unread"]')) {
+      Object.assign(element, { hidden: answer === 0, textContent: answer > 99 ? "99+" : answer });
+    }
+  });
+  setTimeout(() => line.close(), ASK_MS);
+}
+
 document.getElementById("notify")?.addEventListener("click", async () => {
   if (state() === "on") localStorage.removeItem(KEY);
   else if ((await Notification.requestPermission()) === "granted") localStorage.setItem(KEY, "{}");
@@ -58,3 +75,4 @@ document.getElementById("notify")?.addEventListener("click", async () => {
 
 showState();
 setInterval(askInTurn, ASK_MS);
+setInterval(recount, RECOUNT_MS);

@@ -1,0 +1,137 @@
+"""Updates: the items that other apps add to Activity, and which of them were seen and read.
+
+An update can appear without a message, so a position in the log cannot say whether it is new.
+Instead it gets a number when it is first seen. A note holds that number and the read state, under a
+keyed hash of the update's id.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterable, Sequence
+from operator import attrgetter
+from typing import cast
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.sdk import ActivityItem, Peer, StoreError, believable_ms, decode_row, log
+
+NOTE = "updates"
+LISTED_MAX = 500
+"""The most updates of one app, the newest."""
+REMEMBERED_MAX = 2_000
+"""The updates in the note, about 60 kB. Those that are no longer listed are dropped first."""
+MARK_CHARACTERS = 16
+
+_Seen = dict[str, tuple[int, bool]]
+"""By mark: the number of an update, and whether it was read."""
+
+
+class Update(msgspec.Struct, frozen=True):
+    """An app's item. ``received_no`` is the last message that had arrived when it became true."""
+
+    item: ActivityItem
+    mark: str
+    number: int
+    received_no: int
+    shown_ms: float
+
+
+class _Memory:
+    """What is kept between calls in one run."""
+
+    def __init__(self, _peer: Peer) -> None:
+        self.places: dict[float, tuple[int, float]] = {}
+        self.failing: set[str] = set()
+
+
+async def updates_of(peer: Peer) -> list[Update]:
+    """Return the current updates of all apps, newest first."""
+    memory = peer.shared(_Memory)
+    items = await _ask_apps(peer, memory.failing)
+    times, places = {each.at_ms for each in items.values()}, memory.places
+    if missing := times - places.keys():
+        places = places | await asyncio.to_thread(_places_of, peer, missing)
+    memory.places = {at_ms: places[at_ms] for at_ms in times}
+    marks = sorted(items, key=lambda mark: items[mark].at_ms)
+    seen = _note_seen(peer, marks)
+    found = [Update(items[mark], mark, seen[mark][0], *places[items[mark].at_ms]) for mark in marks]
+    return sorted(found, key=attrgetter("received_no"))[::-1]
+
+
+def newest_number(peer: Peer) -> int:
+    """Return the number of the update that was seen last; 0 if there is none."""
+    return max((number for number, _is_read in _seen(peer).values()), default=0)
+
+
+def is_read(peer: Peer, update: Update) -> bool:
+    """Return whether an update was marked as read."""
+    return _seen(peer).get(update.mark, (0, False))[1]
+
+
+def mark_read(peer: Peer, updates: Iterable[Update]) -> None:
+    """Mark updates as read."""
+    if read := {each.mark: (each.number, True) for each in updates if not is_read(peer, each)}:
+        _store(peer, _seen(peer) | read)
+
+
+async def _ask_apps(peer: Peer, failing: set[str]) -> dict[str, ActivityItem]:
+    """Return the items by mark. An app that fails is left out, and logged once until it works."""
+    items: dict[str, ActivityItem] = {}
+    for app, its_peer in peer.apps():
+        if app.activity is None:
+            continue
+        try:
+            found = sorted(
+                await app.activity(its_peer, time.time() * 1000), key=attrgetter("at_ms")
+            )
+            items |= {_mark_of(peer, app.name, each): each for each in found[-LISTED_MAX:]}
+            failing.discard(app.name)
+        except StoreError:
+            raise
+        except Exception:
+            if app.name not in failing:
+                log.exception("app-activity-failed", app=app.name)
+            failing.add(app.name)
+    return items
+
+
+def _mark_of(peer: Peer, app: str, item: ActivityItem) -> str:
+    name = f"update {app} {item.id}".encode(errors="surrogatepass")
+    return peer.private.mark_of(name)[1 : 1 + MARK_CHARACTERS]
+
+
+def _places_of(peer: Peer, times: Iterable[float]) -> dict[float, tuple[int, float]]:
+    """Return for each time its position in the log, and the time to show.
+
+    An update that came with a message shows when that was written: a sync brings old ones.
+    """
+    places = {}
+    for at_ms in times:
+        received_no, shown_ms = max(1, peer.log.last_no_at(at_ms)), at_ms
+        for stored in peer.log.at_numbers([received_no]):
+            if stored.received_ms == at_ms:
+                shown_ms = believable_ms(decode_row(stored).timestamp, at_ms)
+        places[at_ms] = (received_no, shown_ms)
+    return places
+
+
+def _note_seen(peer: Peer, marks: Sequence[str]) -> _Seen:
+    """Give numbers to the marks that are new; return all that are remembered."""
+    seen = _seen(peer)
+    if new := [mark for mark in marks if mark not in seen]:
+        numbered = enumerate(new, newest_number(peer) + 1)
+        seen = seen | {mark: (number, False) for number, mark in numbered}
+        listed = set(marks)
+        kept = sorted(seen, key=lambda mark: (mark in listed, seen[mark][0]))
+        seen = {mark: seen[mark] for mark in kept[-max(REMEMBERED_MAX, len(listed)) :]}
+        _store(peer, seen)
+    return seen
+
+
+def _seen(peer: Peer) -> _Seen:
+    return cast("_Seen", peer.note(NOTE) or {})
+
+
+def _store(peer: Peer, seen: _Seen) -> None:
+    peer.set_note(NOTE, cast("JsonValue", seen))
