@@ -9,11 +9,13 @@ import heapq
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import islice, takewhile
+from typing import cast
 
 from lichen.apps.activity import updates
 from lichen.apps.activity.api import Item
 from lichen.apps.activity.inbox import NUMBER, Cursor, Event, Inbox, announcement_of
 from lichen.apps.activity.rules import GATHERING, KINDS, MENTION, REPLY, UPDATE, excerpt_of
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.sdk import ApiError, Cause, Peer, SocialNetwork, decode_row, network_of
 from lichen.text.lines import clean_line
@@ -143,7 +145,7 @@ def _item_of_update(peer: Peer, update: updates.Update, *, is_unread: bool) -> I
         is_unread=is_unread,
         is_checked=stored is None or peer.log.is_checked(stored),
         link=item.path,
-        phrase=item.sentence.to_json(),
+        phrase=cast("JsonValue", item.sentence.to_json()),
         is_private=item.is_private,
     )
 
