@@ -177,6 +177,10 @@ bench-market: setup ## measure the market: folding and statement of 100,000 even
 	$(BIN)/python bench/market.py
 	$(BIN)/python bench/bicycle.py
 
+.PHONY: bench-together
+bench-together: setup ## measure circles: a pledge among 1,000 people, bytes per member, the page of a question
+	$(BIN)/python bench/together.py $(PARTS)
+
 .PHONY: campaign-full
 campaign-full: ## all of `make test`, with the large tests at their full size
 	LICHEN_FULL_SIZE=1 $(MAKE) test

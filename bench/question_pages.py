@@ -1,0 +1,204 @@
+"""The pages of circles and questions, from a real peer over HTTP, beside a thread and Home.
+
+The peer's owner is the steward. The other members are generated, and their messages are imported.
+"""
+
+import json
+import os
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
+
+from figures import Row, percentile
+from lichen_peer import LichenPeer
+from visitor import Visitor
+
+from lichen.apps.circles import content
+from lichen.apps.circles.content import PLEDGE, PROPOSAL, Question, Vote
+from lichen.feed.boxes.curves import KEY_BYTES, curve_keys
+from lichen.feed.boxes.envelope import unbox2
+from lichen.feed.boxes.groups import AddMember, Group, Tips, encode_for_group, parse_group_content
+from lichen.feed.boxes.recipients import direct_recipients
+from lichen.feed.boxes.texts import parse_boxed
+from lichen.feed.circles import CIRCLE, encode_request
+from lichen.feed.formats.sealing import Letter, seal_letter
+from lichen.feed.identity import generate_identity
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.statements import Statement, addressed
+from lichen.lab.corpus.feed import SignedFeed
+from lichen.node.paths import segment_of
+
+SERVING = ("--host", "127.0.0.1", "--no-lan", "--no-pubs", "--web-port", "0")
+P99_MS_MAX = 100
+ADMITTED_MAX = 50
+"""The members that one entry of the minutes adds."""
+WEEK_MS = 7 * 86_400_000
+WAIT_S_MAX = 600
+
+
+class Place:
+    """A circle of the peer's owner and generated members."""
+
+    def __init__(self, peer: LichenPeer, size: int, *, is_private: bool) -> None:
+        self.peer, self._waiting = peer, list[bytes]()
+        self.members = [SignedFeed(generate_identity(os.urandom(32))) for _ in range(size - 1)]
+        self._group: Group | None = None
+        for number, member in enumerate(self.members):
+            self.write(member, {"type": "about", "about": member.id, "name": f"Member {number}"})
+        invited = [self.members[0].id] if is_private else []
+        asked = {"name": "Mill Lane", "private": is_private, "people": invited}
+        self.key = last = peer.call("circles.create", asked)["id"]
+        self._group = self._open_invitation(self.members[0]) if is_private else None
+        for member in self.members:
+            self.write(member, encode_request(self.key, FeedId(peer.feed), last, is_joined=True))
+        for first in range(0, size - 1, ADMITTED_MAX):
+            added = [each.id for each in self.members[first : first + ADMITTED_MAX]]
+            last = self.publish({"type": CIRCLE, "circle": self.key, "after": last, "add": added})
+
+    def _open_invitation(self, member: SignedFeed) -> Group:
+        steward = FeedId(self.peer.feed)
+        keys = direct_recipients(curve_keys(member.identity), steward)
+        for _key, text in self.peer.messages(steward):
+            value = json.loads(text)
+            boxed = parse_boxed(json.dumps(value["content"]).encode())
+            opened = boxed and unbox2(boxed.data, steward, value["previous"], keys)
+            if opened and isinstance(
+                found := parse_group_content(json.loads(opened.plain)), AddMember
+            ):
+                return found.group
+        raise AssertionError("the member is not invited")
+
+    def publish(self, said: Any) -> MsgId:
+        """Publish as the owner."""
+        readers = self._group.id if self._group else ""
+        return MsgId(self.peer.call("publish", addressed(said, readers))["key"])
+
+    def write(self, member: SignedFeed, said: Any) -> MsgId:
+        """Sign as a member; ``deliver`` gives it to the peer."""
+        if group := self._group:
+            letter = Letter(encode_for_group(said, group, Tips(())), [group.recipient])
+            previous = member.state and member.state.key
+            said = json.loads(seal_letter(letter, member.id, previous, os.urandom(KEY_BYTES)))
+        message = member.add(said, 1000 * time.time())
+        self._waiting.append(message.data)
+        return message.key
+
+    def deliver(self) -> None:
+        file = self.peer.home.with_suffix(".jsonl")
+        file.write_bytes(b"".join(data + b"\n" for data in self._waiting))
+        self._waiting.clear()
+        self.peer.load(file)
+
+    def ask(self, kind: str, title: str) -> Question:
+        """Ask a question that every member answers, some with a reason."""
+        steps = tuple(range(20, 201, 20)) if kind == PLEDGE else ()
+
+        def question(key: MsgId) -> Question:
+            return Question(
+                statement=Statement(key, self.members[0].id, 0, {}),
+                kind=kind,
+                title=title,
+                options=content.FIXED_OPTIONS.get(kind, tuple(map(str, steps))),
+                numbers=steps,
+                deadline_ms=round(1000 * time.time()) + WEEK_MS,
+                circle=self.key,
+            )
+
+        asked = question(self.write(self.members[0], content.encode_question(question(self.key))))
+        self.publish(content.encode_answer(asked, Vote((0,))))
+        for number in range(len(self.members)):
+            self.answer(asked, number, "" if number % 4 else f"I have *{number}* reasons.")
+        return asked
+
+    def answer(self, question: Question, number: int, reason: str) -> None:
+        vote = Vote((number % len(question.options),))
+        member = self.members[number % len(self.members)]
+        self.write(member, content.encode_answer(question, vote, reason=reason))
+
+    def reply(self, root: MsgId, number: int, text: str) -> None:
+        member = self.members[number % len(self.members)]
+        self.write(member, {"type": "post", "root": root, "branch": root, "text": text})
+
+
+class Timer:
+    """Times the pages of one place."""
+
+    def __init__(self, place: Place, visitor: Visitor, visits: int) -> None:
+        self._place, self._visitor, self._visits = place, visitor, visits
+
+    def page(
+        self, subject: str, path: str, shows: str, change: Callable[[int], None] | None = None
+    ) -> Row:
+        """Time a page. With ``change``, a new message arrives right before each visit."""
+        self._place.deliver()
+        self._place.peer.wait_until_ready(WAIT_S_MAX)
+        first = self._visitor.get(path)
+        assert shows.encode() in first.body, f"{subject} lacks {shows}"
+        times_ms = []
+        for number in range(self._visits):
+            if change:
+                change(number)
+                self._place.deliver()
+            times_ms.append(self._visitor.get(path).ms)
+        figures = {"p50_ms": percentile(times_ms, 0.5), "p99_ms": percentile(times_ms, 0.99)}
+        return Row("pages", subject, figures | {"first_ms": first.ms, "kB": len(first.body) / 1000})
+
+
+def question_rows(place: Place, timer: Timer, readers: str) -> Iterator[Row]:
+    for kind in (PROPOSAL, PLEDGE):
+        asked = place.ask(kind, "Clear the stream")
+        subject, path = f"question, {readers} {kind}", f"/questions/{segment_of(asked.key)}"
+        yield timer.page(subject, path, asked.title)
+
+        def answer(number: int, asked: Question = asked) -> None:
+            place.answer(asked, number + 1, f"On second thought, {number}.")
+
+        yield timer.page(f"{subject}, after an answer", path, asked.title, answer)
+        found = place.peer.call("polls.get", asked.key)
+        assert found["answerCount"] == len(place.members) + 1, "every answer counts"
+
+
+def baseline_rows(place: Place, timer: Timer) -> Iterator[Row]:
+    for member in place.members:
+        place.peer.follow(member.id)
+    root = place.publish({"type": "post", "text": "Clear the stream"})
+    for number in range(len(place.members) + 1):
+        place.reply(root, number, f"I have *{number}* reasons.")
+    yield timer.page("thread", f"/thread/{segment_of(root)}", "reasons")
+    yield timer.page("home", "/", "Clear the stream")
+
+
+def list_rows(place: Place, timer: Timer, readers: str, questions: int) -> Iterator[Row]:
+    asked = [place.ask(PROPOSAL, f"Proposal {number}") for number in range(questions)]
+
+    def answer(number: int) -> None:
+        place.answer(asked[number % questions], number + 1, "On second thought.")
+
+    for subject, path in ("circles", "/circles"), ("circle", f"/circles/{segment_of(place.key)}"):
+        yield timer.page(f"{subject}, {readers}", path, "Mill Lane")
+        yield timer.page(f"{subject}, {readers}, after an answer", path, "Mill Lane", answer)
+
+
+def measure(answers: int, questions: int, visits: int) -> list[Row]:
+    """Time a question with so many answers, and lists of questions with a quarter as many."""
+    rows: list[Row] = []
+    with tempfile.TemporaryDirectory() as folder:
+        for readers, is_list in ((r, each) for each in (0, 1) for r in ("public", "private")):
+            with ExitStack() as stack:
+                peer = LichenPeer(Path(folder, f"{readers}{is_list}"), serving=SERVING).start()
+                stack.callback(peer.kill)
+                size = answers // 4 if is_list else answers
+                place = Place(peer, size, is_private=readers == "private")
+                timer = Timer(place, stack.enter_context(Visitor(peer.open_web())), visits)
+                if is_list:
+                    rows += list_rows(place, timer, readers, questions)
+                else:
+                    rows += question_rows(place, timer, readers)
+                    rows += baseline_rows(place, timer) if readers == "public" else ()
+    return rows

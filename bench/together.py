@@ -1,0 +1,160 @@
+"""Acting together: a pledge among 1,000 people, bytes per member, and the page of a question.
+
+Prints every figure, draws the pictures of docs/explanation/together.md, and fails if a bound is
+missed.
+"""
+
+import argparse
+import io
+import sys
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import matplotlib as mpl
+import question_pages
+from figures import Row, machine, print_table
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure as Drawing
+from pledges import LOOKS, Result, Setting, run
+
+from lichen.lab.acceptance.harness import Figure
+
+PICTURES = Path(__file__).resolve().parents[1] / "docs" / "pictures"
+PARTS = ("pledge", "bytes", "pages")
+BLUE, ORANGE, GREY = "#0b62a4", "#b34700", "#595959"
+STYLE: Any = {
+    "svg.hashsalt": "lichen",
+    "svg.fonttype": "none",
+    "font.family": "sans-serif",
+    "font.sans-serif": ["DejaVu Sans", "Helvetica", "Arial"],
+    "font.size": 11,
+    "axes.spines.top": False,
+    "axes.spines.right": False,
+    "axes.grid": True,
+    "axes.titlelocation": "left",
+    "grid.alpha": 0.3,
+    "lines.linewidth": 2.2,
+}
+
+
+@contextmanager
+def picture(file: Path) -> Iterator[Axes]:
+    """Draw an SVG file. Its background is white, so that it is readable on a dark page too."""
+    with mpl.rc_context(STYLE):
+        drawing, text = Drawing(figsize=(7.2, 3.9), layout="constrained"), io.StringIO()
+        yield drawing.subplots()
+        drawing.savefig(text, format="svg", metadata={"Date": None})
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(text.getvalue())
+
+
+def report_pledge(results: Sequence[Result], folder: Path) -> list[Figure]:
+    """Print and draw the runs of all seeds; return the figures of the worst."""
+    print_table(
+        Row(
+            "% of everybody at the end",
+            f"seed {each.setting.seed}",
+            {
+                "counted_in_the_close": 100 * each.counted,
+                "act_with_pledge": 100 * each.acting[-1],
+                "act_without": 100 * each.imitating[-1],
+            },
+        )
+        for each in results
+    )
+    worst = min(results, key=lambda each: each.acting[-1])
+    with picture(folder / "together-pledge.svg") as axes:
+        days = [look / LOOKS for look in range(len(worst.acting) + 1)]
+        for label, shares, color, style in (
+            ("have pledged", worst.answered, GREY, "--"),
+            ("act, with a pledge", worst.acting, BLUE, "-"),
+            ("act, without a pledge", worst.imitating, ORANGE, "-"),
+        ):
+            percents = [0, *(100 * each for each in shares)]
+            axes.plot(days, percents, style, color=color, label=f"{label}: {percents[-1]:.1f} %")
+        axes.legend(loc="center", bbox_to_anchor=(0.32, 0.4), frameon=False)
+        axes.set(xlabel="days", ylabel="% of everybody", xlim=(0, days[-1]), ylim=(-3, 103))
+        people, offline = worst.setting.people, 100 * worst.setting.offline
+        axes.set_title(f"{people:,} simulated people, {offline:.0f} % offline each day")
+    most = max(each.imitating[-1] for each in results)
+    return [
+        Figure("act with a pledge", "%", 100 * worst.acting[-1], at_least=95),
+        Figure("act without a pledge", "%", 100 * most, at_most=4.99),
+    ]
+
+
+def report_bytes(results: Sequence[Result], folder: Path) -> list[Figure]:
+    """Print and draw the runs of all sizes; return the spread for each number of hops."""
+    names = ("stored_kb", "circle_kb", "received_kb", "delegate_kb", "everything_kb")
+    print_table(
+        Row(
+            "per member",
+            f"hops {each.setting.hops}, {each.setting.people:,} people",
+            {name: getattr(each, name) for name in names},
+        )
+        for each in results
+    )
+    figures = []
+    with picture(folder / "together-bytes.svg") as axes:
+        near, far = ([each for each in results if each.setting.hops == hops] for hops in (1, 2))
+        sizes = [each.setting.people for each in near]
+        for label, values, color, style in (
+            ("a peer that stores everybody", [each.everything_kb for each in far], GREY, "s--"),
+            ("a member, 2 hops", [each.stored_kb for each in far], ORANGE, "^-"),
+            ("a member, 1 hop", [each.stored_kb for each in near], BLUE, "o-"),
+        ):
+            label_with_range = f"{label}: {values[0]:,.0f} to {values[-1]:,.0f} kB"
+            axes.plot(sizes, values, style, color=color, label=label_with_range)
+        axes.legend(loc="upper left", frameon=False)
+        axes.set(xlabel="people", ylabel="kB stored", xticks=sizes, ylim=(0, None))
+        axes.set_title(f"One pledge in circles of {near[0].setting.circle_size}")
+    for runs in (near, far):
+        stored, hops = [each.stored_kb for each in runs], runs[0].setting.hops
+        spread = 100 * (max(stored) / min(stored) - 1)
+        figures.append(Figure(f"spread of stored bytes, hops {hops}", "%", spread, at_most=10))
+    return figures
+
+
+def report_pages(rows: Sequence[Row]) -> list[Figure]:
+    print_table(rows)
+    slowest = max(row.figures["p99_ms"] for row in rows if row.subject.startswith("question"))
+    return [Figure("page of a question, p99", "ms", slowest, at_most=question_pages.P99_MS_MAX)]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", help=f"some of {', '.join(PARTS)}; all by default")
+    parser.add_argument("--seeds", type=int, nargs="+", default=[1], help="of the pledge")
+    parser.add_argument("--small", action="store_true", help="try it out at a small size")
+    parser.add_argument("--pictures", type=Path, default=PICTURES, help="the folder for them")
+    options = parser.parse_args()
+    parts, figures = options.parts or PARTS, []
+    if unknown := set(parts) - set(PARTS):
+        parser.error(f"no such part: {', '.join(unknown)}")
+    print_table([machine()])
+    with ProcessPoolExecutor() as pool:
+        if "pledge" in parts:
+            people, size = (12, 4) if options.small else (1000, 100)
+            settings = [Setting(people, size, seed) for seed in options.seeds]
+            figures += report_pledge([*pool.map(run, settings)], options.pictures)
+        if "bytes" in parts:
+            sizes, size = ((12, 16), 4) if options.small else ((100, 300, 1000), 50)
+            settings = [Setting(n, size, hops=hops, offline=0) for hops in (1, 2) for n in sizes]
+            figures += report_bytes([*pool.map(run, settings)], options.pictures)
+    if "pages" in parts:
+        answers, questions, visits = (8, 2, 2) if options.small else (200, 300, 200)
+        figures += report_pages(question_pages.measure(answers, questions, visits))
+    print()
+    for each in figures:
+        bound = f"at most {each.at_most:g}" if each.at_most else f"at least {each.at_least:g}"
+        print(
+            f"{each.name:34}{each.ours:7.1f} {each.unit:4}{bound}{'' if each.passes else ' FAILS'}"
+        )
+    return int(not all(each.passes for each in figures))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
