@@ -27,7 +27,7 @@ def number_in(fields: Mapping[str, str], name: str) -> int | None:
 
 
 def chosen_in(form: Mapping[str, str]) -> list[FeedId]:
-    """Return the people that a form selects, in the order of its fields."""
+    """Return the people that a form selects with fields named ``to-SEGMENT``, in their order."""
     chosen = []
     for field in form:
         with suppress(ValueError):

@@ -22,6 +22,7 @@ from lichen.node.paths import message_of as message_of
 from lichen.node.paths import segment_of as segment_of
 from lichen.sdk.forms import feed_at as feed_at
 from lichen.sdk.forms import message_at as message_at
+from lichen.sdk.forms import message_in as message_in
 from lichen.sdk.forms import number_in as number_in
 from lichen.sdk.forms import query_number as query_number
 
@@ -34,6 +35,7 @@ from lichen.sdk.entries import title_of as title_of
 # Forms
 from lichen.node.attachments.files import FormText as FormText
 from lichen.node.attachments.files import attach_files as attach_files
+from lichen.sdk.forms import chosen_in as chosen_in
 from lichen.sdk.mentions import choices_in as choices_in
 from lichen.sdk.text_form import FormState as FormState
 from lichen.sdk.text_form import TextForm as TextForm

@@ -74,10 +74,19 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     if not (place := request.circle or old.circle):
         return await _ask_outside(peer, question, old.statement.readers)
     circle = await peer.circles.find(place)
-    if bool(old.statement.readers) != bool(circle.group) and not (request.circle and circle.group):
-        raise ApiError("refused", N_("This question does not have the readers of that circle."))
+    check_readers(old, circle, is_chosen=bool(request.circle))
     counts_people = old.counts_people and bool(circle.seats)
     return await _ask_in(peer, replace(question, counts_people=counts_people), circle)
+
+
+def check_readers(question: Question, circle: Circle, *, is_chosen: bool) -> None:
+    """Raise ApiError unless a question may be copied into a circle.
+
+    That is its own circle, or one that the owner chose and that makes nothing private public.
+    """
+    readers = question.statement.readers
+    if readers != circle.readers and not (is_chosen and circle.group):
+        raise ApiError("refused", N_("This question does not have the readers of that circle."))
 
 
 async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:

@@ -99,6 +99,22 @@ class Wording:
         """Return the name of a circle, which may be empty or unknown."""
         return name or self._say(N_("Another circle"))
 
+    def kind(self, kind: str) -> str:
+        """Return the name of a kind of question."""
+        return self._say(KIND_NAMES[kind])
+
+    def role(self, role: str) -> str:
+        """Return what the owner is in a circle."""
+        return self._say(ROLES[role])
+
+    def duty(self, duty: str) -> str:
+        """Return what a question asks of the owner."""
+        return self._say(DUTIES[duty])
+
+    def refusal(self, code: str) -> str:
+        """Return why the owner cannot answer."""
+        return self._say(CANNOT_ANSWER[code])
+
     def title(self, poll: api.PollSummary) -> str:
         """Return the title of a question."""
         return poll.title or self._say(KIND_NAMES[poll.kind])

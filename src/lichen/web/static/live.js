@@ -133,7 +133,9 @@ function say(element, answer) {
 // An element is in use if it has the focus or contains an edited field.
 const isInUse = (element) =>
   element.contains(document.activeElement) ||
-  [...element.querySelectorAll("input, textarea")].some(({ value, defaultValue }) => value !== defaultValue);
+  [...element.querySelectorAll("input, textarea")].some(
+    (field) => field.value !== field.defaultValue || field.checked !== field.defaultChecked,
+  );
 
 const newest = new Map(); // the latest version from the peer, by element id
 const fetching = new Set();

@@ -1,0 +1,102 @@
+"""The form for a new question: first its kind, then only the fields of that kind."""
+
+import datetime as dt
+from collections.abc import Mapping
+
+from lichen.apps.circles import api, queries, questions, results
+from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, PARTS, PLEDGE, SIGN_UP, Question
+from lichen.apps.circles.input import parse_people, zone_of
+from lichen.apps.circles.pages.frame import percent_in, shown
+from lichen.apps.circles.paths import circle_path, question_path
+from lichen.feed.statements import group_of_readers
+from lichen.sdk import ApiError, local_zone
+from lichen.sdk.web import Answer, Moved, Visit, message_in
+
+PLACES = ("circle", "group", "conversation")
+"""The fields that say where a question is asked; without any, in public."""
+
+
+async def ask(visit: Visit) -> Answer:
+    """Show the kinds or the form of one, or publish the form. An error shows it again."""
+    peer, error = visit.peer, None
+    typed = dict(visit.form) or await _initial(visit)
+    circle = await peer.circles.find(typed["circle"]) if typed.get("circle") else None
+    people = parse_people(typed.get("conversation", "").split())
+    if typed.get("act") == "ask":
+        try:
+            asked = await questions.ask(peer, _request(typed))
+            if circle is not None and typed.get("kind") == "task":
+                return Moved(f"{circle_path(circle.id)}#board")
+            return Moved(question_path(asked.id))
+        except ApiError as refusal:
+            error = refusal
+    data = {
+        "kind": typed.get("kind") if typed.get("kind") in KINDS else None,
+        "typed": {"zone": local_zone().name, **typed},
+        "place": {name: typed[name] for name in PLACES if typed.get(name)},
+        "details": results.circle_summary(circle, peer.id) if circle else None,
+        "least": (circle.rule, circle.quorum) if circle else None,
+        "has_seats": bool(circle and circle.seats),
+        "people": [feed for feed in people if feed != peer.id],
+        "fault": error,
+    }
+    return await shown(visit, "ask", data, people, 400 if error else 200)
+
+
+def _request(form: Mapping[str, str]) -> api.Ask:
+    return api.Ask(
+        kind=form.get("kind", ""),
+        title=form.get("title", ""),
+        body=form.get("body", ""),
+        options=form.get("options", "").splitlines(),
+        until=form.get("until", ""),
+        zone=form.get("zone", ""),
+        unit=form.get("unit", ""),
+        rule=form.get("rule", "majority"),
+        quorum=percent_in(form),
+        count_people="count-people" in form,
+        circle=form.get("circle"),
+        group=form.get("group"),
+        to=form.get("conversation", "").split(),
+    )
+
+
+async def _initial(visit: Visit) -> dict[str, str]:
+    """Return the fields that a link asks for: a circle, a kind, or a question to copy."""
+    circle, again = (message_in(visit.query.get(name, "")) for name in ("circle", "again"))
+    typed = {"kind": visit.query.get("kind", ""), "circle": circle or ""}
+    if again is None:
+        return typed
+    old = (await queries.open_tally(visit.peer, again)).question
+    readers = old.statement.readers
+    if circle or old.circle:
+        place = await visit.peer.circles.find(circle or old.circle or "")
+        questions.check_readers(old, place, is_chosen=circle is not None)
+        typed["circle"] = place.id
+    elif readers:
+        typed["group" if group_of_readers(readers) else "conversation"] = readers
+    return typed | {
+        "kind": old.kind,
+        "title": old.title,
+        "body": old.body,
+        "options": "\n".join(_typed_options(old, visit.now * 1000)),
+        "unit": old.unit,
+        "zone": zone_of(old.zone).name,
+        "rule": old.rule,
+        "quorum": str(old.quorum or ""),
+    }
+
+
+def _typed_options(question: Question, now_ms: float) -> list[str]:
+    """Return the options of a question as a person would type them."""
+    numbers, zone = question.numbers, zone_of(question.zone).rules
+    if question.kind == PLEDGE:
+        return [
+            f"{n / PARTS:.2f}".removesuffix(".00") if question.unit else str(n) for n in numbers
+        ]
+    if question.kind == DATE:
+        dates = [dt.datetime.fromtimestamp(each / 1000, zone) for each in numbers if each > now_ms]
+        return [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in dates]
+    if question.kind == SIGN_UP:
+        return [f"{slot} = {n}" for slot, n in zip(question.options, numbers, strict=True)]
+    return [] if question.kind in FIXED_OPTIONS else [*question.options]

@@ -1,0 +1,84 @@
+"""What the app's pages share: finding what a path names, names of people, and live updates."""
+
+import asyncio
+from collections.abc import Iterable, Iterator, Mapping
+
+from lichen.apps.circles import api, queries
+from lichen.apps.circles.input import check_quorum
+from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.wording import Wording
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, network_of
+from lichen.sdk.web import Shown, Visit, digest_of, message_at
+
+
+async def begin(visit: Visit) -> str:
+    """Wait for the newest messages, and return the version of what is then read."""
+    await queries.folded(visit.peer)
+    return digest_of([visit.peer.circles.version(), visit.peer.statements(POLLS).version()])
+
+
+async def watch_version(visit: Visit) -> JsonValue:
+    """Return a version that changes with any circle or question."""
+    return {"version": await begin(visit)}
+
+
+async def circle_at(visit: Visit) -> Circle:
+    """Return the circle that the path names, by any of its messages. Raises ApiError."""
+    key = await asyncio.to_thread(subject_of, visit.peer, message_at(visit, "circle"), "circle")
+    return await visit.peer.circles.find(key)
+
+
+def subject_of(peer: Peer, key: MsgId, member: str) -> MsgId:
+    """Return the id in a member of a message, or else the message's own."""
+    stored = peer.log.get(key)
+    content = content_of(stored) if stored else None
+    if isinstance(content, str) and (opened := peer.private.get(key)):
+        content = opened.content
+    is_first = isinstance(content, dict) and content.get("type") == "poll" and member == "root"
+    named = content.get(member) if isinstance(content, dict) and not is_first else None
+    return named if is_msg_id(named) else key
+
+
+async def shown(
+    visit: Visit,
+    template: str,
+    data: Mapping[str, object],
+    people: Iterable[FeedId] = (),
+    status: int = 200,
+) -> Shown:
+    """Return a page that can name these people; its template gets ``say``, a ``Wording``."""
+    faces = await visit.peer.faces(people)
+    hidden = network_of(visit.peer, visit.peer.id).hidden
+    shared = {"faces": faces, "say": wording_of(visit, faces), "hidden": hidden & faces.keys()}
+    return Shown(f"circles/{template}.html", {**data, **shared}, status)
+
+
+def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = False) -> Wording:
+    """Return the sentences with these names; with ``is_public``, without private names."""
+
+    def name(feed: FeedId) -> str:
+        face = faces.get(feed)
+        known = None if face is None else face.public_name if is_public else face.name
+        return known or f"{feed[:9]}…"
+
+    return Wording(visit.words, name)
+
+
+def percent_in(form: Mapping[str, str]) -> int:
+    """Return the field ``quorum`` of a form; 0 if it is empty. Raises ApiError."""
+    text = form.get("quorum", "").strip(" %\u066a") or "0"
+    return check_quorum(int(text) if text.isdecimal() and len(text) <= 3 else -1)
+
+
+def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
+    """Yield whom a list of questions names."""
+    for poll in polls:
+        yield from (poll.asker, *(poll.task.by if poll.task else ()))
+
+
+def faces_in(parts: Iterable[Shown]) -> Iterator[FeedId]:
+    """Yield whom the sections of other apps name."""
+    for part in parts:
+        faces = part.data.get("faces")
+        yield from faces if isinstance(faces, Mapping) else ()

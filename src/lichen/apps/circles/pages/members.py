@@ -1,0 +1,126 @@
+"""Founding a circle, and the forms for its members and its steward."""
+
+import asyncio
+
+from lichen.apps.circles import api, membership, results
+from lichen.apps.circles.pages.frame import circle_at, percent_in, shown
+from lichen.apps.circles.paths import circle_path
+from lichen.feed.message import FeedId
+from lichen.sdk import BLOCKS, ApiError, Circle, Peer, network_of
+from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_at, message_in
+from lichen.words import N_
+
+PEOPLE_MAX = 500
+"""The people that a form offers."""
+
+
+async def create(visit: Visit) -> Answer:
+    """Show the form for a new circle, or found it. It may continue one, or live in a group."""
+    peer, form, error = visit.peer, visit.form, None
+    continued = form.get("continues") or message_in(visit.query.get("continues", ""))
+    old = await peer.circles.find(continued) if continued else None
+    group = form.get("group") or None
+    if form.get("act") == "create":
+        is_private = form.get("readers") != "public"
+        group = old.group if old and form.get("readers") == "same" else group
+        people = chosen_in(form) if is_private and not group else []
+        request = api.Create(form.get("name", ""), is_private, group, [*people], continued)
+        try:
+            return Moved(circle_path((await membership.create(peer, request)).id))
+        except ApiError as refusal:
+            error = refusal
+    offered = [] if group else await asyncio.to_thread(_invitable, peer, old)
+    data = {
+        "old": results.circle_summary(old, peer.id) if old else None,
+        "group": form.get("group"),
+        "typed": {"name": results.name_of(old), "readers": "private", **form},
+        "offered": offered,
+        "chosen": chosen_in(form),
+        "fault": error,
+    }
+    return await shown(visit, "new", data, offered, 400 if error else 200)
+
+
+async def act(visit: Visit) -> Answer:
+    """Perform the action of a form about a circle."""
+    peer, form, key = visit.peer, visit.form, (await circle_at(visit)).id
+    people: list[str] = [*chosen_in(form)]
+    page = "/minutes"
+    match form.get("act"):
+        case "join":
+            page = ""
+            await membership.join(peer, api.Join(key, form.get("seat") or None))
+        case "leave":
+            page = ""
+            await membership.leave(peer, api.Leave(key))
+        case "change":
+            quorum = percent_in(form)
+            await membership.change(
+                peer, api.Change(key, form.get("name"), form.get("rule"), quorum)
+            )
+        case "admit":
+            await membership.admit(peer, api.Admit(key, people))
+        case "remove":
+            await membership.remove(peer, api.Remove(key, people))
+        case "unseat":
+            await membership.unseat(peer, api.Unseat(key, people))
+        case "hand-over":
+            await membership.hand_over(peer, api.HandOver(key, "".join(people)))
+        case "invite":
+            page = "?invited"
+            await membership.invite(peer, api.Invite(key, people))
+        case _:
+            raise ApiError("usage", N_("This form could not be read."))
+    return Moved(circle_path(key) + page)
+
+
+async def show_settings(visit: Visit) -> Answer:
+    """Show the name and rules, and the forms to take a seat, to continue and to leave."""
+    peer, circle = visit.peer, await circle_at(visit)
+    joined = await asyncio.to_thread(peer.circles.joined)
+    children = [
+        results.circle_summary(each, peer.id)
+        for each in joined
+        if each.id != circle.id and peer.id in each.members and (circle.group or not each.group)
+    ]
+    data = {
+        "details": await asyncio.to_thread(results.circle_details, peer, circle),
+        "children": children if peer.id not in circle.seats else [],
+        "can_continue": peer.id in circle.ever_members,
+    }
+    return await shown(visit, "settings", data)
+
+
+async def show_invite(visit: Visit) -> Answer:
+    """Show how to invite people: with a link, or by sending the key of a private circle."""
+    peer, circle = visit.peer, await circle_at(visit)
+
+    def read() -> list[FeedId]:
+        if circle.group is None:
+            return []
+        known = _invitable(peer, peer.circles.get(circle.continues or ""))
+        others = (feed for feed in known if feed not in circle.members)
+        return [feed for feed in others if not peer.groups.why_not_invite(circle.group, feed)]
+
+    offered = await asyncio.to_thread(read)
+    data = {"details": results.circle_summary(circle, peer.id), "offered": offered}
+    return await shown(visit, "invite", data, offered)
+
+
+async def show_member(visit: Visit) -> Answer:
+    """Explain what handing over to a member and removing one mean, with a button for each."""
+    circle, feed = await circle_at(visit), feed_at(visit)
+    if feed not in circle.members:
+        return Moved(f"{circle_path(circle.id)}/minutes")
+    data = {
+        "details": results.circle_summary(circle, visit.peer.id),
+        "feed": feed,
+        "is_delegate": feed in circle.seats,
+    }
+    return await shown(visit, "member", data, [feed])
+
+
+def _invitable(peer: Peer, old: Circle | None) -> list[FeedId]:
+    """Return the members of a continued circle, or else the people whom the owner follows."""
+    people = old.members if old else sorted(network_of(peer, peer.id).follows)
+    return [f for f in people if f != peer.id and peer.relation(f) != BLOCKS][:PEOPLE_MAX]

@@ -1,0 +1,99 @@
+"""The list of circles with what waits for the owner, and lists of questions."""
+
+import asyncio
+from collections.abc import Iterable
+
+from lichen.apps.circles import api, queries, results
+from lichen.apps.circles.app import is_involved
+from lichen.apps.circles.nesting import nest
+from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_in, shown
+from lichen.apps.circles.rules import Tally
+from lichen.sdk import Circle, JsonValue, Peer, network_of
+from lichen.sdk.web import Answer, Visit, circle_parts, query_number
+
+PAGE_ROWS = 50
+OTHERS_MAX = 20
+"""The circles that are suggested."""
+
+
+async def show(visit: Visit) -> Answer:
+    """Show what waits, the owner's promises and circles, and circles to join."""
+    peer, now_ms, version = visit.peer, visit.now * 1000, await begin(visit)
+
+    def read() -> tuple[list[api.PollSummary], list[api.PollSummary], list[Circle], list[Circle]]:
+        tallies, hidden = _visible(peer), network_of(peer, peer.id).hidden
+        waiting, promises = (
+            summaries(peer, queries.select(peer, tallies, which, now_ms)[:PAGE_ROWS], now_ms)
+            for which in ("waiting", "promises")
+        )
+        others = [each for each in peer.circles.others() if each.steward not in hidden]
+        return waiting, promises, peer.circles.joined(), others[:OTHERS_MAX]
+
+    waiting, promises, joined, others = await asyncio.to_thread(read)
+    parts, awaited = await circle_parts(visit, None), await asyncio.to_thread(peer.circles.awaited)
+    data = {
+        "version": version,
+        "waiting": waiting,
+        "promises": promises,
+        "circles": [results.circle_summary(each, peer.id) for each in joined],
+        "others": [results.circle_summary(each, peer.id) for each in others],
+        "requests": {each.id: _request_count(peer, each) for each in joined},
+        "nesting": await asyncio.to_thread(nest, peer, joined),
+        "awaited": awaited,
+        "parts": parts,
+        "circle": None,
+    }
+    stewards = [each.steward for each in (*joined, *others)]
+    people = [*people_in([*waiting, *promises]), *stewards, *faces_in(parts)]
+    return await shown(visit, "all", data, [*people, *awaited.values()])
+
+
+async def show_questions(visit: Visit) -> Answer:
+    """Show a page of the questions of one circle, or of all that concern the owner."""
+    peer, now_ms, version = visit.peer, visit.now * 1000, await begin(visit)
+    circle = await circle_at(visit) if "circle" in visit.path else None
+    which = visit.query["list"] if visit.query.get("list") in queries.LISTS else "open"
+    start = query_number(visit, "from") or 0
+
+    def read() -> list[api.PollSummary]:
+        found = queries.in_circle(peer, circle) if circle else _visible(peer)
+        chosen = queries.select(peer, found, which, now_ms)
+        return summaries(peer, chosen[start : start + PAGE_ROWS + 1], now_ms)
+
+    polls = await asyncio.to_thread(read)
+    data = {
+        "version": version,
+        "circle": results.circle_summary(circle, peer.id) if circle else None,
+        "which": which,
+        "polls": polls[:PAGE_ROWS],
+        "next_from": start + PAGE_ROWS if len(polls) > PAGE_ROWS else None,
+    }
+    return await shown(visit, "questions", data, people_in(polls))
+
+
+async def watch_waiting(visit: Visit) -> JsonValue:
+    """Return how many questions and requests to join wait for the owner."""
+    peer = visit.peer
+
+    def count() -> int:
+        waiting = queries.select(peer, _visible(peer), "waiting", visit.now * 1000)
+        return len(waiting) + sum(_request_count(peer, each) for each in peer.circles.joined())
+
+    await queries.folded(peer)
+    return await asyncio.to_thread(count) if await is_involved(peer) else 0
+
+
+def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.PollSummary]:
+    """Return questions for a list."""
+    return [results.poll_summary(peer, each, now_ms) for each in tallies]
+
+
+def _visible(peer: Peer) -> list[Tally]:
+    """Return the owner's questions. Those of hidden people are left out, except in circles."""
+    hidden = network_of(peer, peer.id).hidden
+    found = queries.concerning_owner(peer)
+    return [each for each in found if each.circle or each.question.asker not in hidden]
+
+
+def _request_count(peer: Peer, circle: Circle) -> int:
+    return len(results.applicants_of(peer, circle)) if circle.steward == peer.id else 0

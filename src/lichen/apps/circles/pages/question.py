@@ -1,0 +1,168 @@
+"""The page of a question: the owner's answer, the count, and what the closer and asker can do."""
+
+import asyncio
+import datetime as dt
+from collections.abc import Mapping
+
+from lichen.apps.circles import api, queries, questions, results, rules
+from lichen.apps.circles.content import DATE, OPTIONS_MAX, PLEDGE, TASK
+from lichen.apps.circles.input import zone_of
+from lichen.apps.circles.pages.frame import begin, shown, subject_of
+from lichen.apps.circles.paths import circle_path, question_path
+from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.wording import caution
+from lichen.feed.message import FeedId
+from lichen.feed.statements import group_of_readers
+from lichen.sdk import ApiError, Peer, network_of
+from lichen.sdk.web import Answer, Moved, Visit, chosen_in, message_at, number_in, segment_of
+from lichen.words import N_
+
+ROWS_MAX = 400
+"""The answers that are listed: twice the largest circle. Outside circles there can be more."""
+
+
+async def tally_at(visit: Visit) -> Tally:
+    """Return the question that the path names, by any of its messages. Raises ApiError."""
+    key = await asyncio.to_thread(subject_of, visit.peer, message_at(visit, "question"), "root")
+    return await queries.open_tally(visit.peer, key)
+
+
+async def show(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show a question; after a form that was refused, with its error and what was typed."""
+    peer, version, tally = visit.peer, await begin(visit), await tally_at(visit)
+    poll = await asyncio.to_thread(results.poll_details, peer, tally, visit.now * 1000)
+    question, rows = tally.question, poll.answers[-ROWS_MAX:]
+    mine = [each for each in poll.answers if each.author == peer.id and each.is_latest]
+    above = await asyncio.to_thread(queries.above, peer, tally)
+    cause = network_of(peer, peer.id).cause_of(question.asker)
+    data = {
+        "version": version,
+        "poll": poll,
+        "rows": rows,
+        "own": next((each for each in mine if not each.guest and not each.is_withdrawn), None),
+        "guests": [each for each in mine if each.guest],
+        "companions": _companions(peer, tally) if question.kind == PLEDGE else [],
+        "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
+        "can_ask": tally.circle.has_joined(peer.id) if tally.circle else question.circle is None,
+        "above": above.question.key if above else None,
+        "copy": await asyncio.to_thread(_own_copy, peer, tally),
+        "discussion": await asyncio.to_thread(_discussion, peer, tally),
+        "composers": [each for each in peer.composers("circle") if each.takes_date],
+        "chosen_date": _chosen_date(tally),
+        "cause": cause,
+        "typed": visit.form,
+        "fault": error,
+    }
+    people = [poll.asker, *poll.unanswered, *filter(None, [poll.closer])]
+    people += [feed for each in rows for feed in (each.author, *each.companions)]
+    people += [feed for note in poll.notes for feed in note.people]
+    people += [*(cause.named if cause else ()), *([poll.outcome.author] if poll.outcome else ())]
+    return await shown(visit, "question", data, people, 400 if error else 200)
+
+
+async def act(visit: Visit) -> Answer:
+    """Perform the action of a form about a question."""
+    peer, form, tally = visit.peer, visit.form, await tally_at(visit)
+    key, action = tally.question.key, form.get("act", "answer")
+    try:
+        if action == "close":
+            await questions.close(peer, api.ClosePoll(key, anyway=True))
+        elif action == "pass-down":
+            key = (await questions.pass_down(peer, api.PassDown(key))).id
+        elif action == "outcome":
+            request = api.WriteOutcome(key, form.get("body", ""), _numbers(form, "choice"))
+            await questions.write_outcome(peer, request)
+        else:
+            await questions.answer(peer, _answer(peer, tally, form))
+    except ApiError as error:
+        return await show(visit, error)
+    is_from_board = tally.question.kind == TASK and form.get("back") == "circle"
+    if is_from_board and tally.circle is not None:
+        return Moved(f"{circle_path(tally.circle.id)}#board")
+    return Moved(question_path(key))
+
+
+async def show_close(visit: Visit) -> Answer:
+    """Show what a close would decide, and why the closer might wait."""
+    peer, now_ms, tally = visit.peer, visit.now * 1000, await tally_at(visit)
+    if tally.state != rules.OPEN:
+        return Moved(question_path(tally.question.key))
+    questions.check_closer(tally, peer.id, now_ms)
+    doubts = questions.cautions(peer, tally, now_ms)
+    data = {
+        "poll": await asyncio.to_thread(results.poll_details, peer, tally, now_ms),
+        "verdict": tally.count.verdict,
+        "cautions": [(each, caution(each)) for each in doubts],
+        "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
+    }
+    return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
+
+
+def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.Answer:
+    """Return the request for a form. A sign-up's buttons add or drop one slot."""
+    key, action, guest = tally.question.key, form.get("act"), form.get("guest", "")
+    request = api.Answer(key, reason=form.get("reason", ""), guest=guest)
+    last = queries.own_answer(tally, peer.id, " ".join(guest.split()))
+    if action in ("withdraw", "done", "contest"):
+        request.withdraw, request.done = action == "withdraw", action == "done"
+        request.contest = action == "contest"
+    elif tally.question.kind == DATE:
+        said = [form.get(f"date-{index}") for index in range(len(tally.question.options))]
+        request.choices = [index for index, each in enumerate(said) if each == "yes"]
+        request.maybe = [index for index, each in enumerate(said) if each == "maybe"]
+    elif "add" in form or "drop" in form:
+        if action == "guest" and not guest.strip():
+            raise ApiError("usage", N_("Type the name of the guest."))
+        held: set[int | str] = {*last.vote.choices} if last and last.vote else set()
+        request.choices = [*(held | {*_numbers(form, "add")}) - {*_numbers(form, "drop")}]
+        request.withdraw = not request.choices
+    else:
+        request.choices, request.amount = _numbers(form, "choice"), form.get("amount", "")
+        request.companions = [*chosen_in(form)]
+    return request
+
+
+def _numbers(form: Mapping[str, str], name: str) -> list[int | str]:
+    return [] if (number := number_in(form, name)) is None else [number]
+
+
+def _companions(peer: Peer, tally: Tally) -> list[FeedId]:
+    """Return whom the owner can make a condition."""
+    answered = [each.author for each in tally.latest.answers[-OPTIONS_MAX:]]
+    people = tally.circle.members if tally.circle else queries.electors(tally) or answered
+    question = tally.question
+    return [f for f in people if f != peer.id and rules.voter_of(question, tally.circle, f) == f]
+
+
+def _own_copy(peer: Peer, tally: Tally) -> str | None:
+    """Return the copy of a question in the circle for which the owner is a delegate."""
+    seat = tally.circle.seats.get(peer.id) if tally.circle else None
+    copies = queries.copies_of(peer, tally.question) if seat else []
+    return next((each.question.key for each in copies if each.question.circle == seat), None)
+
+
+def _discussion(peer: Peer, tally: Tally) -> str:
+    """Return the path of the question's thread: public, in its group, or its conversation."""
+    readers, thread = tally.question.statement.readers, segment_of(tally.question.key)
+    if not readers:
+        return f"/thread/{thread}"
+    info = peer.groups.get(readers) if group_of_readers(readers) else None
+    return f"/groups/{segment_of(info.root)}/thread/{thread}" if info else f"/private/{thread}"
+
+
+def _chosen_date(tally: Tally) -> dict[str, str] | None:
+    """Return the fields for a form about the chosen date, if it would have the same readers."""
+    question, verdict = tally.question, tally.verdict
+    choices = (tally.outcome.choices if tally.outcome else ()) or (
+        verdict.choices if verdict else ()
+    )
+    if (
+        question.kind != DATE
+        or len(choices) != 1
+        or (question.statement.readers and not tally.circle)
+    ):
+        return None
+    zone = zone_of(question.zone)
+    start = dt.datetime.fromtimestamp(question.numbers[choices[0]] / 1000, zone.rules)
+    place = {"circle": tally.circle.id} if tally.circle else {}
+    return {**place, "title": question.title, "start": f"{start:%Y-%m-%dT%H:%M}", "zone": zone.name}
