@@ -84,6 +84,13 @@ def test_only_followed_people_and_members_learn(peer: Any, number: int, expected
     assert learnt(peer, number) == expected
 
 
+def test_a_fellow_member_of_a_circle_learns_nothing(peer: Any) -> None:
+    fellow = peer.probe.ids[OTHER]
+    peer.probe.dispatch(FeedsSought("circles", {fellow: 1e9}, 1e9))
+    peer.probe.dispatch(events.FellowsChanged({fellow: True}))
+    assert learnt(peer, OTHER) == set()
+
+
 @pytest.mark.parametrize("source", [events.FROM_ADDRESS, events.FROM_INVITE])
 def test_a_peer_whose_address_the_user_entered_learns(peer: Any, source: str) -> None:
     peer.probe.dispatch(events.AddressAdded(address(peer.probe, source)))

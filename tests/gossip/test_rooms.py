@@ -94,3 +94,18 @@ def test_a_room_does_not_give_way(visit: Visit) -> None:
     visit.probe.connect(1, is_client=False)
     (closed,) = visit.probe.of(effects.Close)
     assert closed.connection != visit.connection
+
+
+@pytest.mark.parametrize("is_blocked", [True, False])
+def test_a_fellow_is_welcome_until_blocked_or_gone(visit: Visit, is_blocked: bool) -> None:
+    probe, peer = visit.probe, visit.probe.ids[STRANGER]
+    visit.say({"type": "joined", "id": peer})
+    (dial,) = probe.of(effects.Dial, probe.dispatch(events.FellowsChanged({peer: False})))
+    assert dial.peer == peer
+    assert probe.node.may_tunnel(visit.room, peer)
+    probe.dispatch(events.DialFailed(dial.address, "no-answer"))
+    block = events.Ingested(None, 0, (), contacts=(Contact(probe.own, peer, -1, 9),))
+    probe.dispatch(block if is_blocked else events.FellowsChanged({}))
+    assert not probe.node.may_tunnel(visit.room, peer)
+    assert probe.of(effects.Dial, probe.wait(5)) == []
+    assert probe.node.snapshot().addresses == ()

@@ -315,3 +315,11 @@ def test_messages_behind_counts_what_peers_claim_and_we_lack(make_probe: Any) ->
     assert probe.node.snapshot().messages_behind == 9 + 4
     probe.dispatch(events.Disconnected(events.ConnectionId(1), "gone"))
     assert probe.node.snapshot().messages_behind == 9
+
+
+@pytest.mark.parametrize("is_public", [True, False])
+def test_an_announcement_reveals_no_private_circle(make_probe: Any, is_public: bool) -> None:
+    probe = make_probe()
+    probe.dispatch(events.FellowsChanged({probe.ids[STRANGER]: is_public}))
+    found = probe.dispatch(seen(STRANGER)) + probe.wait(5.0)
+    assert bool(probe.of(effects.Dial, found)) == is_public

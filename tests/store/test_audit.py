@@ -148,6 +148,9 @@ def test_what_cannot_wait_does_not(store: Store, author: MakeAuthor) -> None:
         "contact",
         "group/add-member",
         "metafeed/announce",
+        "circle-member",
+        "poll-close",
+        "position",
         "invite-reply",
         "peer-invite/accept",
     ]
