@@ -69,9 +69,9 @@ class CircleFeeds:
     async def settle(self) -> bool:
         """Wait briefly until ``needs`` reflects the whole log; return whether it does."""
         await self._peer.circles.folded()
-        await self._check()
         # Somebody without circles need not wait until the feeds of others are folded.
         if not self.needs.feeds and await asyncio.to_thread(self._has_own_feed):
+            await self._peer.groups.folded()  # a restored feed may have brought keys
             await self._check()
             if not self.needs.feeds:
                 return True
