@@ -97,8 +97,9 @@ def text_of(node: ast.AST) -> str | None:
 @pytest.fixture(scope="module")
 def views() -> apsw.Connection:
     db = apsw.Connection(":memory:")
-    for view in [*views_of(all_apps()), *private_views_of(all_apps())]:
-        db.execute(view.schema)
+    # A private view may have the schema of a public one.
+    for schema in {view.schema for view in [*views_of(all_apps()), *private_views_of(all_apps())]}:
+        db.execute(schema)
     return db
 
 

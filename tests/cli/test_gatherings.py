@@ -1,14 +1,17 @@
 """``lichen gathering`` on a real data folder."""
 
+import json
 import sys
 import time
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from lichen.cli.exits import Exit
+from lichen.store.lock import DirectoryLock
 
 
 def test_a_gathering_from_announcement_to_calendar(
@@ -66,3 +69,23 @@ def test_six_in_the_evening_is_four_in_utc(
     start = ended.lines[1]["startDateTime"]
     assert (time.gmtime(start["epoch"] / 1000)[:5], start["tz"]) == ((2031, 5, 17, 16, 0), name)
     assert "May 17, 2031, 6:00" in ended.err
+
+
+def test_a_locked_folder_answers_with_the_public_gatherings(
+    lichen: Callable[..., Any], tmp_path: Path
+) -> None:
+    def run(*words: str) -> Any:
+        return lichen("--home", str(tmp_path / "home"), *words)
+
+    (group,) = run("group", "new", "Kin", "--json").lines
+    run("publish", json.dumps({"type": "circle", "name": "Kin", "recps": [group["id"]]}))
+    new = ("gathering", "new", "--start", "tomorrow 9am")
+    run(*new, "Swap")
+    assert "encrypted for a group" in run(*new, "Supper", "--circle", "kin", "--dry-run").err
+    key = run(*new, "Supper", "--circle", "kin").out.strip()
+    listed = run("gathering", "list", "--circle", "KIN").out
+    assert ("[Private] Supper" in listed, "Swap" in listed) == (True, False)
+    assert "Circle: Kin\n" in run("gathering", "show", key).out
+    with closing(DirectoryLock(tmp_path / "home")):
+        assert [each["title"] for each in run("gathering", "list", "--json").lines] == ["Swap"]
+        assert "another command uses" in run("gathering", "show", key).err

@@ -125,9 +125,10 @@ def _names_of(app: App) -> Iterator[Name]:
     yield from ((METHOD, name) for name in app.methods)
     for page in app.pages:
         yield PAGE, f"{page.method} {re.sub('{[^}]*}', '{}', page.path)}"
-    for view in (*app.views, *app.private_views):
-        yield N_("view"), view.name
-        yield from ((N_("table"), name) for name in _CREATED.findall(view.schema))
+    for views, file in (app.views, ""), (app.private_views, "private."):
+        for view in views:
+            yield N_("view"), view.name
+            yield from ((N_("table"), file + name) for name in _CREATED.findall(view.schema))
     yield from ((N_("watch"), watch.name) for watch in app.watches)
     yield from ((N_("place in the navigation"), place.path) for place in app.places)
     yield from ((N_("type of message"), kind.type) for kind in app.kinds)

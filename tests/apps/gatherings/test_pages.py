@@ -113,7 +113,7 @@ def test_an_invalid_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> N
             page = await site.post("/gatherings/new", {**SWAP, "location": '"<', name: text})
             assert (page.status_code, fields_in(page)["location"]) == (400, '"<')
             assert said in page.text
-        with pytest.raises(ApiError, match="are public"):
+        with pytest.raises(ApiError, match="cannot have recipients"):
             await site.call("gatherings.create", {**SWAP, "recps": [site.own]})
         assert site.own_messages() == []
 

@@ -4,8 +4,9 @@ import random
 from typing import Any
 
 import apsw
+import pytest
 
-from lichen.apps.gatherings.view import GatheringsView
+from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW, GatheringsView
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
 from lichen.store.views import FoldRow
 
@@ -20,22 +21,26 @@ VALUES = [
 MEMBERS = ("title", "location", "description", "startDateTime", "endDateTime", "image", "attendee")
 
 
-def tables(rows: list[FoldRow]) -> list[Any]:
-    db, view = apsw.Connection(":memory:"), GatheringsView()
+def tables(view: GatheringsView, rows: list[FoldRow]) -> list[Any]:
+    db = apsw.Connection(":memory:")
     db.execute(view.schema)
     view.fold(db, rows)
     names = ("gatherings", "gatherings_fields", "gatherings_answers")
     return [db.execute(f"SELECT * FROM {name}").fetchall() for name in names]
 
 
-def test_order_and_repetition_change_nothing() -> None:
+@pytest.mark.parametrize(
+    ("view", "groups"), [(PUBLIC_VIEW, [None]), (PRIVATE_VIEW, [None, "%a.cloaked", "%b.cloaked"])]
+)
+def test_order_and_repetition_change_nothing(view: GatheringsView, groups: list[Any]) -> None:
     for dice in map(random.Random, range(20)):
         rows = []
         for n, key in enumerate(KEYS):
-            content = {member: dice.choice(VALUES) for member in MEMBERS}
+            content = {member: dice.choice(VALUES) for member in (*MEMBERS, "circle")}
             content["about"] = dice.choice([*KEYS[:4], FEEDS[0], []])
             kind, claimed_ms = "gathering" if n < 3 else "about", dice.uniform(0, 3e12)
-            rows.append(FoldRow(n, key, dice.choice(FEEDS), n, claimed_ms, 2e12, content, kind))
-        expected = tables(rows)
+            feed, group = dice.choice(FEEDS), dice.choice(groups) if n else groups[-1]
+            rows.append(FoldRow(n, key, feed, n, claimed_ms, 2e12, content, kind, group))
+        expected = tables(view, rows)
         assert all(expected)
-        assert tables(dice.sample(rows * 2, 2 * len(rows))) == expected
+        assert tables(view, dice.sample(rows * 2, 2 * len(rows))) == expected

@@ -2,6 +2,8 @@
 
 Details are strings as the user typed them, keyed by the names in ``DETAILS``. An absent detail is
 unchanged, and an empty one is removed. Only differences are published.
+
+Every message about a gathering has the gathering's readers: everybody, or one private group.
 """
 
 import asyncio
@@ -14,18 +16,22 @@ from lichen.apps.gatherings.content import (
     LINE_CHARACTERS_MAX,
     START,
     Content,
+    blob_in,
     encode_answer,
     encode_update,
 )
-from lichen.apps.gatherings.queries import open_gathering
+from lichen.apps.gatherings.queries import open_circle, open_gathering
+from lichen.feed.boxes.groups import CONTENT_BYTES_MAX
 from lichen.feed.canonical import encode_compact
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
-from lichen.feed.refs import is_blob_id, msg_id_from_bytes
-from lichen.node.attachments.files import file_info
-from lichen.sdk import ApiError, Peer, local_zone, share_files
+from lichen.feed.refs import msg_id_from_bytes, parse_link
+from lichen.feed.statements import PUBLIC, addressed
+from lichen.node.attachments.files import attach, file_info, prepare_picture
+from lichen.sdk import ApiError, Circle, Peer, local_zone, share_files
+from lichen.sdk.web import Upload
 from lichen.text.lines import clean_line
 from lichen.words import N_, N_many, Phrase
 
@@ -37,14 +43,49 @@ _NO_ID = msg_id_from_bytes(bytes(32))
 Details = Mapping[str, str]
 
 
-async def create(peer: Peer, details: Details, *, is_dry_run: bool = False) -> Published:
-    """Announce a gathering that the owner attends. Raises ApiError."""
+def is_member(peer: Peer, circle: Circle) -> bool:
+    """Return whether the owner may announce gatherings in a circle."""
+    return peer.id in circle.members and peer.id not in circle.leavers()
+
+
+async def own_circle(peer: Peer, text: str) -> Circle:
+    """Return the circle for a new gathering. Raises ApiError unless the owner is a member."""
+    circle = await open_circle(peer, text)
+    if not is_member(peer, circle):
+        raise ApiError("refused", N_("Only members can announce a gathering in this circle."))
+    return circle
+
+
+async def add_picture(peer: Peer, upload: Upload, *, is_private: bool) -> str:
+    """Store a picture without sharing it, and return its link. Raises ApiError."""
+    if not is_private:
+        return await peer.blobs.add(await prepare_picture(upload.data), is_shared=False)
+    attached = await attach(peer, upload, is_private=True)
+    if not attached.type.startswith("image/"):
+        raise _no_picture()
+    return attached.link
+
+
+async def create(
+    peer: Peer, details: Details, circle: Circle | None = None, *, is_dry_run: bool = False
+) -> Published:
+    """Announce a gathering that the owner attends, perhaps in ``own_circle``. Raises ApiError."""
     zone = details.get("zone", "").strip() or local_zone(is_needed=True).name
     details = {"title": "", "start": "", **details, "zone": zone}
-    fields = await asyncio.to_thread(_fields, peer, details, None)
+    group = circle.group if circle else None
+    fields = await asyncio.to_thread(_fields, peer, details, None, group)
     # The title in the first message lets search find the gathering, and names its thread.
     root: Content = {"type": "gathering", "title": fields["title"]}
+    root |= {"circle": circle.id} if circle else {}
     key = _NO_ID
+    if group:
+        # One message has everything: a transaction cannot encrypt one that names an earlier one.
+        whole = _checked(peer, {**root, **fields, "attendee": {"link": peer.id}}, group)
+        if not is_dry_run:
+            key = (await peer.publish([whole]))[0].key
+            _share(peer, details)
+        return Published(key, [whole], group)
+    _checked(peer, encode_update(key, fields, key), None)
     if not is_dry_run:
         first, *_ = await peer.publish(
             [
@@ -66,23 +107,24 @@ async def change(
     """Change details of a gathering. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
-        fields = await asyncio.to_thread(_fields, peer, details, old)
-        contents = [encode_update(old.id, fields, old.changed_in)] if fields else []
+        fields = await asyncio.to_thread(_fields, peer, details, old, old.group)
+        update = _checked(peer, encode_update(old.id, fields, old.changed_in), old.group)
+        contents = [update] if fields else []
         if contents and not is_dry_run:
             await peer.publish(contents)
             _share(peer, details)
-    return Published(old.id, contents)
+    return Published(old.id, contents, old.group)
 
 
 async def attend(peer: Peer, request: Attend) -> Published:
     """Publish whether the owner attends. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_gathering(peer, request.id)
-        is_new = old.is_attending != request.attending
-        contents = [encode_answer(old.id, peer.id, request.attending)] if is_new else []
+        answer = addressed(encode_answer(old.id, peer.id, request.attending), old.group or PUBLIC)
+        contents = [answer] if old.is_attending != request.attending else []
         if contents and not request.dry_run:
             await peer.publish(contents)
-    return Published(old.id, contents)
+    return Published(old.id, contents, old.group)
 
 
 def details_of(gathering: Gathering | None) -> dict[str, str]:
@@ -104,11 +146,11 @@ def details_of(gathering: Gathering | None) -> dict[str, str]:
 
 def _share(peer: Peer, details: Details) -> None:
     share_files(peer.blobs, details.get("description", ""))
-    if is_blob_id(image := details.get("image")):
+    if image := blob_in(details.get("image")):
         peer.blobs.share(image)
 
 
-def _fields(peer: Peer, details: Details, old: Gathering | None) -> Content:
+def _fields(peer: Peer, details: Details, old: Gathering | None, group: str | None) -> Content:
     """Return the members of the message that sets these details. Raises ApiError."""
     was = details_of(old)
     new = was | {
@@ -123,8 +165,7 @@ def _fields(peer: Peer, details: Details, old: Gathering | None) -> Content:
     if details.keys() & {"start", "end", "zone"}:
         fields |= _times(new, was, old, keeps_length="end" not in details)
     if new["image"] != was["image"] or (new["image"] and new["imageName"] != was["imageName"]):
-        fields["image"] = _image(peer, new, was)
-    _check(peer, encode_update(_NO_ID, fields, _NO_ID))
+        fields["image"] = _image(peer, new, was, is_private=group is not None)
     return fields
 
 
@@ -166,33 +207,54 @@ def _times(new: Details, was: Details, old: Gathering | None, *, keeps_length: b
     return fields
 
 
-def _image(peer: Peer, new: Details, was: Details) -> Content:
+def _image(peer: Peer, new: Details, was: Details, *, is_private: bool) -> Content:
     link = new["image"]
     if not link:
-        return {"link": was["image"], "remove": True}  # the schema requires a link
-    facts = file_info(peer.blobs, link) if is_blob_id(link) else None
+        return {"link": blob_in(was["image"]), "remove": True}  # the schema requires a link
+    blob, parts = blob_in(link), parse_link(link)
+    if blob is None or parts is None:
+        raise _no_picture()
+    if is_private and not parts.unbox and link != was["image"]:
+        raise ApiError("usage", N_("The picture of a private gathering must be encrypted."))
+    facts = file_info(peer.blobs, blob, parts.unbox or "")
     if facts is None and link == was["image"]:  # a new description of a missing blob
         return {"link": link, "name": new["imageName"]}
     if facts is None or not facts.type.startswith("image/"):
-        raise ApiError(
-            "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
-        )
+        raise _no_picture()
     return {"link": link, "name": new["imageName"], "size": facts.size, "type": facts.type}
 
 
-def _check(peer: Peer, content: Content) -> None:
+def _no_picture() -> ApiError:
+    hint = N_("Use a JPEG, PNG, WebP or GIF.")
+    return ApiError("usage", N_("This file is not a readable picture."), hint)
+
+
+def _checked(peer: Peer, content: Content, group: str | None) -> Content:
+    """Return a content addressed to its readers. Raises ApiError if it cannot be published."""
+    content = addressed(content, group or PUBLIC)
     try:
-        check_publishable(content)
+        check_publishable(content, peer.id)
     except ContentError as error:
         words = N_(
             "This cannot be published: {reason}.", reason=Phrase(error.template, error.values)
         )
         raise ApiError("invalid", words) from error
-    units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
-    if (excess := units - TEXT_UNITS_MAX) > 0:
+    if (excess := _excess(peer, content, group)) > 0:
         words = N_many(
             "This is about {n} character too long.",
             "This is about {n} characters too long.",
             excess,
         )
         raise ApiError("invalid", words, N_("Shorten the description."))
+    return content
+
+
+def _excess(peer: Peer, content: Content, group: str | None) -> int:
+    """Return by how much a content is too long for a message."""
+    if group:
+        tangles: Content = {
+            "group": {"root": _NO_ID, "previous": [_NO_ID]}
+        }  # added when it is sent
+        return len(encode_compact({**content, "tangles": tangles}).encode()) - CONTENT_BYTES_MAX
+    units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
+    return units - TEXT_UNITS_MAX

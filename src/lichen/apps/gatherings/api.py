@@ -2,7 +2,7 @@
 
 import msgspec
 
-from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request, StreamRequest
 
 PAGE_MAX = 200
@@ -24,7 +24,8 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     end_ms: int | None
     zone: str
     """The zone as its author wrote it, which may be invalid."""
-    image: BlobId | None
+    image: str | None
+    """The id of a blob, followed by its key if it is encrypted."""
     image_name: str
     attendee_count: int
     is_attending: bool | None
@@ -36,13 +37,18 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     """The message of the latest change."""
     sources: dict[str, MsgId]
     """The message that set each field."""
+    group: str | None = None
+    """The private group for which it is encrypted, or None if it is public."""
+    circle: MsgId | None = None
+    """The circle that it names, if it has the same readers and the host is or was a member."""
+    circle_name: str = ""
 
     def is_over(self, now_ms: float) -> bool:
         """Return whether the gathering has ended."""
         return self.start_ms is not None and (self.end_ms or self.start_ms + OPEN_END_MS) <= now_ms
 
 
-class GatheringWithAttendees(Gathering, frozen=True):
+class GatheringWithAttendees(Gathering, frozen=True, kw_only=True):
     """A gathering with its attendees."""
 
     host_version: Gathering
@@ -57,6 +63,8 @@ class Published(msgspec.Struct, frozen=True):
     """The gathering; a placeholder in the dry run of a new one."""
     contents: list[dict[str, Json]]
     """Empty if nothing differs from the current state."""
+    group: str | None = None
+    """The private group for which the contents are encrypted."""
 
 
 class List(StreamRequest[Gathering]):
@@ -70,6 +78,8 @@ class List(StreamRequest[Gathering]):
     """A limit above 200 counts as 200."""
     after: str | None = None
     """The id of the gathering after which the list continues."""
+    circle: str | None = None
+    """Only the gatherings of this circle: its id, or the id prefix or name of a joined one."""
 
 
 class Get(Request[GatheringWithAttendees]):
@@ -94,18 +104,20 @@ class WriteRequest(Request[Published], kw_only=True):
     description: str | None = None
     """Markdown."""
     image: str | None = None
-    """The id of a blob with a picture."""
+    """The id of a blob with a picture. A private gathering needs the link of an encrypted one."""
     image_name: str | None = None
     """A description of the picture."""
     dry_run: bool = False
     recps: Json = None
-    """Always refused: gatherings are public."""
+    """Always refused: the circle decides who can read a gathering."""
 
 
 class Create(WriteRequest):
     """Announce a gathering that the owner attends. It needs a title and a start."""
 
     METHOD = "gatherings.create"
+    circle: str | None = None
+    """The id, id prefix or name of a circle. In a private one the gathering is encrypted."""
 
 
 class Edit(WriteRequest):
@@ -116,7 +128,7 @@ class Edit(WriteRequest):
 
 
 class Attend(Request[Published]):
-    """Publish whether the owner attends a gathering."""
+    """Tell the readers of a gathering whether the owner attends."""
 
     METHOD = "gatherings.attend"
     id: str

@@ -2,16 +2,18 @@
 
 A ``gathering`` message provides the id. ``about`` messages set its fields, or state that their
 author attends. Content is untrusted: a member of the wrong type is treated as absent.
+
+Lichen adds ``circle`` to the first message, which may also have fields and its author's answer.
 """
 
 from collections.abc import Iterator, Mapping
 
 import msgspec
 
+from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.sdk import link_of
 from lichen.text.lines import clean_line
 
 START, END = "startDateTime", "endDateTime"
@@ -55,6 +57,13 @@ def parse_answer(content: Content, author: FeedId) -> bool | None:
     return not attendee.get("remove")
 
 
+def blob_in(link: object) -> BlobId | None:
+    """Return the blob of a picture's link, which has a key if the picture is encrypted."""
+    boxed = parse_unbox_link(link) if isinstance(link, str) else None
+    target = link if boxed is None else boxed.target
+    return target if is_blob_id(target) else None
+
+
 def encode_answer(key: MsgId, own: FeedId, is_attending: bool) -> Content:
     """Return the content that states whether the owner attends."""
     attendee: Content = {"link": own} if is_attending else {"link": own, "remove": True}
@@ -76,8 +85,8 @@ def _parse_value(field: str, given: JsonValue) -> Value | None:
             return None
         return Value(_line(members.get("tz")), int(epoch)) if 0 < epoch < EPOCH_MS_MAX else None
     if field == "image":
-        link = link_of(given)
-        return Value(_line(members.get("name")), link=link) if is_blob_id(link) else None
+        link = members.get("link", given)
+        return Value(_line(members.get("name")), link=str(link)) if blob_in(link) else None
     if not isinstance(given, str):
         return None
     return Value(given.strip() if field == "description" else _line(given))

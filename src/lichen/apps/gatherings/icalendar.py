@@ -7,7 +7,7 @@ gathering that the owner attends has an alarm at the time of its reminder.
 from collections.abc import Iterable, Iterator
 
 from lichen.apps.gatherings.api import Gathering
-from lichen.apps.gatherings.queries import list_gatherings
+from lichen.apps.gatherings.queries import ListPage, list_gatherings
 from lichen.apps.gatherings.reminders import LEAD_MINUTES, lead_of
 from lichen.sdk import ApiError, Peer
 from lichen.sdk.web import segment_of
@@ -28,11 +28,13 @@ def encode_file(peer: Peer, gathering: Gathering, words: Words) -> str:
     return _calendar(peer, [gathering], words)
 
 
-def encode_feed(peer: Peer, which: str, now_ms: float, words: Words) -> str:
+def encode_feed(peer: Peer, which: str, now_ms: float, words: Words, *, is_public: bool) -> str:
     """Return a calendar of the list ``upcoming`` or ``attending``. Thread-safe."""
     return _calendar(
         peer,
-        list_gatherings(peer, which, now_ms - PAST_MS_MAX, EVENTS_MAX),
+        list_gatherings(
+            peer, ListPage(which, now_ms - PAST_MS_MAX, EVENTS_MAX, is_public=is_public)
+        ),
         words,
         f"X-WR-CALNAME:{encode_text(words.gettext('Gatherings'))}",
         "REFRESH-INTERVAL;VALUE=DURATION:PT1H",
@@ -59,6 +61,8 @@ def _event(gathering: Gathering, lead_minutes: int, words: Words) -> Iterator[st
     if gathering.end_ms is not None:
         yield f"DTEND:{encode_time(gathering.end_ms)}"
     yield f"SUMMARY:{title}"
+    if gathering.group:
+        yield "CLASS:PRIVATE"
     if gathering.location:
         yield f"LOCATION:{encode_text(gathering.location)}"
     if gathering.description:

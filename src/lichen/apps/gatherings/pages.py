@@ -12,13 +12,13 @@ from urllib.parse import quote
 
 from lichen.apps.gatherings import actions, icalendar, queries, reminders, times
 from lichen.apps.gatherings.api import Attend, Gathering
-from lichen.apps.gatherings.app import path_of
-from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX
+from lichen.apps.gatherings.app import COMPOSER, path_of
+from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.attachments.files import label_of, prepare_picture
+from lichen.node.attachments.files import label_of
 from lichen.node.times.zones import zone_names
-from lichen.sdk import BLOCKS, ApiError, network_of
+from lichen.sdk import BLOCKS, ApiError, Circle, Opened, Peer, clean_line, is_msg_id, network_of
 from lichen.sdk.web import (
     Answer,
     Moved,
@@ -34,13 +34,15 @@ from lichen.sdk.web import (
 from lichen.words import Words
 
 PAGE_ROWS = 30
+CIRCLE_ROWS = 5
+"""The number of gatherings on the page of a circle."""
 ATTENDEES_SHOWN_MAX = 200
 """The number of attendees shown with name and picture. The rest are only counted."""
 TIMES = frozenset({"start", "end", "zone"})
 """Details that are only published together."""
 FEEDS = {"attending": "/gatherings/attending.ics", "upcoming": "/gatherings/all.ics"}
 MEDIA_TYPE = "text/calendar; charset=utf-8"
-_DOWNLOAD = {"content-disposition": "attachment"}
+_DOWNLOAD = {"content-disposition": "attachment", "cache-control": "no-store"}
 
 
 def key_in(segment: str) -> MsgId | None:
@@ -56,18 +58,30 @@ async def gathering_at(visit: Visit) -> Gathering:
     return await queries.open_gathering(visit.peer, key_in(visit.path["gathering"]))
 
 
+def path_of_message(peer: Peer, opened: Opened) -> str | None:
+    """Return the page of a private gathering, for its first message or one about it."""
+    kind = opened.content.get("type")
+    key = opened.content.get("about") if kind == "about" else opened.stored.key
+    if opened.group is None or not is_msg_id(key):
+        return None
+    found = queries.read_gatherings(peer, [key]).get(key)
+    return path_of(key) if found and found.group == opened.group else None
+
+
 async def show_list(visit: Visit) -> Answer:
     """Show the reminders that are due, and a page of a list."""
     peer, query, now_ms = visit.peer, visit.query, visit.now * 1000
     which = query["list"] if query.get("list") in queries.LISTS else "upcoming"
     await queries.folded(peer)
     after = await queries.open_gathering(peer, key_in(query["after"])) if "after" in query else None
-    found = await asyncio.to_thread(
-        queries.list_gatherings, peer, which, now_ms, PAGE_ROWS + 1, after
-    )
+    circle = await peer.circles.find(key_in(query["circle"]) or "") if "circle" in query else None
+    page = queries.ListPage(which, now_ms, PAGE_ROWS + 1, after, circle.id if circle else None)
+    found = await asyncio.to_thread(queries.list_gatherings, peer, page)
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
     data = {
         "which": which,
+        "circle": _named(circle),
+        "is_member": circle is not None and actions.is_member(peer, circle),
         "gatherings": found[:PAGE_ROWS],
         "has_more": len(found) > PAGE_ROWS,
         "due": due,
@@ -77,15 +91,32 @@ async def show_list(visit: Visit) -> Answer:
     return Shown("gatherings/all.html", data)
 
 
+async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
+    """Show the upcoming gatherings of a circle, if it has any."""
+    if circle is None:
+        return None
+    await queries.folded(visit.peer)
+    page = queries.ListPage("upcoming", visit.now * 1000, CIRCLE_ROWS, circle=circle.id)
+    if not (found := await asyncio.to_thread(queries.list_gatherings, visit.peer, page)):
+        return None
+    data = {
+        "gatherings": found,
+        "spans": await asyncio.to_thread(_spans, visit.words, found),
+        "faces": await visit.peer.faces(each.host for each in found),
+    }
+    return Shown("gatherings/circle.html", data)
+
+
 async def show_one(visit: Visit) -> Answer:
     """Show a gathering and who attends."""
     peer, words, now_ms = visit.peer, visit.words, visit.now * 1000
     one = await gathering_at(visit)
-    attendees = (await asyncio.to_thread(queries.attendees_of, peer, one.id))[:ATTENDEES_SHOWN_MAX]
+    attendees = (await asyncio.to_thread(queries.attendees_of, peer, one))[:ATTENDEES_SHOWN_MAX]
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
     cause = queries.cause_of(network_of(peer, peer.id), one)
     named = cause.named if cause else ()
     hosts = await asyncio.to_thread(queries.host_version, peer, one)
+    group = await asyncio.to_thread(peer.groups.get, one.group) if one.group else None
     data = {
         "gathering": one,
         "spans": await asyncio.to_thread(_spans, words, [one]),
@@ -96,6 +127,8 @@ async def show_one(visit: Visit) -> Answer:
         "attendees": attendees,
         "is_due": any(each.id == one.id for each in due),
         "is_blocked": peer.relation(one.host) == BLOCKS,
+        "group_root": group.root if group else None,
+        "has_left": group is not None and group.is_left,
         "cause": cause,
         "version": digest_of([one]),
         "faces": await peer.faces([one.host, *one.editors, *attendees, *named]),
@@ -128,10 +161,10 @@ async def _requested(visit: Visit) -> list[Gathering]:
 
 def _picture(visit: Visit, one: Gathering) -> str:
     """Return the picture as Markdown, or "" if showing it would fetch a stranger's blob."""
-    if one.image is None:
+    if (blob := blob_in(one.image)) is None:
         return ""
     peer, source = visit.peer, visit.peer.log.get(one.sources["image"])
-    if peer.blobs.size(one.image) is None and not (source and peer.replicates(source.author)):
+    if peer.blobs.size(blob) is None and not (source and peer.replicates(source.author)):
         return ""
     label = label_of(one.image_name or visit.words.gettext("Picture"), LINE_CHARACTERS_MAX)
     return f"![{label}]({one.image})"
@@ -144,33 +177,47 @@ def _spans(words: Words, gatherings: Iterable[Gathering]) -> dict[MsgId, str]:
     }
 
 
+def _named(circle: Circle | None) -> dict[str, str] | None:
+    return {"id": circle.id, "name": circle.name} if circle else None
+
+
 async def show_form(visit: Visit) -> Answer:
     """Show the form, empty or with the details of a gathering."""
     old = await gathering_at(visit) if "gathering" in visit.path else None
     typed = await asyncio.to_thread(actions.details_of, old)
-    return _form(old, typed, {name: digest_of(text) for name, text in typed.items()})
+    return _form(old, None, typed, {name: digest_of(text) for name, text in typed.items()})
+
+
+async def compose(visit: Visit) -> Answer:
+    """Show the form for a new gathering in a circle, with the details that another page sends."""
+    circle = await actions.own_circle(visit.peer, visit.form.get("circle", ""))
+    typed = await asyncio.to_thread(actions.details_of, None)
+    for name in ("title", "start", "zone"):
+        typed[name] = clean_line(visit.form.get(name, ""), LINE_CHARACTERS_MAX) or typed[name]
+    return _form(None, circle, typed, {})
 
 
 async def save(visit: Visit) -> Answer:
     """Publish the form. On an error, show it again with the user's input."""
     peer, form = visit.peer, visit.form
     old = await gathering_at(visit) if "gathering" in visit.path else None
+    circle = await actions.own_circle(peer, form["circle"]) if "circle" in form else None
     typed = {name: form.get(name, "") for name in actions.DETAILS}
     was = {name: form.get(f"was-{name}", "") for name in actions.DETAILS}
     if form.get("no-image"):
         typed["image"] = ""
     try:
         if (upload := visit.uploads.get("picture")) is not None:
-            picture = await prepare_picture(upload.data)
-            typed["image"] = await peer.blobs.add(picture, is_shared=False)
+            is_private = _is_private(old or circle)
+            typed["image"] = await actions.add_picture(peer, upload, is_private=is_private)
         if old is None:
-            published = await actions.create(peer, typed)
+            published = await actions.create(peer, typed, circle)
         else:
             changed = {name for name, text in typed.items() if digest_of(text) != was[name]}
             names = changed | TIMES if changed & TIMES else changed
             published = await actions.change(peer, old.id, {name: typed[name] for name in names})
     except ApiError as error:
-        return _form(old, typed, was, error)
+        return _form(old, circle, typed, was, error)
     # The form's token tells static/drafts.js which draft was published.
     return Moved(f"{path_of(published.id)}?saved={quote(form.get('once', ''), errors='replace')}")
 
@@ -184,14 +231,21 @@ async def attend(visit: Visit) -> Answer:
     return Moved(path_of((await actions.attend(visit.peer, request)).id))
 
 
+def _is_private(place: Gathering | Circle | None) -> bool:
+    return place is not None and place.group is not None
+
+
 def _form(
     old: Gathering | None,
+    circle: Circle | None,
     typed: actions.Details,
     was: Mapping[str, str],
     error: ApiError | None = None,
 ) -> Answer:
     data = {
         "gathering": old,
+        "circle": _named(circle),
+        "is_private": _is_private(old or circle),
         "typed": typed,
         "was": was,
         "zones": zone_names(),
@@ -232,10 +286,12 @@ async def watch_due(visit: Visit) -> JsonValue:
 
 
 async def send_feed(which: str, visit: Visit) -> Answer:
-    """Send a list as a calendar."""
-    peer, now_ms = visit.peer, visit.now * 1000
+    """Send a list as a calendar. Private gatherings need a session; a token gets none."""
+    peer, now_ms, is_public = visit.peer, visit.now * 1000, "token" in visit.query
     await queries.folded(peer)
-    text = await asyncio.to_thread(icalendar.encode_feed, peer, which, now_ms, visit.words)
+    text = await asyncio.to_thread(
+        icalendar.encode_feed, peer, which, now_ms, visit.words, is_public=is_public
+    )
     return Sent(text.encode(), MEDIA_TYPE, _DOWNLOAD)
 
 
@@ -249,6 +305,7 @@ PAGES = (
     Page("/gatherings", show_list),
     Page("/gatherings/new", show_form),
     Page("/gatherings/new", save, "POST"),
+    Page(COMPOSER.path, compose, "POST"),
     Page("/gatherings/calendar", show_settings),
     Page("/gatherings/calendar", save_settings, "POST"),
     *(Page(path, partial(send_feed, which), is_feed=True) for which, path in FEEDS.items()),
@@ -259,6 +316,7 @@ PAGES = (
     Page("/gatherings/{gathering}/dismiss", dismiss, "POST"),
     Page("/gatherings/{gathering}/gathering.ics", send_file),
 )
+PRIVATE_PAGES = tuple(page.path for page in PAGES)
 WATCHES = (
     Watch("gatherings.due", watch_due),
     Watch("gatherings.one", watch_one),

@@ -3,21 +3,39 @@
 Anybody may change a gathering, and the latest change of each field wins, as in Patchwork. People
 whom the owner hides are not counted as attendees, and can change only their own gatherings, which
 are not listed. Changes by blocked people are ignored.
+
+Private gatherings are left out where private.db cannot be read: for a public token, in a locked
+data folder, and during a rebuild.
 """
 
 import asyncio
 import sys
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
+from functools import partial
 from itertools import islice
 
 import msgspec
 
 from lichen.apps.gatherings.api import OPEN_END_MS, Gathering
-from lichen.apps.gatherings.content import END, START
-from lichen.apps.gatherings.view import GatheringsView
-from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.apps.gatherings.content import END, LINE_CHARACTERS_MAX, START
+from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.sdk import ApiError, Cause, Peer, SocialNetwork, as_list, network_of
+from lichen.feed.statements import PUBLIC
+from lichen.sdk import (
+    ApiError,
+    Cause,
+    Circle,
+    Peer,
+    SocialNetwork,
+    SqlValue,
+    StoreError,
+    Views,
+    as_list,
+    network_of,
+)
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 LISTS = ("upcoming", "attending", "past", "newest")
@@ -26,30 +44,32 @@ CHUNK_ROWS = 40
 
 _HOSTS = """
 SELECT key, host, received_no,
-    (SELECT count(*) FROM gatherings_answers a WHERE a.key = g.key AND is_attending = 1
-        AND author NOT IN (SELECT value FROM json_each(:hidden))),
-    (SELECT is_attending FROM gatherings_answers a WHERE a.key = g.key AND author = :own)
+    (SELECT count(*) FROM gatherings_answers a WHERE a.key = g.key AND a.readers = g.readers
+        AND is_attending = 1 AND author NOT IN (SELECT value FROM json_each(:hidden))),
+    (SELECT is_attending FROM gatherings_answers a WHERE a.key = g.key AND a.readers = g.readers
+        AND author = :own),
+    nullif(readers, ''), circle
 FROM gatherings g WHERE key IN (SELECT value FROM json_each(:keys))
 """
 # With max(), SQLite takes the other columns from the row that has the maximum.
 _FIELDS = """
-SELECT key, field, max(said_ms), author, message, text, epoch_ms, link FROM gatherings_fields f
+SELECT key, field, max(said_ms), author, message, text, epoch_ms, link
+FROM gatherings CROSS JOIN gatherings_fields USING (key, readers)
 WHERE key IN (SELECT value FROM json_each(:keys))
     AND author NOT IN (SELECT value FROM json_each(:blocked))
-    AND (author NOT IN (SELECT value FROM json_each(:hidden))
-        OR author = (SELECT host FROM gatherings g WHERE g.key = f.key))
+    AND (author NOT IN (SELECT value FROM json_each(:hidden)) OR author = host)
 GROUP BY key, field
 """
 _OF_HOST = """
 SELECT field, said_ms, author, message, text, epoch_ms, link FROM gatherings_fields
-WHERE key = ? AND author = ?
+WHERE key = ? AND readers = ? AND author = ?
 """
-_ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND is_attending = 1"
+_ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ? AND is_attending"
 # These three return every author's start time, including those that were overridden.
 _UPCOMING = """
 SELECT DISTINCT epoch_ms, key FROM gatherings_fields WHERE field = 'startDateTime'
     AND key IN (SELECT key FROM gatherings_fields CROSS JOIN gatherings USING (key)
-        WHERE epoch_ms > :recent)
+        WHERE epoch_ms > :recent AND (:circle IS NULL OR circle = :circle))
     AND (+epoch_ms, key) > (:place, :key)
 ORDER BY +epoch_ms, key
 """
@@ -63,12 +83,26 @@ ORDER BY +epoch_ms, key
 _PAST = """
 SELECT DISTINCT epoch_ms, key FROM gatherings_fields CROSS JOIN gatherings USING (key)
 WHERE field = 'startDateTime' AND epoch_ms <= :place AND (epoch_ms, key) < (:place, :key)
+    AND (:circle IS NULL OR circle = :circle)
 ORDER BY epoch_ms DESC, key DESC LIMIT :limit
 """
 _NEWEST = """
-SELECT received_no, key FROM gatherings WHERE received_no < :place
+SELECT received_no, key FROM gatherings
+WHERE received_no < :place AND (:circle IS NULL OR circle = :circle)
 ORDER BY received_no DESC LIMIT :limit
 """
+
+
+class ListPage(msgspec.Struct, frozen=True):
+    """Up to ``limit`` gatherings of one of ``LISTS``."""
+
+    which: str
+    now_ms: float
+    limit: int
+    after: Gathering | None = None
+    circle: MsgId | None = None
+    is_public: bool = False
+    """Leave out the private gatherings."""
 
 
 class _Field(msgspec.Struct, frozen=True, array_like=True):
@@ -77,7 +111,7 @@ class _Field(msgspec.Struct, frozen=True, array_like=True):
     message: MsgId
     text: str = ""
     epoch_ms: int | None = None
-    link: BlobId | None = None
+    link: str | None = None
 
 
 class _Head(msgspec.Struct, frozen=True, array_like=True):
@@ -86,11 +120,35 @@ class _Head(msgspec.Struct, frozen=True, array_like=True):
     received_no: int
     attendee_count: int
     answer: int | None
+    group: str | None
+    circle: MsgId | None
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the view has caught up with the log."""
-    await peer.folded(GatheringsView.name)
+    """Wait until the views have caught up with the log."""
+    await peer.folded(PUBLIC_VIEW.name)
+    await peer.circles.folded()
+    with suppress(ApiError):
+        await peer.private.folded(PRIVATE_VIEW.name)
+
+
+async def open_circle(peer: Peer, text: str) -> Circle:
+    """Return a circle by its id, or a joined one by its name or id prefix. Raises ApiError."""
+    if is_msg_id(text := text.strip()):
+        return await peer.circles.find(text)
+    await peer.circles.folded()
+    found = [
+        each
+        for each in await asyncio.to_thread(peer.circles.joined)
+        if text and (each.name.strip().casefold() == text.casefold() or each.id.startswith(text))
+    ]
+    if len(found) == 1:
+        return found[0]
+    hint, shown = N_("Use the id of one: lichen circle list"), clean_line(text, 60)
+    if found:
+        raise ApiError("usage", N_("Several circles match {text}.", text=shown), hint)
+    words = N_("You are in no circle with the id or name {text}.", text=shown)
+    raise ApiError("not-found", words, hint)
 
 
 async def open_gathering(peer: Peer, key: object) -> Gathering:
@@ -98,6 +156,8 @@ async def open_gathering(peer: Peer, key: object) -> Gathering:
     await folded(peer)
     found = await asyncio.to_thread(read_gatherings, peer, [key] if is_msg_id(key) else [])
     if not found:
+        if is_msg_id(key) and peer.private.get(key):
+            await peer.private.folded(PRIVATE_VIEW.name)  # raises if the data folder is locked
         raise ApiError(
             "not-found",
             N_("There is no such gathering here."),
@@ -108,47 +168,31 @@ async def open_gathering(peer: Peer, key: object) -> Gathering:
 
 def read_gatherings(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Gathering]:
     """Return the gatherings with these ids. Other ids are skipped."""
-    network = network_of(peer, peer.id)
-    bindings = {"keys": as_list(keys), "own": peer.id}
-    bindings |= {"blocked": network.blocks_listed, "hidden": network.hidden_listed}
-    fields: dict[str, dict[str, _Field]] = {key: {} for key in keys}
-    for key, name, *row in peer.views.read(_FIELDS, bindings):
-        fields[str(key)][str(name)] = msgspec.convert(row, _Field)
-    heads = msgspec.convert(peer.views.read(_HOSTS, bindings), list[_Head])
-    return {head.key: _assemble(head, fields[head.key]) for head in heads}
+    return {each.id: each for each in _in_both(peer, lambda views: _read(peer, views, keys))}
 
 
 def host_version(peer: Peer, one: Gathering) -> Gathering:
     """Return a gathering with only its host's changes applied."""
-    rows = peer.views.read(_OF_HOST, (one.id, one.host))
-    head = _Head(one.id, one.host, one.received_no, one.attendee_count, one.is_attending)
-    return _assemble(head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
+    rows = _read_about(peer, one, _OF_HOST, one.host)
+    counts = (one.attendee_count, one.is_attending)
+    head = _Head(one.id, one.host, one.received_no, *counts, one.group, one.circle)
+    return _assemble(peer, head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
 
 
-def attendees_of(peer: Peer, key: MsgId) -> list[FeedId]:
+def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
     """Return the attendees: the owner first, then the people whom the owner follows."""
     network = network_of(peer, peer.id)
-    feeds = (FeedId(str(feed)) for (feed,) in peer.views.read(_ATTENDEES, (key,)))
+    feeds = (FeedId(str(feed)) for (feed,) in _read_about(peer, one, _ATTENDEES))
     return sorted((feed for feed in feeds if feed not in network.hidden), key=network.steps)
 
 
-def list_gatherings(
-    peer: Peer, which: str, now_ms: float, limit: int, after: Gathering | None = None
-) -> list[Gathering]:
-    """Return a page of one of ``LISTS``. Only ``newest`` includes gatherings without a date."""
-    network = network_of(peer, peer.id)
-    candidates = _candidates(peer, which, now_ms, after)
-    listed: list[Gathering] = []
-    known: dict[MsgId, Gathering] = {}
-    while len(listed) < limit and (chunk := list(islice(candidates, CHUNK_ROWS))):
-        known |= read_gatherings(peer, {key for _, key in chunk if key not in known})
-        for place, key in chunk:
-            each = known.get(key)
-            if each is None or _sort_key(each, which) != place or cause_of(network, each):
-                continue
-            if which == "newest" or each.is_over(now_ms) == (which == "past"):
-                listed.append(each)
-    return listed[:limit]
+def list_gatherings(peer: Peer, page: ListPage) -> list[Gathering]:
+    """Return a page of a list. Only ``newest`` includes gatherings without a date."""
+    read = partial(_list, peer, page)
+    found = read(peer.views) if page.is_public else _in_both(peer, read)
+    is_reversed = page.which in {"past", "newest"}
+    found.sort(key=lambda each: (_sort_key(each, page.which), each.id), reverse=is_reversed)
+    return found[: page.limit]
 
 
 def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
@@ -158,26 +202,72 @@ def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
     return network.cause_of(one.host, {"title": one.title, "text": one.description})
 
 
+def _in_both(peer: Peer, read: Callable[[Views], list[Gathering]]) -> list[Gathering]:
+    found = read(peer.views)
+    with suppress(ApiError, StoreError):
+        found += read(peer.private.views)
+    return found
+
+
+def _read(peer: Peer, views: Views, keys: Collection[MsgId]) -> list[Gathering]:
+    network = network_of(peer, peer.id)
+    bindings = {"keys": as_list(keys), "own": peer.id}
+    bindings |= {"blocked": network.blocks_listed, "hidden": network.hidden_listed}
+    heads = msgspec.convert(views.read(_HOSTS, bindings), list[_Head])
+    fields: dict[str, dict[str, _Field]] = {key: {} for key in keys}
+    for key, name, *row in views.read(_FIELDS, bindings):
+        fields[str(key)][str(name)] = msgspec.convert(row, _Field)
+    return [_assemble(peer, head, fields[head.key]) for head in heads]
+
+
+def _read_about(peer: Peer, one: Gathering, sql: str, *more: str) -> list[tuple[SqlValue, ...]]:
+    views = peer.private.views if one.group else peer.views
+    return views.read(sql, (one.id, one.group or PUBLIC, *more))
+
+
+def _list(peer: Peer, page: ListPage, views: Views) -> list[Gathering]:
+    """Return enough gatherings of one file to fill a page."""
+    network = network_of(peer, peer.id)
+    candidates = _candidates(peer, page, views)
+    listed: list[Gathering] = []
+    known: dict[MsgId, Gathering] = {}
+    while len(listed) < page.limit and (chunk := list(islice(candidates, CHUNK_ROWS))):
+        unknown = {key for _, key in chunk if key not in known}
+        known |= {each.id: each for each in _read(peer, views, unknown)}
+        for place, key in chunk:
+            each = known.get(key)
+            if each is None or _sort_key(each, page.which) != place or cause_of(network, each):
+                continue
+            if _belongs(each, page):
+                listed.append(each)
+    return listed
+
+
+def _belongs(one: Gathering, page: ListPage) -> bool:
+    if page.circle not in (None, one.circle) or (
+        page.which == "attending" and not one.is_attending
+    ):
+        return False
+    return page.which == "newest" or one.is_over(page.now_ms) == (page.which == "past")
+
+
 def _sort_key(gathering: Gathering, which: str) -> int:
     return gathering.received_no if which == "newest" else gathering.start_ms or 0
 
 
-def _candidates(
-    peer: Peer, which: str, now_ms: float, after: Gathering | None
-) -> Iterator[tuple[int, MsgId]]:
+def _candidates(peer: Peer, page: ListPage, views: Views) -> Iterator[tuple[int, MsgId]]:
     """Yield the sort key and id of each candidate for a list, in order."""
     sql, first = {
         "upcoming": (_UPCOMING, 0),
         "attending": (_ATTENDING, 0),
-        "past": (_PAST, int(now_ms)),
+        "past": (_PAST, int(page.now_ms)),
         "newest": (_NEWEST, sys.maxsize),
-    }[which]
-    place, key = (_sort_key(after, which), after.id) if after else (first, "")
-    recent = now_ms - OPEN_END_MS
+    }[page.which]
+    place, key = (_sort_key(page.after, page.which), page.after.id) if page.after else (first, "")
+    bindings: dict[str, SqlValue] = {"own": peer.id, "circle": page.circle, "limit": CHUNK_ROWS}
+    bindings["recent"] = page.now_ms - OPEN_END_MS
     while True:
-        found = peer.views.read(
-            sql, {"own": peer.id, "recent": recent, "limit": CHUNK_ROWS, "place": place, "key": key}
-        )
+        found = views.read(sql, {**bindings, "place": place, "key": key})
         rows = msgspec.convert(found, list[tuple[int, MsgId]])
         yield from rows
         if len(rows) < CHUNK_ROWS:
@@ -185,7 +275,17 @@ def _candidates(
         place, key = rows[-1]
 
 
-def _assemble(head: _Head, fields: dict[str, _Field]) -> Gathering:
+def _circle_of(peer: Peer, head: _Head) -> Circle | None:
+    """Return the circle that a gathering names, if it belongs there."""
+    circle = peer.circles.get(head.circle) if head.circle else None
+    if circle is None or circle.group != head.group:
+        return None
+    was_member = any(head.host in entry.state.members for entry in reversed(circle.minutes))
+    return circle if was_member else None
+
+
+def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
+    circle = _circle_of(peer, head)
     unset = _Field(0.0, head.host, head.key)
     start, end, image = (fields.get(name, unset) for name in (START, END, "image"))
     latest = max(fields.values(), key=lambda field: field.changed_ms, default=unset)
@@ -209,4 +309,7 @@ def _assemble(head: _Head, fields: dict[str, _Field]) -> Gathering:
         editors=sorted({field.author for field in fields.values()} - {head.host}),
         changed_in=latest.message,
         sources={name: field.message for name, field in fields.items()},
+        group=head.group,
+        circle=circle.id if circle else None,
+        circle_name=clean_line(circle.name, LINE_CHARACTERS_MAX) if circle else "",
     )

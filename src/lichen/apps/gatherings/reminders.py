@@ -7,7 +7,7 @@ dismissed. It becomes due again if the start changes.
 from collections.abc import Iterable
 
 from lichen.apps.gatherings.api import Gathering
-from lichen.apps.gatherings.queries import list_gatherings
+from lichen.apps.gatherings.queries import ListPage, list_gatherings
 from lichen.feed.canonical import JsonValue
 from lichen.sdk import ApiError, Peer
 from lichen.words import N_
@@ -37,15 +37,15 @@ def due(peer: Peer, now_ms: float) -> list[Gathering]:
         return []
     return [
         each
-        for each in list_gatherings(peer, "attending", now_ms, DUE_MAX)
-        if (each.start_ms or 0) <= now_ms + lead_ms and _mark(each) not in dismissed
+        for each in list_gatherings(peer, ListPage("attending", now_ms, DUE_MAX))
+        if (each.start_ms or 0) <= now_ms + lead_ms and _mark(peer, each) not in dismissed
     ]
 
 
 def dismiss(peer: Peer, gatherings: Iterable[Gathering]) -> None:
     """Dismiss the reminders of these gatherings."""
     kept = _dismissed(peer)
-    fresh = [mark for mark in map(_mark, gatherings) if mark not in kept]
+    fresh = [mark for each in gatherings if (mark := _mark(peer, each)) not in kept]
     peer.set_note("dismissed", [*kept, *fresh][-DUE_MAX:])
 
 
@@ -54,5 +54,6 @@ def _dismissed(peer: Peer) -> list[JsonValue]:
     return kept if isinstance(kept, list) else []
 
 
-def _mark(gathering: Gathering) -> str:
-    return f"{gathering.id} {gathering.start_ms}"
+def _mark(peer: Peer, gathering: Gathering) -> str:
+    mark = f"{gathering.id} {gathering.start_ms}"
+    return peer.private.mark_of(mark.encode()) if gathering.group else mark  # notes are plain text

@@ -20,8 +20,9 @@ async def _list(peer: Peer, request: api.List) -> AsyncIterator[api.Gathering]:
     limit = max(0, min(request.limit, api.PAGE_MAX))
     await queries.folded(peer)
     after = await queries.open_gathering(peer, request.after) if request.after else None
-    page = asyncio.to_thread(queries.list_gatherings, peer, request.list, _now_ms(), limit, after)
-    for each in await page:
+    circle = None if request.circle is None else await queries.open_circle(peer, request.circle)
+    page = queries.ListPage(request.list, _now_ms(), limit, after, circle.id if circle else None)
+    for each in await asyncio.to_thread(queries.list_gatherings, peer, page):
         yield each
 
 
@@ -30,12 +31,14 @@ async def _get(peer: Peer, request: api.Get) -> api.GatheringWithAttendees:
     return api.GatheringWithAttendees(
         **msgspec.structs.asdict(gathering),
         host_version=await asyncio.to_thread(queries.host_version, peer, gathering),
-        attendees=await asyncio.to_thread(queries.attendees_of, peer, gathering.id),
+        attendees=await asyncio.to_thread(queries.attendees_of, peer, gathering),
     )
 
 
 async def _create(peer: Peer, request: api.Create) -> api.Published:
-    return await finish(actions.create(peer, _details(request), is_dry_run=request.dry_run))
+    details = _details(request)
+    circle = None if request.circle is None else await actions.own_circle(peer, request.circle)
+    return await finish(actions.create(peer, details, circle, is_dry_run=request.dry_run))
 
 
 async def _edit(peer: Peer, request: api.Edit) -> api.Published:
@@ -59,14 +62,20 @@ async def _calendar(peer: Peer, request: api.Calendar) -> AsyncIterator[str]:
     else:
         await queries.folded(peer)
         which = "attending" if request.attending else "upcoming"
-        text = await asyncio.to_thread(icalendar.encode_feed, peer, which, _now_ms(), words)
+        text = await asyncio.to_thread(
+            icalendar.encode_feed, peer, which, _now_ms(), words, is_public=False
+        )
     for start in range(0, len(text), PIECE_CHARACTERS):
         yield text[start : start + PIECE_CHARACTERS]
 
 
 def _details(request: api.WriteRequest) -> actions.Details:
     if request.recps is not None:
-        raise ApiError("usage", N_("Gatherings are public; they cannot have recipients."))
+        raise ApiError(
+            "usage",
+            N_("A gathering cannot have recipients."),
+            N_("To keep it private, announce it in a private circle."),
+        )
     given = msgspec.to_builtins(request)
     return {name: given[name] for name in actions.DETAILS if name in given}
 

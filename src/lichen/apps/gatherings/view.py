@@ -2,6 +2,9 @@
 
 Whose value counts depends on whom the reader blocks, so ``queries.py`` decides that. A row is only
 replaced by a later message of the same feed, which makes the fold commutative and idempotent.
+
+views.db has the public messages, and private.db those of groups, in tables of the same names. Each
+row has the readers of its message, and counts only for a gathering that has the same.
 """
 
 from collections.abc import Sequence
@@ -11,19 +14,20 @@ import apsw
 from lichen.apps.gatherings.content import Content, parse_answer, parse_fields
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
+from lichen.feed.statements import PUBLIC
 from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
 
-_ADD = "INSERT OR IGNORE INTO gatherings VALUES (?, ?, ?)"
+_ADD = "INSERT OR IGNORE INTO gatherings VALUES (?, ?, ?, ?, ?)"
 _SET_FIELD = """
-INSERT INTO gatherings_fields VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+INSERT INTO gatherings_fields VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, message = excluded.message, said_ms = excluded.said_ms,
     epoch_ms = excluded.epoch_ms, link = excluded.link, text = excluded.text
 WHERE excluded.sequence > sequence
 """
 _SET_ANSWER = """
-INSERT INTO gatherings_answers VALUES (?, ?, ?, ?)
+INSERT INTO gatherings_answers VALUES (?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE SET sequence = excluded.sequence, is_attending = excluded.is_attending
 WHERE excluded.sequence > sequence
 """
@@ -32,45 +36,57 @@ WHERE excluded.sequence > sequence
 class GatheringsView:
     """Gatherings, their fields and attendance. Fields may arrive before their gathering."""
 
-    name = "gatherings"
     title = N_("Gatherings")
-    version = 1
+    version = 2
     types = frozenset({"gathering", "about"})
     schema = """
     CREATE TABLE gatherings(
-        key TEXT PRIMARY KEY, host TEXT NOT NULL, received_no INTEGER NOT NULL)
-        STRICT, WITHOUT ROWID;
+        key TEXT PRIMARY KEY, host TEXT NOT NULL, readers TEXT NOT NULL,
+        received_no INTEGER NOT NULL, circle TEXT) STRICT, WITHOUT ROWID;
     CREATE INDEX gatherings_newest ON gatherings(received_no);
     CREATE TABLE gatherings_fields(
-        key TEXT NOT NULL, field TEXT NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL,
-        message TEXT NOT NULL, said_ms REAL NOT NULL,
+        key TEXT NOT NULL, field TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL,
+        sequence INTEGER NOT NULL, message TEXT NOT NULL, said_ms REAL NOT NULL,
         epoch_ms INTEGER, link TEXT, text TEXT NOT NULL,
-        PRIMARY KEY (key, field, author)) STRICT, WITHOUT ROWID;
+        PRIMARY KEY (key, field, author, readers)) STRICT, WITHOUT ROWID;
     CREATE INDEX gatherings_by_time ON gatherings_fields(epoch_ms) WHERE epoch_ms IS NOT NULL;
     CREATE TABLE gatherings_answers(
-        key TEXT NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL,
+        key TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL, sequence INTEGER NOT NULL,
         is_attending INTEGER NOT NULL,
-        PRIMARY KEY (key, author)) STRICT, WITHOUT ROWID;
+        PRIMARY KEY (key, author, readers)) STRICT, WITHOUT ROWID;
     CREATE INDEX gatherings_attended ON gatherings_answers(author, is_attending);
     """
+
+    def __init__(self, *, is_private: bool = False) -> None:
+        self.name = "gatherings_private" if is_private else "gatherings"
+        self._is_private = is_private
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add gatherings, and update each author's fields and answer."""
         for row in rows:
-            if isinstance(row.content, str):
+            if isinstance(row.content, str) or (self._is_private and row.group is None):
                 continue
             if row.type == "gathering":
-                db.execute(_ADD, (row.key, row.author, row.received_no))
+                circle = named if is_msg_id(named := row.content.get("circle")) else None
+                db.execute(_ADD, (row.key, *_origin(row), row.received_no, circle))
                 _fold_details(db, row.key, row, row.content)
             elif row.type == "about" and is_msg_id(key := row.content.get("about")):
                 _fold_details(db, key, row, row.content)
 
 
+PUBLIC_VIEW, PRIVATE_VIEW = GatheringsView(), GatheringsView(is_private=True)
+
+
+def _origin(row: FoldRow) -> tuple[str, str]:
+    """Return the author and the readers of a message."""
+    return row.author, row.group or PUBLIC
+
+
 def _fold_details(db: apsw.Connection, key: MsgId, row: FoldRow, content: Content) -> None:
     # Capped at the time of receipt: a change dated in the future would override all later ones.
-    source = (row.author, row.sequence, row.key, believable_ms(row.timestamp, row.received_ms))
+    source = (*_origin(row), row.sequence, row.key, believable_ms(row.timestamp, row.received_ms))
     for field, value in parse_fields(content):
         db.execute(_SET_FIELD, (key, field, *source, value.epoch_ms, value.link, value.text))
     is_attending = parse_answer(content, row.author)
     if is_attending is not None:
-        db.execute(_SET_ANSWER, (key, row.author, row.sequence, is_attending))
+        db.execute(_SET_ANSWER, (key, *_origin(row), row.sequence, is_attending))

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
 from lichen.feed.canonical import encode_compact
-from lichen.sdk import local_zone
+from lichen.sdk import Json, local_zone
 from lichen.sdk.cli import (
     DATA_EXITS,
     MESSAGE,
@@ -70,10 +70,11 @@ _OPTIONS = (
     default="upcoming",
 )
 @click.option("--after", metavar="ID", help=_("Continue the list after this gathering."))
+@click.option("--circle", metavar="CIRCLE", help=_("Only those of this circle, by name or id."))
 @limit_option(50)
 @since_option
 async def list_command(
-    session: Session, since: Since, which: str, after: str | None, limit: int
+    session: Session, since: Since, which: str, after: str | None, circle: str | None, limit: int
 ) -> None:
     """List gatherings, by default the upcoming ones.
 
@@ -81,14 +82,14 @@ async def list_command(
     """
     async with session.client() as client:
         key = None if after is None else await resolve_id(client, after, MESSAGE)
-        found = await since.page(client, api.List(which, limit, key), field="startMs")
+        found = await since.page(client, api.List(which, limit, key, circle), field="startMs")
         await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
         session.out.info(_("No gatherings in this list. Announce one: lichen gathering new"))
     elif len(found) == limit:
         more = _("There may be more: lichen gathering list {list} --after {id}")
-        if since.ms is not None:
+        if since.ms is not None or circle is not None:
             more = _("There may be more. Add: --after {id}")
         session.out.info(more.format(list=which, id=found[-1].id))
 
@@ -110,6 +111,7 @@ async def show_command(session: Session, gathering: str) -> None:
         _("When"): span,
         _("Your time"): "" if local_span == span else local_span,
         _("Where"): one.location,
+        _("Circle"): one.circle_name or one.circle,
         _("Hosted by"): names.name(one.host),
         _("Changed by"): ", ".join(map(names.name, one.editors)),
         **_overridden(one),
@@ -200,7 +202,8 @@ def _table(out: Output, gatherings: list[api.Gathering]) -> None:
 
 
 def _title(gathering: api.Gathering) -> str:
-    return safe_line(gathering.title) or _("Untitled gathering")
+    title = safe_line(gathering.title) or _("Untitled gathering")
+    return f"[{_('Private')}] {title}" if gathering.group else title
 
 
 def detail_options(function: Callable[..., object]) -> Callable[..., object]:
@@ -215,10 +218,12 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
     examples=(
         'lichen gathering new "Seed swap" --start "2031-05-17 18:30" --end 21:00 --place Library',
         'lichen gathering new Call --start "2031-06-01 9:00" --zone Asia/Tokyo --dry-run',
+        'lichen gathering new Supper --start "2031-05-17 19:00" --circle "Mill Lane"',
     ),
     exits=PUBLISHES,
 )
 @click.argument("title")
+@click.option("--circle", metavar="CIRCLE", help=_("Announce it in this circle, by name or id."))
 @detail_options
 async def new_command(
     session: Session, encoding: str | None, is_dry_run: bool, **details: str | None
@@ -226,7 +231,7 @@ async def new_command(
     """Announce a gathering and print its id. You are listed as attending.
 
     It needs --start. Without --zone, times are in the time zone of this computer. Everybody can
-    read and change a gathering.
+    read and change a gathering; in a private circle, only the people in its group can.
     """
     if details["start"] is None:
         raise usage_error(_("A gathering needs a start."), _('Add: --start "2031-05-17 18:30"'))
@@ -249,7 +254,7 @@ async def new_command(
 async def edit_command(
     session: Session, gathering: str, encoding: str | None, is_dry_run: bool, **details: str | None
 ) -> None:
-    """Change a gathering. Earlier versions stay public.
+    """Change a gathering. Earlier versions stay readable.
 
     An empty value removes the end, place, description or picture. Without --end the gathering keeps
     its length. Without --zone, times are in its time zone.
@@ -261,7 +266,7 @@ async def edit_command(
 @click.argument("gathering", metavar="ID")
 @dry_run_option
 async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> None:
-    """Say publicly that you will attend a gathering."""
+    """Say that you will attend a gathering. Everybody who can read it sees that."""
     await _publish(session, api.Attend(gathering, True, is_dry_run))
 
 
@@ -269,7 +274,7 @@ async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> 
 @click.argument("gathering", metavar="ID")
 @dry_run_option
 async def decline_command(session: Session, gathering: str, is_dry_run: bool) -> None:
-    """Say publicly that you cannot attend a gathering."""
+    """Say that you cannot attend a gathering. Everybody who can read it sees that."""
     await _publish(session, api.Attend(gathering, False, is_dry_run))
 
 
@@ -298,7 +303,10 @@ async def _publish(
         if isinstance(request, api.Edit | api.Attend):
             request.id = await resolve_id(client, request.id, MESSAGE)
         if picture:
-            attached: Any = await client.call("blobs.attach", {"path": str(Path.cwd() / picture)})
+            # A dry run tells whether the picture must be encrypted.
+            trial = await replace(request, image=None, dry_run=True).call(client)
+            file: Json = {"path": str(Path.cwd() / picture), "private": trial.group is not None}
+            attached: Any = await client.call("blobs.attach", file)
             request = replace(request, image=attached["link"])
         published, out = await request.call(client), session.out
     if not published.contents:
@@ -308,6 +316,8 @@ async def _publish(
         out.value(published, "\n".join(lines))
         _print_time(out, published)
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
+        if published.group:
+            words = _("{count} bytes of content, encrypted for a group. Nothing was published.")
         out.info(words.format(count=WORDS.number(len("".join(lines).encode()))))
     else:
         out.value(published, published.id)
@@ -317,7 +327,7 @@ async def _publish(
 
 gathering_command = command_group(
     "gathering",
-    _("Gatherings: public events with a time, a place and attendees."),
+    _("Gatherings: events with a time, a place and attendees."),
     *(list_command, show_command, reminders_command, calendar_command),
     *(new_command, edit_command, attend_command, decline_command),
 )
