@@ -9,6 +9,8 @@ from playwright.sync_api import expect
 from scenes import befriend
 from windows import MakeWebPeer, OpenWindow
 
+from lichen.sdk.web import segment_of
+
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 
 
@@ -68,3 +70,21 @@ def test_announce_attend_change_and_remind(
         host.get_by_role("link", name="Add to calendar").click()
     assert download.value.suggested_filename == "gathering.ics"
     assert b"SUMMARY:Seed swap\r\n" in download.value.path().read_bytes()
+
+
+def test_a_private_gathering_leaves_no_draft_in_the_browser(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    peer = make_web_peer()
+    group = peer.call("groups.create", {"name": "Kin"})["id"]
+    circle = peer.call("publish", {"type": "circle", "name": HOSTILE, "recps": [group]})["key"]
+    page = open_window(peer).page
+    page.goto(f"{peer.origin}/gatherings?circle={segment_of(circle)}")
+    page.get_by_role("button", name="New gathering").click()
+    page.get_by_label("Title").fill("Quince supper")
+    page.get_by_label("Starts").fill("2131-05-17T18:30")
+    audit_page(page)
+    assert "Quince" not in page.evaluate("JSON.stringify(localStorage)")
+    page.get_by_role("button", name="Publish").click()
+    expect(page.get_by_text("Only the group sees your answer.")).to_be_visible()
+    audit_page(page)

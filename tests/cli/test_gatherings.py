@@ -4,7 +4,6 @@ import json
 import sys
 import time
 from collections.abc import Callable
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -74,11 +73,12 @@ def test_six_in_the_evening_is_four_in_utc(
 def test_a_locked_folder_answers_with_the_public_gatherings(
     lichen: Callable[..., Any], tmp_path: Path
 ) -> None:
-    def run(*words: str) -> Any:
-        return lichen("--home", str(tmp_path / "home"), *words)
+    def run(*words: str, stdin: bytes = b"") -> Any:
+        return lichen("--home", str(tmp_path / "home"), *words, stdin=stdin)
 
     (group,) = run("group", "new", "Kin", "--json").lines
-    run("publish", json.dumps({"type": "circle", "name": "Kin", "recps": [group["id"]]}))
+    circle = {"type": "circle", "name": "Kin", "recps": [group["id"]]}
+    run("publish", stdin=json.dumps(circle).encode())
     new = ("gathering", "new", "--start", "tomorrow 9am")
     run(*new, "Swap")
     assert "encrypted for a group" in run(*new, "Supper", "--circle", "kin", "--dry-run").err
@@ -86,6 +86,6 @@ def test_a_locked_folder_answers_with_the_public_gatherings(
     listed = run("gathering", "list", "--circle", "KIN").out
     assert ("[Private] Supper" in listed, "Swap" in listed) == (True, False)
     assert "Circle: Kin\n" in run("gathering", "show", key).out
-    with closing(DirectoryLock(tmp_path / "home")):
+    with DirectoryLock(tmp_path / "home"):
         assert [each["title"] for each in run("gathering", "list", "--json").lines] == ["Swap"]
         assert "another command uses" in run("gathering", "show", key).err

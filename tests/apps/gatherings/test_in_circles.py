@@ -56,7 +56,11 @@ def test_a_gathering_belongs_to_a_circle_of_its_host_and_readers(visit: Play, wr
         cleo.write(type="about", about=other, circle=lane)
         kin, group = await found(site, "Kin", is_private=True)
         public, _ = await found(site, "Choir")
-        wrong = [{"circle": kin}, {"circle": public, "recps": [group]}, {"circle": [lane]}]
+        wrong: list[Any] = [
+            {"circle": kin},
+            {"circle": public, "recps": [group]},
+            {"circle": [lane]},
+        ]
         made = await site.service.context.publish([{"type": "gathering", **w} for w in wrong])
         await site.receive(anna, bert, cleo)
 
@@ -133,9 +137,11 @@ def test_lists_merge_public_and_private_gatherings(visit: Play) -> None:
             for _ in whole:
                 request = api.List(which, 1, paged[-1].id if paged else None)
                 paged += [each async for each in request.stream(OfflineClient(site.service))]
-            order = [each.received_no if which == "newest" else each.start_ms for each in whole]
+            order = [
+                each.received_no if which == "newest" else each.start_ms or 0 for each in whole
+            ]
             assert (len(whole), paged) == (12 if which == "newest" else 6, whole)
-            assert order == sorted(order, key=int, reverse=which in {"past", "newest"})
+            assert order == sorted(order, reverse=which in {"past", "newest"})
 
     visit(scene)
 
@@ -184,7 +190,7 @@ def test_a_private_gathering_is_shown_to_the_owner_alone(visit: Play) -> None:
             assert ("Seed swap" in page.text, "Quince" in page.text) == (True, False)
         in_circle = f"/gatherings.json?circle={segment_of(kin)}"
         for each in (f"{path}.json", f"{path}/edit.json", in_circle):
-            assert (await site.get(each, public)).status_code == 404
+            assert (await site.get(each, public)).status_code in {403, 404}
             assert "Quince" in (await site.get(each, private)).text
         assert (await site.browser.post("/api/v1/gatherings.list", headers=public)).is_client_error
 

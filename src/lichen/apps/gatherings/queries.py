@@ -33,6 +33,7 @@ from lichen.sdk import (
     StoreError,
     Views,
     as_list,
+    decode_row,
     network_of,
 )
 from lichen.text.lines import clean_line
@@ -156,8 +157,9 @@ async def open_gathering(peer: Peer, key: object) -> Gathering:
     await folded(peer)
     found = await asyncio.to_thread(read_gatherings, peer, [key] if is_msg_id(key) else [])
     if not found:
-        if is_msg_id(key) and peer.private.get(key):
-            await peer.private.folded(PRIVATE_VIEW.name)  # raises if the data folder is locked
+        stored = peer.log.get(key) if is_msg_id(key) else None
+        if stored is not None and isinstance(decode_row(stored).content, str):
+            await peer.private.folded(PRIVATE_VIEW.name)  # raises if it cannot be read
         raise ApiError(
             "not-found",
             N_("There is no such gathering here."),
