@@ -71,7 +71,7 @@ def test_six_in_the_evening_is_four_in_utc(
 
 
 def test_a_locked_folder_answers_with_the_public_gatherings(
-    lichen: Callable[..., Any], tmp_path: Path
+    lichen: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def run(*words: str, stdin: bytes = b"") -> Any:
         return lichen("--home", str(tmp_path / "home"), *words, stdin=stdin)
@@ -86,6 +86,7 @@ def test_a_locked_folder_answers_with_the_public_gatherings(
     listed = run("gathering", "list", "--circle", "KIN").out
     assert ("[Private] Supper" in listed, "Swap" in listed) == (True, False)
     assert "Circle: Kin\n" in run("gathering", "show", key).out
+    monkeypatch.setattr("lichen.api.client.HOLDER_S_MAX", 0)
     with DirectoryLock(tmp_path / "home"):
         assert [each["title"] for each in run("gathering", "list", "--json").lines] == ["Swap"]
-        assert "another command uses" in run("gathering", "show", key).err
+        assert "is in use" in run("gathering", "show", key).err
