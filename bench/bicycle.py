@@ -274,7 +274,7 @@ def measure(seed: int, size: int) -> list[Figure]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seeds", type=int, nargs="+", default=[1, 2, 3])
-    parser.add_argument("--circle", type=int, default=150, help="peers in the circle, 3 or more")
+    parser.add_argument("--network", type=int, default=150, help="peers in the network, 3 or more")
     options = parser.parse_args()
     worst: dict[str, Figure] = {}
     for seed in options.seeds:
