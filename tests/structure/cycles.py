@@ -1,4 +1,4 @@
-"""Fail if more than five modules import each other in a circle. ``make lint`` runs this.
+"""Fail if more than five modules import each other in a cycle. ``make lint`` runs this.
 
 Imports for types and imports inside functions count.
 """

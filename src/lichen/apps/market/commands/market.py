@@ -111,7 +111,7 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 async def nearby_command(
     session: Session, since: Since, words: Sequence[str], after: str | None, **options: Any
 ) -> None:
-    """List what people in your circles have and need, the newest first."""
+    """List what people in your network have and need, the newest first."""
     out = session.out
     async with session.client() as client:
         key = "" if after is None else await resolve_id(client, after, MESSAGE)
