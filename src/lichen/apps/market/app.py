@@ -9,7 +9,7 @@ from lichen.apps.market.deals.view import DealsView
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import OffersView
 from lichen.feed.message import MsgId
-from lichen.sdk import App, Kind, NavItem, Opened, Peer, later
+from lichen.sdk import App, Composer, Kind, NavItem, Opened, Peer, later
 from lichen.sdk.web import Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
@@ -78,6 +78,8 @@ APP = App(
     work=later("lichen.apps.market.accounts.gaps:replicate_while_running"),
     on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
+    circle_part=later("lichen.apps.market.accounts.pages:show_circle_part"),
+    composers=(Composer("/market/accounts/new", N_("New account"), "basket", ("private circle",)),),
     kinds=(
         Kind(OFFER, N_("Offer or need"), title_of, _OFFER_CARD, offer_path, on_home=True),
         Kind("market/accept", N_("Deal"), title_of, path=deal_path),

@@ -47,7 +47,8 @@ def peer_with(*batches: list[FoldRow]) -> Any:
     for batch in batches:
         AccountsView().fold(db, batch)
     views = SimpleNamespace(read=lambda sql, bindings: db.execute(sql, bindings).fetchall())
-    return SimpleNamespace(id=ADA, private=SimpleNamespace(views=views))
+    circles = SimpleNamespace(joined=list)
+    return SimpleNamespace(id=ADA, private=SimpleNamespace(views=views), circles=circles)
 
 
 def books_of(peer: Any) -> Any:

@@ -40,6 +40,7 @@ class Member:
             read=lambda sql, values: self._db.execute(sql, values).fetchall(), folded=lambda _: ()
         )
         self.private = SimpleNamespace(views=views, folded=self._folded, publish=self.publish)
+        self.circles = SimpleNamespace(folded=self._folded, joined=list)
 
     def lock(self, _name: str) -> asyncio.Lock:
         return asyncio.Lock()

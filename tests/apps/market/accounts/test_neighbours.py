@@ -55,7 +55,7 @@ async def meet(*people: Neighbour) -> None:
             if raw := [RawMessage(feed, number, log.at(feed, number).data) for number in new]:
                 result = await asyncio.wrap_future(store.ingest(raw, verifies_all=True))
                 taker.service.shell.ingested(result, None)
-        await asyncio.wrap_future(store.wait_folded("market_accounts", "groups"))
+        await asyncio.wrap_future(store.wait_folded("market_accounts", "groups", "circles_private"))
 
 
 async def agreed(ada: Neighbour, bo: Neighbour) -> Any:
@@ -319,3 +319,142 @@ def test_commands_run_an_account_over_exported_files(tmp_path: Path) -> None:
     lichen("ada", "market", "account", "confirm", entry)
     shown = lichen("ada", "market", "account", "show", account)
     assert " ".join(shown.split()).endswith(" 1 h 20 min confirmed -1 h 20 min Hedge")
+
+
+class Lane:
+    """A private circle of Ada and Bo, whose group's key Cy has too."""
+
+    def __init__(self, ada: Neighbour) -> None:
+        self.ada = ada
+        self.group = self.id = self.last = ""
+
+    async def found(self, bo: Neighbour, cy: Neighbour) -> "Lane":
+        self.group = (await self.ada.service.groups.create(feeds=[bo.id, cy.id])).id
+        self.id = self.last = await self.say(self.ada, type="circle", name="Mill <Lane>")
+        await meet(self.ada, bo, cy)
+        for each in (bo, cy):
+            await each.service.groups.accept(self.group)
+        await self.say(bo, type="circle-member", circle=self.id, joined=True)
+        await self.change(add=[bo.id])
+        await meet(self.ada, bo, cy)
+        return self
+
+    async def say(self, who: Neighbour, **content: Any) -> Any:
+        return (await who.service.groups.publish(content, self.group)).key
+
+    async def change(self, **fields: Any) -> None:
+        self.last = await self.say(
+            self.ada, type="circle", circle=self.id, after=self.last, **fields
+        )
+
+
+async def state_of(who: Neighbour, account: str) -> Any:
+    statement = await who.ask("statement", account)
+    return statement["account"]["limit"], [each["kind"] for each in statement["gaps"]]
+
+
+def test_only_members_of_a_circle_set_the_limit_and_trade(play: Play) -> None:
+    async def scene(_site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        lane = await Lane(ada).found(bo, cy)
+        account = await bo.do("propose", circle="mill <LANE>", limit="10 EUR")
+        plain = await bo.do("propose", group=lane.group, limit="10 EUR")
+        await meet(ada, bo, cy)
+        assert [each["id"] for each in await cy.ask("list")] == [plain]
+        await cy.cannot("Only members", "agree", account, limit="0")
+        for key in (account, plain):
+            await ada.do("agree", key, limit="8")
+            await lane.say(cy, type="market/account-limit", account=key, unit="EUR", limit="0")
+        fields = {"account": account, "unit": "EUR", "payer": cy.id, "payee": ada.id, "amount": "1"}
+        claimed = await lane.say(cy, type="market/entry", **fields)
+        await meet(ada, bo, cy)
+        assert await state_of(ada, account) == ("8", [])
+        assert await state_of(ada, plain) == ("0", [])
+        await ada.cannot("Only members", "confirm", claimed)
+        await ada.cannot("Only members", "pay", account, amount="1", person=cy.id)
+        await ada.do("pay", account, amount="8")
+        await lane.change(add=[cy.id])
+        assert await state_of(ada, account) == ("0", [])
+
+    play(scene, 2)
+
+
+def test_a_removal_changes_no_balance_and_leaves_only_settling(play: Play) -> None:
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        lane = await Lane(ada).found(bo, cy)
+        await lane.change(add=[cy.id])
+        account = await ada.do("propose", circle=lane.id[:8], limit="10 EUR")
+        await meet(ada, bo, cy)
+        await bo.do("agree", account, limit="5")
+        await cy.do("agree", account, limit="9")
+        await lane.change(remove=[bo.id])  # Bo and Cy trade before they learn of it
+        await meet(bo, cy)
+        paid = await bo.do("pay", account, amount="4", person=cy.id)
+        await meet(bo, cy)
+        await cy.do("confirm", paid)
+        await meet(ada, bo, cy)
+        for each in (ada, bo, cy):
+            (listed,) = await each.ask("list")
+            assert listed["balances"] == {ada.id: "0", bo.id: "-4", cy.id: "4"}
+            assert await state_of(each, account) == ("9", ["outside"])
+        page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
+        assert "is not a member of the circle" in page
+        await bo.cannot("Only members", "pay", account, amount="1", person=cy.id)
+        await cy.cannot("Only members", "pay", account, amount="5", person=bo.id)
+        settled = await bo.do("charge", account, amount="3", person=cy.id)
+        await bo.service.groups.leave(lane.group)
+        rest = await bo.do("charge", account, amount="1", person=ada.id)
+        await meet(ada, bo, cy)
+        await cy.do("confirm", settled)
+        await ada.do("confirm", rest)
+        await meet(ada, cy)
+        assert await state_of(ada, account) == ("9", [])
+
+    play(scene, 2)
+
+
+def test_an_account_waits_for_minutes_that_list_its_author(play: Play) -> None:
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        lane = await Lane(ada).found(bo, cy)
+        (public,) = await cy.service.publish([{"type": "circle", "name": "Town"}])
+        opening = {"type": "market/account", "unit": "EUR", "limit": "5"}
+        account = await lane.say(cy, **opening, circle=lane.id)
+        foreign = await lane.say(cy, **opening, circle=public.key)
+        unknown = await lane.say(cy, **opening, circle=account)
+        malformed = await lane.say(cy, **opening, circle=[lane.id])
+        await meet(ada, bo, cy)
+        assert [each["id"] for each in await bo.ask("list")] == [malformed]
+        for key in (account, foreign, unknown):
+            assert await state_of(bo, key) == (None, ["minutes"])
+            await bo.cannot("minutes have not arrived", "agree", key, limit="5")
+        page = (await site.get(f"/market/accounts/{segment_of(unknown)}")).text
+        assert "minutes have not arrived" in page
+        await lane.change(add=[cy.id])
+        await meet(ada, bo)
+        await bo.do("agree", account, limit="7")
+        assert await state_of(bo, account) == ("5", [])
+
+    play(scene, 2)
+
+
+def test_only_a_member_of_a_private_circle_opens_its_account(play: Play) -> None:
+    async def scene(site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        lane, new = await Lane(ada).found(bo, cy), "/market/accounts/new"
+        (public,) = await ada.service.publish([{"type": "circle", "name": "Town"}])
+        await ada.cannot("Only a private", "propose", circle="town", limit="1 h")
+        await ada.cannot("either", "propose", circle=lane.id, people=[bo.id], limit="1 h")
+        await cy.cannot("not in this circle", "propose", circle=lane.id, limit="1 h")
+        await lane.say(cy, type="circle-member", circle=lane.id, joined=True)
+        await cy.cannot("Only members", "propose", circle=lane.id, limit="1 h")
+        await lane.say(bo, type="circle", name="mill <lane>")
+        await bo.cannot("Several", "propose", circle="Mill <Lane>", limit="1 h")
+        assert (await site.post(new, {"circle": public.key})).status_code == 400
+        assert "Town" not in (await site.get(new)).text
+
+        before = site.own_messages()
+        form = (await site.post(new, {"circle": lane.id})).text
+        assert " selected>Mill &lt;Lane&gt;<" in form
+        assert ('name="find"' in form, site.own_messages()) == (False, before)
+        sent = await site.post(new, {"act": "propose", "circle": lane.id, "limit": "10 h"})
+        assert f"/circles/{segment_of(lane.id)}" in (await site.get(sent.headers["location"])).text
+
+    play(scene, 2)

@@ -11,11 +11,13 @@ from lichen.apps.market.accounts import content, queries, rules
 from lichen.apps.market.accounts.conflicts import DONE
 from lichen.apps.market.accounts.rules import ZERO, Account, Entry
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.accounts.wording import ADVICE, PAID
+from lichen.apps.market.accounts.wording import ADVICE, NO_MINUTES, ONLY_MEMBERS, PAID
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
+from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import BLOCKS, ApiError, Peer
+from lichen.sdk import BLOCKS, ApiError, Circle, Peer
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 
@@ -32,11 +34,44 @@ def read_value(text: str, language: str, account: Account) -> Decimal:
     return read_typed(text, language, account.unit, account.typed_unit).value
 
 
+async def find_circle(peer: Peer, text: str) -> Circle:
+    """Return the owner's private circle with this id, id prefix or name. Raises ApiError."""
+    await peer.circles.folded()
+    typed = clean_line(text, NAME_CHARACTERS_MAX).removesuffix("…")
+    found = [
+        each
+        for each in await asyncio.to_thread(peer.circles.joined)
+        if clean_line(each.name, NAME_CHARACTERS_MAX).casefold() == typed.casefold()
+        or (len(typed) > 1 and each.id.startswith(typed))
+    ]
+    private = [each for each in found if each.group]
+    if not found:
+        raise ApiError("not-found", N_("You are not in this circle."))
+    if not private:
+        raise ApiError("refused", N_("Only a private circle can have an account."))
+    if len(private) > 1:
+        hint = N_("Give one of these ids: {ids}", ids=" ".join(each.id for each in private))
+        raise ApiError("usage", N_("Several of your circles match."), hint)
+    if peer.id not in private[0].members:
+        raise ApiError("refused", ONLY_MEMBERS)
+    return private[0]
+
+
 async def propose(
-    peer: Peer, people: Collection[FeedId], group: str | None, limit: amounts.Amount, name: str = ""
+    peer: Peer,
+    people: Collection[FeedId],
+    group: str | None,
+    limit: amounts.Amount,
+    name: str = "",
+    circle: str = "",
 ) -> MsgId:
     """Propose an account in the unit of its limit, or in minutes for hours."""
-    others = sorted(set(people) - {peer.id})
+    others, named = sorted(set(people) - {peer.id}), None
+    if circle:
+        if others or group:
+            raise ApiError("usage", N_("Choose either people, a group or a circle."))
+        found = await find_circle(peer, circle)
+        group, named = found.group, found.id
     if bool(others) == bool(group) or len(others) >= RECIPIENTS_MAX:
         most = RECIPIENTS_MAX - 1
         raise ApiError("usage", N_("Choose 1 to {most} other people, or one group.", most=most))
@@ -48,7 +83,7 @@ async def propose(
         raise ApiError("usage", N_("Write the limit with its unit: 10 h, 100 credit or 50 EUR."))
     typed = "h" if limit.unit == "h" else ""
     limit = require_amount(amounts.convert(limit, "min"), "en") if typed else limit
-    message = content.encode_account(limit.unit, limit.value, _line(name), typed)
+    message = content.encode_account(limit.unit, limit.value, _line(name), typed, named)
     sent = peer.groups.publish(message, group) if group else peer.private.publish(message, others)
     return (await sent).key
 
@@ -58,6 +93,8 @@ async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
     async with _locked(peer):
         account = await queries.open_account(peer, key)
         if peer.id not in account.people:
+            if account.circle:
+                raise _outside(account)
             raise ApiError("not-found", N_("This account is not here."))
         if limit is None:
             waiting = (await asyncio.to_thread(queries.statement_of, peer, account)).waiting
@@ -163,8 +200,10 @@ async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> Msg
         raise ApiError("refused", PAID if is_paid else ADVICE[advice.kind], other)
     series = await asyncio.to_thread(queries.series_of, peer, entry)
     own = [each for each in series if each.is_open and each.author == peer.id]
-    # Leaving a group does not revoke what one has signed there.
-    bound = [peer.id, entry.author] if entry.author in account.people else [peer.id]
+    # Leaving a group does not revoke what one has signed there. In the account of a circle,
+    # nothing shows whether the author was a member when signing.
+    is_checked = account.circle or entry.author in account.people
+    bound = [peer.id, entry.author] if is_checked else [peer.id]
     _check_people(account, {feed: entry.change_for(feed) for feed in bound})
     await _check_limit(peer, account, entry.payer, entry.amount, own)
     message = content.encode_answer(account.id, account.unit, entry.id, True, note)
@@ -207,11 +246,22 @@ async def _claim(
 def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
     """Refuse to change the balance of a non-participant, except towards zero."""
     for feed, change in changes.items():
+        is_towards_zero = rules.settles(account.balances.get(feed, ZERO), change)
+        if account.circle and feed not in account.people and not is_towards_zero:
+            raise _outside(account)
         if feed not in account.traders:
             raise ApiError("refused", N_("Both people must agree to the account first."))
-        if account.is_settling(feed) and not rules.settles(account.balances[feed], change):
+        if account.is_settling(feed) and not is_towards_zero:
             reason = N_("The balance of somebody who has left can only be brought nearer to zero.")
             raise ApiError("refused", reason)
+
+
+def _outside(account: Account) -> ApiError:
+    """Return the error for somebody who is not known to be in an account's circle."""
+    if account.lacks_minutes:
+        return ApiError("refused", NO_MINUTES)
+    hint = N_("The balance of anybody else can only be brought nearer to zero.")
+    return ApiError("refused", ONLY_MEMBERS, hint)
 
 
 async def _check_limit(
@@ -236,6 +286,7 @@ def _line(text: str) -> str:
 async def _publish(peer: Peer, account: Account, message: content.Content) -> MsgId:
     if account.group is None:
         return (await peer.private.publish(message, account.people)).key
-    if peer.id in account.people:
+    group = await asyncio.to_thread(peer.groups.get, account.group)
+    if group and not group.is_left:
         return (await peer.groups.publish(message, account.group)).key
     return (await peer.groups.publish_after_leaving(message, account.group)).key

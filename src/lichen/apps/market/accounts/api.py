@@ -73,7 +73,7 @@ class GetStatement(_Private[Statement]):
 
 
 class ProposeAccount(_Private[Published]):
-    """Propose an account to up to six people, or to a private group. Refuses blocked people."""
+    """Propose an account to up to six people, a group or a circle. Refuses blocked people."""
 
     METHOD = "market.accounts.propose"
     limit: str | ExactAmount
@@ -83,6 +83,8 @@ class ProposeAccount(_Private[Published]):
     """The id of a group, instead of ``people``."""
     name: str = ""
     language: str = "en"
+    circle: str = ""
+    """Instead of either: the id, id prefix or name of a private circle that the owner is in."""
 
 
 class AgreeToAccount(Change[Published]):

@@ -39,10 +39,14 @@ def parse_line(content: Content, name: str) -> str:
     return text[:LINE_CHARACTERS_MAX] if isinstance(text, str) else ""
 
 
-def encode_account(unit: str, limit: Decimal, name: str = "", typed: str = "") -> Content:
+def encode_account(
+    unit: str, limit: Decimal, name: str = "", typed: str = "", circle: MsgId | None = None
+) -> Content:
     """Return the content that proposes an account. ``typed`` is the unit of bare numbers."""
     value = encode_value(limit)
-    return _without_empty(type=ACCOUNT, unit=unit, limit=value, name=name, typedUnit=typed)
+    return _without_empty(
+        type=ACCOUNT, unit=unit, limit=value, name=name, typedUnit=typed, circle=circle
+    )
 
 
 def encode_limit(account: MsgId, unit: str, limit: Decimal | None) -> Content:

@@ -56,17 +56,18 @@ async def open_statement(
 
 
 def gaps_of(peer: Peer, account: Account) -> list[Gap]:
-    """Return the gaps ``block``, ``missing`` and ``left``. Blocking; call it in a thread."""
+    """Return all gaps except ``unanswered``. Blocking; call it in a thread."""
     members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
     blockers = public_blockers(peer, [feed for feed in members if feed != peer.id])
     # The owner cannot know whether a blocked person has joined since.
     blocks = [Gap("block", peer.id, f) for f in account.balances if peer.relation(f) == BLOCKS]
     blocks += [Gap("block", by, feed) for feed in members for by in blockers.get(feed, ())]
-    left = (feed for feed in account.traders if feed not in account.people)
+    kind = "outside" if account.circle else "left"
+    left = [Gap(kind, feed) for feed in account.traders if feed not in account.people]
     return [
         *islice((each for each in blocks if each.person != each.other), GAPS_MAX),
         *_asked_for(peer, "missing", account, members),
-        *(Gap("left", feed) for feed in left),
+        *([Gap("minutes", account.author)] if account.lacks_minutes else left),
     ]
 
 

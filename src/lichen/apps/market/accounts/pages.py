@@ -1,4 +1,4 @@
-"""The pages of accounts: the list, a new account, a statement, and a payment."""
+"""The pages of accounts: the list, a circle's section, a new account, a statement, a payment."""
 
 import asyncio
 from collections.abc import Iterable
@@ -13,13 +13,16 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.people.suggestions import people_called
-from lichen.sdk import ApiError, Opened, Peer
+from lichen.sdk import ApiError, Circle, Opened, Peer
 from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.words import N_
 
 NAMED_MAX = 3
 """How many members' names stand in for the name of an unnamed account or group."""
+
+_Listed = tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]
+"""Accounts, the number of waiting items in each, and the ids of those with gaps."""
 
 
 def path_of_message(_peer: Peer, opened: Opened) -> str | None:
@@ -31,10 +34,15 @@ def path_of_message(_peer: Peer, opened: Opened) -> str | None:
 
 async def show_list(visit: Visit) -> Answer:
     """Show the owner's accounts."""
-    accounts, waiting, warned = listed = await _listed(visit.peer)
-    people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
-    data = {"accounts": accounts, "waiting": waiting, "warned": warned}
-    return await _render(visit, "list", people, None, version=_version(visit, listed), **data)
+    return await _render_list(visit, "list", await _listed(visit.peer))
+
+
+async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
+    """Show the owner's accounts in a private circle, if there are any."""
+    if circle is None or circle.group is None:
+        return None
+    listed = await _listed(visit.peer, circle.id)
+    return await _render_list(visit, "circle", listed) if listed[0] else None
 
 
 async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
@@ -50,20 +58,25 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     )
     members = [feed for each in groups for feed in each.members[: NAMED_MAX + 1]]
     unit = visit.query.get("unit")
+    joined = await asyncio.to_thread(peer.circles.joined)
+    circles = {each.id: each.name for each in joined if each.group and peer.id in each.members}
     data = {"chosen": chosen, "found": found, "groups": groups, "group_names": names}
     limit = f"10 {'h' if unit == 'min' else unit}" if is_unit(unit) else ""
-    return await _render(visit, "new", [*chosen, *found, *members], error, limit=limit, **data)
+    people = [*chosen, *found, *members]
+    return await _render(visit, "new", people, error, limit=limit, circles=circles, **data)
 
 
 async def propose(visit: Visit) -> Answer:
-    """Propose an account, or search for people."""
-    form = visit.form
-    if form.get("act") != "propose":
-        return await show_new(visit)
+    """Propose an account, search for people, or show the form for a circle."""
+    form, circle = visit.form, visit.form.get("circle", "")
     try:
+        if form.get("act") != "propose":
+            if circle:
+                await actions.find_circle(visit.peer, circle)
+            return await show_new(visit)
         limit = actions.read_typed(form.get("limit", ""), visit.words.language, None)
         key = await actions.propose(
-            visit.peer, chosen_in(form), form.get("group"), limit, form.get("name", "")
+            visit.peer, chosen_in(form), form.get("group"), limit, form.get("name", ""), circle
         )
     except ApiError as error:
         return await show_new(visit, error)
@@ -140,17 +153,19 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 
 async def watch_version(visit: Visit) -> JsonValue:
-    """Return the version of the list, or of the statement of the account ``of``."""
-    of = visit.query.get("of")
-    shown = await _statement(visit, of) if of else await _listed(visit.peer)
+    """Return the version of the statement of the account ``of``, or of all or a ``circle``'s."""
+    of, circle = visit.query.get("of"), parse_key(visit.query.get("circle", ""))
+    shown = await _statement(visit, of) if of else await _listed(visit.peer, circle)
     return {"version": _version(visit, shown)}
 
 
-async def _listed(peer: Peer) -> tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]:
-    """Return the accounts, the number of waiting items in each, and the ids of those with gaps."""
+async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
+    """Return all of the owner's accounts, or those of one circle."""
 
-    def read() -> tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]:
+    def read() -> _Listed:
         accounts = queries.accounts_of(peer)
+        if circle:
+            accounts = [a for a in accounts if a.circle == circle and not a.lacks_minutes]
         waiting = {each.id: queries.waiting_in(peer, each) for each in accounts}
         return accounts, waiting, [each.id for each in accounts if gaps.gaps_of(peer, each)]
 
@@ -175,6 +190,13 @@ def _is_indexing(visit: Visit) -> bool:
 
 def _version(visit: Visit, shown: object) -> str:
     return digest_of((shown, _is_indexing(visit)))
+
+
+async def _render_list(visit: Visit, template: str, listed: _Listed) -> Shown:
+    accounts, waiting, warned = listed
+    people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
+    data = {"accounts": accounts, "waiting": waiting, "warned": warned}
+    return await _render(visit, template, people, None, version=_version(visit, listed), **data)
 
 
 async def _render(

@@ -65,13 +65,15 @@ SELECT (SELECT ifnull(sum(total), 0) FROM market_totals
 """
 _PROPOSED = """
 SELECT key FROM market_accounts a WHERE author = ?1 AND (readers GLOB '%*' OR instr(readers, ?2))
+AND (circle IS NULL OR instr(?4, circle))
 AND NOT EXISTS (SELECT 1 FROM market_limits WHERE book = a.book AND member = ?2) LIMIT ?3
 """
 
 
 async def folded(peer: Peer) -> None:
-    """Wait briefly until the views of accounts and groups have caught up with the log."""
+    """Wait briefly until the views of accounts, groups and circles have caught up with the log."""
     await peer.private.folded(AccountsView.name, "groups")
+    await peer.circles.folded()
 
 
 async def open_account(peer: Peer, key: object) -> Account:
@@ -245,33 +247,40 @@ def _asked(peer: Peer, account: Account) -> list[Entry]:
 
 def _proposed(peer: Peer) -> Iterator[str]:
     sql, author = "SELECT min(author) FROM market_accounts WHERE author > ?", ""
+    circles = " ".join(each.id for each in peer.circles.joined())
     while author := _read(peer, sql, author)[0][0]:
-        rows = _read(peer, _PROPOSED, author, peer.id, PROPOSALS_MAX)
+        rows = _read(peer, _PROPOSED, author, peer.id, PROPOSALS_MAX, circles)
         if rows and author not in network_of(peer, peer.id).hidden:
             yield from (key for (key,) in rows)
 
 
 def _account(peer: Peer, key: str) -> Account | None:
-    sql = "SELECT book, author, name, unit, readers, typed_unit FROM market_accounts WHERE key = ?"
+    sql = """SELECT book, author, name, unit, readers, typed_unit, circle
+        FROM market_accounts WHERE key = ?"""
     if not (rows := _read(peer, sql, key)):
         return None
-    book, author, name, unit, readers, typed = rows[0]
+    book, author, name, unit, readers, typed, named = rows[0]
     group, people = None, readers.split()
+    circle = peer.circles.get(named) if named else None
+    circle = circle if circle and rules.is_opened_for(circle, readers, author) else None
+    lacks_minutes = bool(named) and circle is None
     if readers.startswith("%"):
         group, info = readers, peer.groups.get(readers)
-        people, name = sorted(info.members if info else ()), name or group_name(peer, group)
+        people = sorted(info.members if info and not lacks_minutes else ())
+        if circle:
+            people, name = [feed for feed in people if feed in circle.members], name or circle.name
+        name = name or group_name(peer, group)
     stated = _read(peer, "SELECT member, most FROM market_limits WHERE book = ? ORDER BY 1", book)
     limits = {
         feed: _number(most) if most is not None and feed in people else None
         for feed, most in stated
     }
     sql = "SELECT member, sum(total) FROM market_totals WHERE book = ? GROUP BY member"
-    balances = dict.fromkeys(people, rules.ZERO)
+    balances = dict.fromkeys(limits if lacks_minutes else people, rules.ZERO)
     balances |= {feed: _number(total) for feed, total in _read(peer, sql, book)}
     limit = rules.agreed_limit(limits.values())
-    return Account(
-        MsgId(key), book, author, name, unit, group, tuple(people), limits, limit, balances, typed
-    )
+    fields = (book, author, name, unit, group, tuple(people), limits, limit, balances, typed)
+    return Account(MsgId(key), *fields, named, lacks_minutes)
 
 
 def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:

@@ -10,6 +10,7 @@ from decimal import Decimal
 from msgspec import Struct
 
 from lichen.apps.market.amounts import Amount
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 
 STATES = ("claimed", "disputed", "withdrawn", "confirmed")
@@ -18,7 +19,7 @@ ZERO = Decimal(0)
 
 
 class Account(Struct, frozen=True, rename="camel"):
-    """An account shared by two to seven people, or by a private group."""
+    """An account shared by two to seven people, by a private group, or by a circle in one."""
 
     id: MsgId
     book: str
@@ -37,6 +38,10 @@ class Account(Struct, frozen=True, rename="camel"):
     """The balances from confirmed entries. They sum to zero."""
     typed_unit: str = ""
     """The unit of a bare number: ``h`` if the account was proposed in hours but counts minutes."""
+    circle: MsgId | None = None
+    """The private circle whose current members may take part."""
+    lacks_minutes: bool = False
+    """No minutes here show that its author opened it for ``circle``, so nobody may take part."""
 
     def has(self, feed: FeedId) -> bool:
         """Return whether a person takes part."""
@@ -106,7 +111,10 @@ class Advice(Struct, frozen=True):
 
 
 class Gap(Struct, frozen=True):
-    """Why members' balances may differ: ``block``, ``missing``, ``unanswered`` or ``left``."""
+    """Why members' balances may differ: ``block``, ``missing``, ``unanswered`` or ``left``.
+
+    The account of a circle has ``outside`` instead of ``left``, and may have ``minutes``.
+    """
 
     kind: str
     person: FeedId
@@ -127,6 +135,11 @@ class Statement(Struct, frozen=True):
     advice: dict[MsgId, Advice] = {}
     """The conflicts of entries, by the id of the entry."""
     gaps: list[Gap] = []
+
+
+def is_opened_for(circle: Circle, group: str | None, author: FeedId) -> bool:
+    """Return whether an account is in a circle's group, and its author is or was a member."""
+    return circle.group == group and any(author in each.state.members for each in circle.minutes)
 
 
 def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:

@@ -32,7 +32,9 @@ async def _propose(peer: Peer, request: api.ProposeAccount) -> api.Published:
     if not all(map(is_feed_id, request.people)):
         raise ApiError("usage", N_("{name} must be a list of feed ids.", name="people"))
     limit = actions.read_typed(*_as_typed("limit", request.limit, request.language), None)
-    key = await actions.propose(peer, request.people, request.group, limit, request.name)
+    key = await actions.propose(
+        peer, request.people, request.group, limit, request.name, request.circle
+    )
     return api.Published(key)
 
 

@@ -48,7 +48,8 @@ _ADD_TO_TOTALS = f"""
 _SCHEMA = f"""
 CREATE TABLE market_accounts(
     book TEXT PRIMARY KEY, key TEXT NOT NULL UNIQUE, author TEXT NOT NULL, name TEXT NOT NULL,
-    unit TEXT NOT NULL, readers TEXT NOT NULL, typed_unit TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    unit TEXT NOT NULL, readers TEXT NOT NULL, typed_unit TEXT NOT NULL,
+    circle TEXT) STRICT, WITHOUT ROWID;
 CREATE INDEX market_accounts_by_author ON market_accounts(author);
 CREATE TABLE market_limits(
     book TEXT NOT NULL, member TEXT NOT NULL, sequence INTEGER NOT NULL, most INTEGER,
@@ -91,7 +92,7 @@ WHEN EXISTS (SELECT 1 FROM market_entries WHERE key = new.entry) BEGIN
     WHERE key = new.entry AND book = new.book AND new.author IN (payer, payee);
 END;
 """  # noqa: S608 (fixed texts)
-_ADD_ACCOUNT = "INSERT INTO market_accounts VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING"
+_ADD_ACCOUNT = "INSERT INTO market_accounts VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING"
 _SET_LIMIT = """
 INSERT INTO market_limits VALUES (?, ?, ?, ?) ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, most = excluded.most WHERE excluded.sequence > sequence
@@ -126,7 +127,7 @@ class AccountsView:
 
     name = "market_accounts"
     title = N_("Accounts")
-    version = 2
+    version = 3
     types = TYPES | {"about"}
     schema = _SCHEMA
 
@@ -156,11 +157,7 @@ class AccountsView:
                 if most is not None or (row.type == LIMIT and content.get("limit", 0) is None):
                     db.execute(_SET_LIMIT, (book, row.author, row.sequence, most))
                 if most is not None and row.type == ACCOUNT:
-                    name = parse_line(content, "name")
-                    typed = "h" if (unit, content.get("typedUnit")) == ("min", "h") else unit
-                    db.execute(
-                        _ADD_ACCOUNT, (book, row.key, row.author, name, unit, readers, typed)
-                    )
+                    db.execute(_ADD_ACCOUNT, _account(row, content, book, unit, readers))
         _add(db, [*filter(None, entries)], [*filter(None, answers)])
 
 
@@ -204,6 +201,13 @@ def _book(account: str, unit: str, readers: str) -> str:
 
 def _time_of(row: FoldRow) -> int:
     return int(min(max(row.timestamp, 0), TIME_MS_MAX))
+
+
+def _account(row: FoldRow, content: Content, book: str, unit: str, readers: str) -> _Values:
+    typed = "h" if (unit, content.get("typedUnit")) == ("min", "h") else unit
+    named = content.get("circle")
+    circle = named if row.group and is_msg_id(named) else None
+    return book, row.key, row.author, parse_line(content, "name"), unit, readers, typed, circle
 
 
 def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values | None:

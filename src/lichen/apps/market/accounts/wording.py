@@ -5,6 +5,11 @@ from lichen.apps.market.accounts.rules import Gap
 from lichen.words import N_, Phrase
 
 PAID = N_("A payment for this deal is already in an account.")
+ONLY_MEMBERS = N_("Only members of the circle can open its account or take part in it.")
+NO_MINUTES = N_(
+    "The circle's minutes have not arrived, or do not list the person who opened this account. "
+    "Until they do, nobody can agree to it, and balances can only be brought nearer to zero."
+)
 ADVICE = {
     RIVAL: N_("This was entered twice. Only the other entry can be confirmed."),
     DONE: N_(
@@ -38,4 +43,10 @@ def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
             "{name} has left the group with an open balance. It can still be settled here.",
             name=name,
         ),
+        "outside": N_(
+            "{name} is not a member of the circle, but has an open balance. "
+            "It can still be settled here.",
+            name=name,
+        ),
+        "minutes": NO_MINUTES,
     }[gap.kind]

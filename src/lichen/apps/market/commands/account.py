@@ -125,24 +125,32 @@ async def show_command(
     examples=(
         'lichen market account new "10 h" @Xq3bTz',
         'lichen market account new "100 credit" --group Allotments',
+        'lichen market account new "10 h" --circle "Mill Lane"',
     ),
     exits=PUBLISHES,
 )
 @click.argument("limit")
 @click.argument("people", metavar="[PERSON]...", nargs=-1)
 @click.option("--group", metavar="GROUP", help=_("Or a private group"))
+@click.option("--circle", metavar="CIRCLE", default="", help=_("Or a private circle"))
 @click.option("--name", metavar="TEXT", help=_("Name of the account (optional)"))
 async def new_command(
-    session: Session, limit: str, people: tuple[str, ...], group: str | None, name: str | None
+    session: Session,
+    limit: str,
+    people: tuple[str, ...],
+    group: str | None,
+    circle: str,
+    name: str | None,
 ) -> None:
     """Propose a private account and print its id.
 
     LIMIT is the most that anybody may owe. Its unit becomes the unit of the account.
+    In the account of a circle, only the limits of its current members count.
     """
     async with session.client() as client:
         feeds = [FeedId(await resolve_id(client, each, FEED)) for each in people]
         found: Any = await find_group(client, group) if group else {"id": ""}
-        request = api.ProposeAccount(limit, feeds, found["id"], name or "", WORDS.language)
+        request = api.ProposeAccount(limit, feeds, found["id"], name or "", WORDS.language, circle)
         published = await request.call(client)
     session.out.value(published, published.id)
 
