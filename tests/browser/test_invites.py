@@ -9,6 +9,8 @@ from lichen_room import LichenRoom
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
 
+from lichen.node.paths import segment_of
+
 NOTE = "<script>alert(1)</script> {name} see you"
 
 
@@ -92,3 +94,24 @@ def test_a_room_joined_on_welcome_is_confirmed_and_shown(
         expect(page.get_by_text("Connect to somebody in your room")).to_be_visible()
         expect(page.get_by_role("link", name="In a room")).to_be_visible()
         expect(page.get_by_text("You are on your own")).to_have_count(0)
+
+
+def test_a_link_leads_into_a_private_circle(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+    host = open_window(make_web_peer(), java_script_enabled=False)
+    guest = open_window(make_web_peer())
+    group = host.peer.call("groups.create", {"name": "Street"})["id"]
+    circle = host.peer.call("publish", {"type": "circle", "name": "Mill Lane", "recps": [group]})
+    segment = segment_of(circle["key"])
+    host.go(f"/network/invite?circle={segment}")
+    host.page.get_by_label("Let your friend read everything").check()
+    host.page.get_by_role("button", name="Make a link").click()
+    link = host.page.get_by_label("Link", exact=True).input_value()
+
+    guest.go(f"/network/connect?address={quote(link)}")
+    expect(guest.page.get_by_text("private circle “Mill Lane”")).to_be_visible()
+    audit_page(guest.page)
+    guest.page.get_by_role("button", name="Follow and join").click()
+    guest.page.wait_for_url(f"**/circles/{segment}")

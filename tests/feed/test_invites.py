@@ -12,6 +12,7 @@ import pytest
 from lichen.feed import invites
 from lichen.feed.identity import generate_identity
 from lichen.feed.invites import Flaw, PeerAddress, parse_invite
+from lichen.feed.message import MsgId
 from lichen.feed.rooms import (
     alias_claim,
     encode_signature,
@@ -27,6 +28,10 @@ SERVER = PeerAddress(f"net:room.example.net:8008~shs:{HOST[1:45]}", HOST)
 TUNNEL = PeerAddress(tunnel_address(HOST, MEMBER.id), MEMBER.id)
 LINK = "https://room.example/join?token=39c0ac1850ec9af14f1bb73_39c0Ac1850eC9af14f1bb73"
 FRIEND = invites.FriendLink(TUNNEL, SEED, SERVER, LINK, "Zoë & co", "See you (soon): 1+1!")
+CIRCLE = invites.LinkedCircle(
+    MsgId(f"%{'+' * 42}A=.sha256"), HOST, f"%{'/' * 42}A=.cloaked", "Mill & Lane"
+)
+INTO_CIRCLE = invites.FriendLink(TUNNEL, SEED, circle=CIRCLE)
 ALIAS = {
     "action": "consume-alias",
     "alias": "anna",
@@ -52,6 +57,7 @@ KINDS = {
     uri(action="start-http-auth", sid=HOST, sc=SEED_TEXT): invites.SignIn(HOST, SEED_TEXT),
     uri(**ALIAS): invites.Alias("anna", MEMBER.id, SERVER),
     invites.encode_friend_link(FRIEND): FRIEND,
+    invites.encode_friend_link(INTO_CIRCLE): INTO_CIRCLE,
 }
 DRESSES: dict[str, Callable[[str], str]] = {
     "bare": str,
@@ -112,6 +118,10 @@ def test_a_friend_link_is_incomplete_wherever_it_is_cut() -> None:
         (uri(action="start-http-auth", sid=HOST, sc="short"), Flaw.INCOMPLETE),
         (uri(action="claim-http-invite", invite="x", postTo="http://a.example"), Flaw.NOT_HTTPS),
         ("http://room.example/join?invite=x", Flaw.NOT_HTTPS),
+        *(
+            (invites.encode_friend_link(INTO_CIRCLE).replace(*damage), Flaw.INCOMPLETE)
+            for damage in ((".sha256", ""), (".cloaked", ".sha256"), ("creator=", "other="))
+        ),
         ("inv:seed,invite,cap,address", Flaw.UNSUPPORTED),
         (f"{TUNNEL.address}:{invites.ROOM_SEED}", Flaw.UNSUPPORTED),
         ("anna", Flaw.UNKNOWN),

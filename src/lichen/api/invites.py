@@ -82,15 +82,21 @@ def attendants_of(service: Service, room: FeedId) -> list[Attendant]:
 
 
 async def join(call: OwnCall) -> JsonValue:
-    """Use an invite, a link or an address, given as a text. Returns ``{kind, peer, name}``."""
+    """Use an invite, a link or an address, given as a text. Returns ``{kind, peer, name}``.
+
+    A circle link is a plain friend link, unless the second argument is true: then the peer also
+    follows the creator that the link names, and asks to join the circle as soon as it can.
+    """
+    invite, joins_circle = joining.read_invite(_text(call)), call.arg(1) is True
     # An invite works once, so this goes on even if the caller leaves.
-    return to_json(await finish(joining.join(call.service, joining.read_invite(_text(call)))))
+    return to_json(await finish(joining.join(call.service, invite, joins_circle=joins_circle)))
 
 
 async def invite_friend(call: OwnCall) -> JsonValue:
     """Create a friend link, and return it as ``invite.list`` does.
 
-    Takes the optional ``{name, note, days, room, address, local}`` of ``lichen invite friend``.
+    Takes the optional ``{name, note, days, room, address, local, circle, shareHistory}`` of
+    ``lichen invite friend``. ``circle`` is an id; a private one needs ``shareHistory``.
     """
     options = call.options_as(rendezvous.LinkOptions)
     return _describe(await rendezvous.invite_friend(call.service, options))
@@ -99,7 +105,9 @@ async def invite_friend(call: OwnCall) -> JsonValue:
 async def list_links(call: OwnCall) -> JsonValue:
     """Return the friend links and invite codes of this peer, newest first.
 
-    Each is ``{id, link, note, created_s, expires_s, used_by, uses_left, state}``.
+    Each is ``{id, link, note, created_s, expires_s, used_by, uses_left, circle, awaits,
+    state}``. ``awaits`` is what must still arrive from the user of a circle link: ``follows``,
+    ``request`` or null.
     """
     return [_describe(each) for each in reversed(call.service.friend_links.given.values())]
 

@@ -14,9 +14,10 @@ from urllib.parse import urlsplit
 import msgspec
 
 from lichen.feed.addresses import AddressError, NetAddress, encode_address, parse_addresses
-from lichen.feed.message import FeedId
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX, strip_punctuation
-from lichen.feed.refs import RefError, is_feed_id
+from lichen.feed.refs import RefError, is_cloaked_id, is_feed_id, is_msg_id
 from lichen.feed.rooms import alias_claim, is_alias, is_challenge, is_signed, room_of
 from lichen.feed.texts import find_encoding
 from lichen.feed.uris import ActionUri, AddressUri, encode_uri, parse_uri
@@ -100,6 +101,16 @@ class SignIn(msgspec.Struct, frozen=True):
     challenge: str
 
 
+class LinkedCircle(Hidden, frozen=True):
+    """The circle that a friend link leads into. Nothing of it is signed."""
+
+    id: MsgId
+    creator: FeedId
+    """Whom a newcomer must follow: the creator of its group, or the founder of a public circle."""
+    group: str | None = None
+    name: str = ""
+
+
 class FriendLink(msgspec.Struct, frozen=True):
     """The invite of a person. ``name`` and ``note`` are not signed."""
 
@@ -110,6 +121,7 @@ class FriendLink(msgspec.Struct, frozen=True):
     """An invite to the room; empty if none is needed or none was given."""
     name: str = ""
     note: str = ""
+    circle: LinkedCircle | None = None
 
 
 Invite = FriendLink | PubInvite | OpenRoom | RoomInvite | Alias | SignIn | PeerAddress | WebLink
@@ -130,10 +142,15 @@ def text_of_file(data: bytes) -> str:
 def encode_friend_link(link: FriendLink) -> str:
     """Write a friend link. The seed is last, so a link that was cut off is invalid."""
     seed = b2a_base64(link.seed, newline=False).decode("ascii")
+    circle = link.circle
     parameters = {
         "action": _FRIEND_ACTION,
         "name": link.name,
         "note": link.note,
+        "circle": circle.id if circle else "",
+        "title": circle.name if circle else "",
+        "group": circle.group if circle else "",
+        "creator": circle.creator if circle else "",
         "room": link.room.address if link.room else "",
         "invite": link.room_invite,
         "address": ";".join(f"{part}:{seed}" for part in link.friend.address.split(";")),
@@ -262,7 +279,17 @@ def _parse_friend_link(fields: Mapping[str, str]) -> FriendLink | Flaw:
     if invite and isinstance(flaw := parse_link(invite), Flaw):
         return flaw
     name, note = fields.get("name", ""), fields.get("note", "")
-    return FriendLink(friend, a2b_base64(seed), room, invite, name, note)
+    circle = _parse_circle(fields) if "circle" in fields else None
+    if isinstance(circle, Flaw):
+        return circle
+    return FriendLink(friend, a2b_base64(seed), room, invite, name, note, circle)
+
+
+def _parse_circle(fields: Mapping[str, str]) -> LinkedCircle | Flaw:
+    key, creator, group = map(fields.get, ("circle", "creator", "group"))
+    if is_msg_id(key) and is_feed_id(creator) and (group is None or is_cloaked_id(group)):
+        return LinkedCircle(key, creator, group, fields.get("title", ""))
+    return Flaw.INCOMPLETE
 
 
 def _parse_address(text: str) -> PeerAddress | PubInvite | OpenRoom | FriendLink | Flaw:

@@ -16,6 +16,7 @@ from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, addressed
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
+from lichen.node.invites.pending_circles import PendingCircle, pending_circles
 from lichen.node.private.groups import Groups
 from lichen.node.statements import StatementIndex, Statements
 from lichen.store.log import Stored
@@ -79,6 +80,10 @@ class Circles:
         """Return the founder of each circle that the owner has joined, but that is missing here."""
         asked = self._statements.read(self._context.keyring.id, _asked)
         return {key: feed for key, feed in asked.items() if feed and self.get(key) is None}
+
+    def pending(self) -> list[PendingCircle]:
+        """Return the circles of accepted links that the owner could not ask to join yet."""
+        return pending_circles(self._context)
 
     def in_group(self, group: str) -> list[Circle]:
         """Return the circles of a private group, in order of receipt."""

@@ -33,6 +33,7 @@ from lichen.node.home import (
     network_key_default,
     open_identity,
 )
+from lichen.node.invites.circle_links import CircleLinks
 from lichen.node.invites.friend_links import FriendLinks
 from lichen.node.invites.guests import Guests
 from lichen.node.invites.rooms import Rooms
@@ -95,6 +96,7 @@ class Service:
     predecessors: Predecessors
     rooms: Rooms
     friend_links: FriendLinks
+    circle_links: CircleLinks
 
     def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
         context = self.context = Context(home, settings, self)
@@ -174,6 +176,7 @@ class Service:
         await self._blob_sharing.start()
         await self.listeners.open()
         self.blob_quota.watch()
+        self.circle_links.start()
         self._monitor = NetworkMonitor(self._on_machine_event, self.shell.remote_hosts)
         self._monitor.start()
         self.candidates.start()
@@ -193,6 +196,7 @@ class Service:
             await self.listeners.close()
         if self._blob_sharing is not None:
             await self._blob_sharing.close()
+        await self.circle_links.close()
         await self.blob_quota.close()
         await self.feed_limit.close()
         await self.groups.memberships.close()
@@ -393,6 +397,9 @@ class Service:
         self.feed_limit = FeedLimit(self.context, self._ties_of)
         self.rooms = Rooms(self.context, self.http_client)
         self.friend_links = FriendLinks(self.context)
+        self.circle_links = CircleLinks(
+            self.context, self.friend_links, self.groups, lambda: self.peer_for("").circles
+        )
         self.shell.guests = Guests(self.friend_links)
         if is_online:
             await self.feed_limit.start()

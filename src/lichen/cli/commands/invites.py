@@ -9,13 +9,14 @@ import click
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
-from lichen.cli.ids import Names
+from lichen.cli.ids import MESSAGE, Names, resolve_id
 from lichen.cli.publishing import read_stdin
 from lichen.cli.session import Session, number_member, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.feed.invites import Flaw, FriendLink, SignIn, parse_invite, text_of_file
+from lichen.feed.invites import Flaw, FriendLink, LinkedCircle, SignIn, parse_invite, text_of_file
+from lichen.feed.message import FeedId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.node.errors import ApiError
 from lichen.text.lines import clean_line
@@ -42,7 +43,8 @@ _STATES = {
 )
 @click.argument("words", metavar="TEXT|FILE|-", nargs=-1, required=True)
 @click.option("--sign-in", is_flag=True, help=_("Allow a link that signs in to a room's website."))
-async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) -> None:
+@click.option("--yes", is_flag=True, help=_("Accept a link to a circle without being asked."))
+async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, yes: bool) -> None:
     """Use a friend link, an invite to a room or a pub, an alias, or an address.
 
     Quotes, line breaks and other words around it do no harm. With a friend link or the invite of a
@@ -59,14 +61,42 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) 
         )
     if isinstance(invite, FriendLink) and invite.note:
         session.out.info(_("Note: {note}").format(note=clean_line(invite.note, 600)))
+    circle = invite.circle if isinstance(invite, FriendLink) else None
+    if isinstance(invite, FriendLink) and circle:
+        await _confirm_circle(session, circle, invite.friend.peer, is_sure=yes)
     session.out.info(_("Connecting…"))
     async with session.client() as client:
-        answer = await client.call("lichen.join", text)
+        answer = await client.call("lichen.join", text, circle is not None)
         peer, names = text_member(answer, "peer"), Names(client)
         await names.learn([peer])
     name = clean_line(text_member(answer, "name"), 80) or names.name(peer)
     session.out.value(answer, peer)
     session.out.info(WORDS.translate(outcome(text_member(answer, "kind"), name)))
+    if circle:
+        session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
+
+
+async def _confirm_circle(
+    session: Session, circle: LinkedCircle, inviter: FeedId, *, is_sure: bool
+) -> None:
+    """Say what a circle link does. Raises ApiError unless the user agrees."""
+    out, followed = session.out, dict.fromkeys((inviter, circle.creator))
+    async with session.client() as client:
+        names = Names(client)
+        await names.learn(followed)
+    leads = (
+        _("This link leads into the private circle “{circle}”.")
+        if circle.group
+        else _("This link leads into the public circle “{circle}”.")
+    )
+    follows = _("You will follow {names}. Everybody can see that.")
+    tell = out.info if is_sure else out.warning
+    tell(leads.format(circle=clean_line(circle.name, 80)))
+    tell(follows.format(names=", ".join(map(names.name, followed))))
+    can_ask = sys.stdin.isatty() and out.is_error_tty and not out.is_json
+    if not (is_sure or (can_ask and click.confirm(_("Follow and join?"), err=True))):
+        hint = _("To follow and join without being asked, add: --yes")
+        raise ApiError(Exit.REFUSED.slug, _("The link was not used."), hint)
 
 
 def _read(given: str) -> str:
@@ -88,6 +118,7 @@ def _read(given: str) -> str:
     examples=(
         "lichen invite friend --note 'Photos of the trip are here'",
         "lichen invite friend --local --qr",
+        "lichen invite friend --circle %Kwa6Ey --share-history",
         "lichen invite friend --file invite.txt --svg invite.svg",
     ),
     exits=NETWORK_EXITS,
@@ -98,11 +129,22 @@ def _read(given: str) -> str:
 @click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
 @click.option("--local", is_flag=True, help=_("Meet on the local network."))
 @click.option("--address", default="", metavar="HOST:PORT", help=_("Meet at your public address."))
+@click.option("--circle", metavar="ID", help=_("Also invite your friend into this circle."))
+@click.option(
+    "--share-history",
+    is_flag=True,
+    help=_("Let your friend read everything that was ever written in a private circle."),
+)
 @click.option("--qr", is_flag=True, help=_("Also print a QR code."))
 @click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
 @click.option("--file", type=_FILE, help=_("Write the link to this file."))
 async def friend_command(
-    session: Session, qr: bool, svg: Path | None, file: Path | None, **options: JsonValue
+    session: Session,
+    qr: bool,
+    svg: Path | None,
+    file: Path | None,
+    circle: str | None,
+    **options: JsonValue,
 ) -> None:
     """Make a link with which a friend connects to you. You then follow each other.
 
@@ -111,7 +153,11 @@ async def friend_command(
     """
     from lichen.node.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
 
-    answer = await session.call("invite.friend", options)
+    options["shareHistory"] = options.pop("share_history")
+    async with session.client() as client:
+        if circle is not None:
+            options["circle"] = await resolve_id(client, circle, MESSAGE)
+        answer = await client.call("invite.friend", options)
     link, out = text_member(answer, "link"), session.out
     if qr and not out.is_json:
         lines = qr_lines(link)

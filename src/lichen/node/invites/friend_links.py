@@ -7,13 +7,15 @@ so a crash cannot make it work for a second person.
 import asyncio
 import os
 import time
+from collections.abc import Callable
 from contextlib import suppress
+from typing import Literal
 
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
-from lichen.feed.message import FeedId
+from lichen.feed.invites import FriendLink, LinkedCircle, PeerAddress, encode_friend_link
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.values import to_json
@@ -37,6 +39,8 @@ REFUSALS = {
 }
 """The errors sent to a guest; the last is the text of ssb-invite."""
 
+Awaited = Literal["follows", "request"]
+
 
 class IssuedLink(msgspec.Struct, frozen=True):
     """An issued link, identified by the key of its seed. Times are Unix times in seconds."""
@@ -51,6 +55,9 @@ class IssuedLink(msgspec.Struct, frozen=True):
     """The latest person who used it."""
     uses_left: int = 1
     """More than one only for a code of ``invite.create``."""
+    circle: MsgId | None = None
+    awaits: Awaited | None = None
+    """What must still arrive from the user of a circle link."""
 
     def state(self, now_s: float) -> str:
         """Return ``open``, ``used``, ``revoked`` or ``expired``."""
@@ -63,7 +70,8 @@ class IssuedLink(msgspec.Struct, frozen=True):
         """Return the link after one more person has used it."""
         left = self.uses_left - 1
         link = self.link if left > 0 else ""
-        return msgspec.structs.replace(self, link=link, used_by=feed, uses_left=left)
+        awaits = "follows" if self.circle else None
+        return msgspec.structs.replace(self, link=link, used_by=feed, uses_left=left, awaits=awaits)
 
 
 class FriendLinks:
@@ -71,6 +79,7 @@ class FriendLinks:
 
     def __init__(self, context: Context) -> None:
         self._context = context
+        self.on_use: Callable[[], None] = lambda: None
         self.given: dict[FeedId, IssuedLink] = {}
         with suppress(msgspec.ValidationError):  # never set
             saved = msgspec.convert(context.store.local.setting(SETTING), list[IssuedLink])
@@ -85,25 +94,36 @@ class FriendLinks:
         name: str,
         note: str,
         days: int,
+        circle: LinkedCircle | None = None,
     ) -> IssuedLink:
         """Create a link that leads to this peer at an address."""
         own, seed = PeerAddress(address, self._context.keyring.id), os.urandom(32)
-        text = encode_friend_link(FriendLink(own, seed, room, room_invite, name, note))
+        text = encode_friend_link(FriendLink(own, seed, room, room_invite, name, note, circle))
         if len(text) > LINK_CHARACTERS_MAX:
             raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
-        return await self.add(seed, text, note, days)
+        return await self.add(seed, text, note, days, circle=circle.id if circle else None)
 
-    async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> IssuedLink:
+    async def add(
+        self,
+        seed: bytes,
+        text: str,
+        note: str,
+        days: int,
+        uses: int = 1,
+        *,
+        circle: MsgId | None = None,
+    ) -> IssuedLink:
         """Register an invite; ``text`` is the link or code that contains its seed."""
         now_s = time.time()
         closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
         if len(self.given) - len(closed) >= OPEN_LINKS_MAX:
             raise ApiError("limit", N_("Too many links are open."), N_("Revoke some of them."))
         for key in closed[:-CLOSED_LINKS_MAX]:
-            del self.given[key]
+            if not self.given[key].awaits:
+                del self.given[key]
         key = self._context.keyring.for_invite(seed).id
         given = self.given[key] = IssuedLink(
-            key, text, note, now_s, now_s + days * DAY_S, None, uses
+            key, text, note, now_s, now_s + days * DAY_S, None, uses, circle
         )
         try:
             await self._save()
@@ -124,8 +144,18 @@ class FriendLinks:
         return found[0]
 
     async def revoke(self, given: IssuedLink) -> IssuedLink:
-        """Revoke a link."""
-        return await self._update(msgspec.structs.replace(given, link=""))
+        """Revoke a link. The user of a circle link gets nothing that is still outstanding."""
+        async with self._context.lock(SETTING):
+            given = self.given.get(given.id, given)
+            return await self._update(msgspec.structs.replace(given, link="", awaits=None))
+
+    def awaiting(self) -> list[IssuedLink]:
+        """Return the used circle links that still need a step of this peer."""
+        return [each for each in self.given.values() if each.awaits]
+
+    async def set_awaited(self, given: IssuedLink, awaits: Awaited | None) -> None:
+        """Save what a used circle link awaits next."""
+        await self._update(msgspec.structs.replace(given, awaits=awaits))
 
     def expects(self, key: FeedId) -> bool:
         """Return whether a key belongs to a link."""
@@ -149,6 +179,7 @@ class FriendLinks:
                     await context.publish([follow])
             except (ApiError, StoreError) as error:  # their texts are only for the owner
                 raise ApiError("failed", REFUSALS["failed"]) from error
+        self.on_use()
         return b"true"
 
     async def _update(self, given: IssuedLink) -> IssuedLink:

@@ -97,12 +97,15 @@ def read_invite(text: str) -> Invite:
     return invite
 
 
-async def join(service: Service, invite: Invite) -> Joined:
-    """Accept an invite of any kind. Raises ApiError."""
+async def join(service: Service, invite: Invite, *, joins_circle: bool = False) -> Joined:
+    """Accept an invite of any kind. Raises ApiError.
+
+    A circle link is a plain friend link unless the owner has agreed to it with ``joins_circle``.
+    """
     require_running(service.context)
     match invite:
         case invites.FriendLink():
-            return await _befriend(service, invite)
+            return await _befriend(service, invite, invite.circle if joins_circle else None)
         case invites.PubInvite():
             return await _join_pub(service, invite)
         case invites.OpenRoom():
@@ -121,11 +124,15 @@ async def join(service: Service, invite: Invite) -> Joined:
             return await _connect(service, invite)
 
 
-async def _befriend(service: Service, link: invites.FriendLink) -> Joined:
+async def _befriend(
+    service: Service, link: invites.FriendLink, circle: invites.LinkedCircle | None
+) -> Joined:
     friend = link.friend
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
     await _check_pasted(service, friend)
+    if circle is not None:
+        await service.circle_links.check(circle)
     room_error = None
     if link.room is not None:
         try:
@@ -138,9 +145,12 @@ async def _befriend(service: Service, link: invites.FriendLink) -> Joined:
     except ApiError as error:
         raise (room_error if room_error and error.slug == "unreachable" else error) from None
     follow: JsonValue = {"type": "contact", "contact": friend.peer, "following": True}
-    return await _follow_back(
+    joined = await _follow_back(
         service.context, friend, [follow], Joined("friend", friend.peer, link.name)
     )
+    if circle is not None:
+        await service.circle_links.accept(circle, friend.peer)
+    return joined
 
 
 async def _join_room_of(service: Service, room: PeerAddress, invite_link: str) -> None:

@@ -7,7 +7,7 @@ from ipaddress import ip_address
 import msgspec
 
 from lichen.feed.addresses import parse_net_address
-from lichen.feed.invites import PeerAddress, parse_direct_address
+from lichen.feed.invites import LinkedCircle, PeerAddress, parse_direct_address
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
 from lichen.gossip.connections.attendance import Presence
@@ -30,6 +30,10 @@ TEXT_BYTES_MAX = 600
 """Name and note together, in UTF-8. Escaped, they fill most of the largest QR code."""
 ALIAS_MESSAGES_MAX = 1_000
 """How many of the latest ``room/alias`` messages are searched for the rooms of friends."""
+HISTORY_WARNING = N_(
+    "Whoever uses this link gets the key of the circle's group. They can read everything that was "
+    "ever written there, and nobody can take that back."
+)
 _ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
 """A room with one of these is open, admits guests, or gives us invites."""
 
@@ -45,6 +49,9 @@ class LinkOptions(msgspec.Struct, frozen=True):
     address: str = ""
     """``HOST:PORT`` at which this peer is reached from outside."""
     local: bool = False
+    circle: str = ""
+    share_history: bool = msgspec.field(default=False, name="shareHistory")
+    """The owner has seen ``HISTORY_WARNING``; a link to a private circle needs it."""
 
 
 class FriendsAlias(msgspec.Struct, frozen=True):
@@ -62,6 +69,7 @@ async def invite_friend(service: Service, options: LinkOptions) -> IssuedLink:
         name = (await service.peer_for("").faces(()))[own].name or ""
     name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(options.note, TEXT_BYTES_MAX)
     check_link(service.context, options.days, name + note)
+    circle = await _linked_circle(service, options) if options.circle else None
     place, invite = None, ""
     if options.room or (service.rooms.joined and not options.local and not options.address):
         room = service.rooms.find(options.room) if options.room else best_rooms(service)[0]
@@ -71,8 +79,15 @@ async def invite_friend(service: Service, options: LinkOptions) -> IssuedLink:
     else:
         address = _direct_address(service, options)
     return await service.friend_links.make(
-        address, place, invite, name=name, note=note, days=options.days
+        address, place, invite, name=name, note=note, days=options.days, circle=circle
     )
+
+
+async def _linked_circle(service: Service, options: LinkOptions) -> LinkedCircle:
+    circle = await service.circle_links.describe(options.circle)
+    if circle.group is not None and not options.share_history:
+        raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
+    return msgspec.structs.replace(circle, name=clean_line(circle.name, NAME_CHARACTERS_MAX))
 
 
 def check_link(context: Context, days: int, text: str) -> None:

@@ -9,13 +9,16 @@ from lichen.api.invites import REASONS, attendants_of, room_state
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.feed.refs import RefError
 from lichen.node.errors import ApiError
 from lichen.node.invites import join, rendezvous
 from lichen.node.invites.friend_links import IssuedLink
+from lichen.node.invites.pending_circles import PendingCircle
 from lichen.node.invites.qr import qr_svg
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
-from lichen.node.paths import segment_of
+from lichen.node.paths import message_of, segment_of
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
 from lichen.web.pages.network import back_of, feed_named, rows_of
@@ -25,12 +28,17 @@ _SECRET = {"cache-control": "no-store"}
 
 
 async def show_join(visit: OwnVisit) -> Answer:
-    """Show a link that the browser has passed in, without using it yet."""
+    """Show a link that the browser has passed in, without using it yet, or a pending circle."""
+    if circle := _circle_named(visit):
+        return await _show_pending(visit, circle)
     return await _join(visit, visit.query.get("address", ""), may_act=False)
 
 
 async def add_peer(visit: OwnVisit) -> Answer:
-    """Use an invite or an address that was pasted, or chosen as a file."""
+    """Use an invite or an address that was pasted, or chosen as a file; or give up a circle."""
+    if circle := _circle_named(visit):
+        await visit.service.circle_links.forget(circle)
+        return Moved("/network")
     file = visit.uploads.get("file")
     text = invites.text_of_file(file.data) if file else visit.form.get("address", "")
     return await _join(visit, text, may_act=True)
@@ -45,13 +53,15 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         question = await _question(visit, invite)
         if not may_act or (question and not visit.form.get("confirmed")):
             return Shown("web/join.html", data | question)
-        joined = await finish(join.join(visit.service, invite))
+        joined = await finish(join.join(visit.service, invite, joins_circle=True))
     except ApiError as error:
         for app in visit.service.apps:
             for page in app.pages:
                 if page.retry_invite and page.path == back_of(visit):
                     return await page.retry_invite(visit.for_app(app.name), text, error)
         return Shown("web/join.html", data | {"fault": error}, 400)
+    if isinstance(invite, invites.FriendLink) and invite.circle:
+        return Moved(f"/network/connect?circle={segment_of(invite.circle.id)}")
     if isinstance(invite, invites.PeerAddress) and joined.kind != "room":
         return Moved(back_of(visit))
     return Moved(f"{back_of(visit)}?{urlencode({'joined': joined.kind, 'peer': joined.peer})}")
@@ -59,10 +69,13 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
 
 async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
     """Return the data for the confirmation page, or nothing if none is needed."""
+    circle = None
     match invite:
         case invites.FriendLink():
             asks, peer, claimed = "friend", invite.friend.peer, invite.name
             note, place = invite.note, invite.room
+            if circle := invite.circle:
+                await visit.service.circle_links.check(circle)
         case invites.PubInvite():
             asks, peer, claimed, note, place = "pub", invite.pub.peer, "", "", invite.pub
         case invites.SignIn():
@@ -76,13 +89,55 @@ async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object
         "claimed": clean_line(claimed, rendezvous.NAME_CHARACTERS_MAX),
         "note": clean_line(note, rendezvous.TEXT_BYTES_MAX),
         "host": parse_net_address(place.address).host if place else "",
-        "faces": await visit.peer.faces([peer]),
+        "circle": circle,
+        "title": await _title(visit, circle) if circle else "",
+        "faces": await visit.peer.faces([peer, circle.creator] if circle else [peer]),
     }
+
+
+async def _title(visit: OwnVisit, linked: invites.LinkedCircle) -> str:
+    """Return the name of a circle: the one in a link only if its minutes are not here."""
+    known = await asyncio.to_thread(visit.peer.circles.get, linked.id)
+    return clean_line((known or linked).name, rendezvous.NAME_CHARACTERS_MAX)
+
+
+def _circle_named(visit: OwnVisit) -> MsgId | None:
+    """Return the circle in the query or the form, if there is one."""
+    segment = visit.query.get("circle") or visit.form.get("circle")
+    try:
+        return message_of(segment) if segment else None
+    except RefError as error:
+        raise ApiError("not-found", N_("This page does not exist.")) from error
+
+
+async def _show_pending(visit: OwnVisit, circle: MsgId) -> Answer:
+    pending = visit.service.circle_links.pending(circle)
+    if pending is None:
+        return Moved(f"/circles/{segment_of(circle)}")
+    data = {
+        "pending": pending,
+        "title": await _title(visit, pending),
+        "state": await _pending_words(visit, pending),
+    }
+    return Shown("web/pending_circle.html", data)
+
+
+async def _pending_words(visit: OwnVisit, pending: PendingCircle) -> str:
+    """Return what a pending circle waits for, in the reader's language."""
+    if fault := visit.service.circle_links.faults.get(pending.id):
+        return " ".join(map(visit.words.translate, (fault.message, fault.hint)))
+    feed = pending.creator if pending.awaits == "circle" else pending.inviter
+    name = (await visit.peer.faces([feed]))[feed].name or feed[:9]
+    return visit.words.translate(
+        N_("Waiting for the key of the circle from {name}.", name=name)
+        if pending.awaits == "key"
+        else N_("Waiting for the messages of {name}.", name=name)
+    )
 
 
 async def show_inviting(visit: OwnVisit, error: ApiError | None = None) -> Answer:
     """Show the form for a friend link, or explain that there is no place to meet yet."""
-    service = visit.service
+    service, circle = visit.service, _circle_named(visit)
     suggested = await rendezvous.friends_aliases(service)
     joined = join.joined_in(visit.query, dict(visit.peer.status().rooms))
     named = [each.peer for each in (*suggested, joined) if each]
@@ -94,6 +149,8 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None = None) -> Answe
         "is_local": bool(rendezvous.own_addresses(service, is_local=True)),
         "suggested": suggested,
         "faces": await visit.peer.faces(named),
+        "circle": await service.circle_links.describe(circle) if circle else None,
+        "warning": rendezvous.HISTORY_WARNING,
         "typed": dict(visit.form),
         "fault": error,
     }
@@ -107,6 +164,8 @@ async def invite_friend(visit: OwnVisit) -> Answer:
         **{name: visit.form[name] for name in ("name", "note", "days") if name in visit.form},
         "room": place if place.startswith("@") else "",
         "local": place == "local",
+        "circle": _circle_named(visit) or "",
+        "shareHistory": bool(visit.form.get("share-history")),
     }
     try:
         made = await OfflineClient(visit.service).call("invite.friend", options)
@@ -121,6 +180,8 @@ async def show_link(visit: OwnVisit) -> Answer:
     given = _given(visit)
     data = {
         "given": given,
+        "circle": given.circle and await asyncio.to_thread(visit.peer.circles.get, given.circle),
+        "fault": visit.service.circle_links.faults.get(given.id) if given.awaits else None,
         "rooms": rendezvous.best_rooms(visit.service),
         "faces": await visit.peer.faces([given.used_by] if given.used_by else []),
     }
@@ -128,7 +189,13 @@ async def show_link(visit: OwnVisit) -> Answer:
 
 
 async def watch_link(visit: OwnVisit) -> JsonValue:
-    """Return a version that changes when a link is used, or its user's name arrives."""
+    """Return a version that changes when a link is used, or its user's name arrives.
+
+    For a pending circle, return what it waits for, or null once it no longer waits.
+    """
+    if circle := _circle_named(visit):
+        pending = visit.service.circle_links.pending(circle)
+        return {"text": await _pending_words(visit, pending)} if pending else None
     with suppress(ApiError):  # it has been deleted
         return {"version": await _link_version(visit)}
     return {"version": ""}
@@ -137,7 +204,11 @@ async def watch_link(visit: OwnVisit) -> JsonValue:
 async def _link_version(visit: OwnVisit) -> str:
     given = _given(visit)
     faces = await visit.peer.faces([given.used_by] if given.used_by else [])
-    return digest_of((given.state(visit.now), sorted(face.name or "" for face in faces.values())))
+    names, faults = (
+        sorted(face.name or "" for face in faces.values()),
+        visit.service.circle_links.faults,
+    )
+    return digest_of((given.state(visit.now), given.awaits, given.id in faults, names))
 
 
 async def send_code(visit: OwnVisit) -> Answer:

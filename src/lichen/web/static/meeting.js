@@ -19,6 +19,11 @@ for (const button of document.querySelectorAll("[data-handle-links]")) {
   });
 }
 
+// The notice of a pending circle is hidden when the wait is over, and its page then leads on.
+for (const notice of document.querySelectorAll("[data-pending]")) {
+  new MutationObserver(() => notice.hidden && location.reload()).observe(notice, { attributeFilter: ["hidden"] });
+}
+
 // An invite works once, so a second click must not send the form again.
 document.addEventListener("submit", ({ target: form }) => {
   if (!form.dataset.busy) return;
