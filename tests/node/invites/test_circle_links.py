@@ -86,6 +86,13 @@ def test_the_steward_admits_once(peer: Any, until: Any, is_private: bool) -> Non
             await until(lambda: not ana.friend_links.awaiting() and not circles(cy).pending())
             await until(lambda: is_idle(ana) and is_idle(cy))
 
+            await circles(cy).publish({"type": "circle-member", "joined": False}, circle)
+            await until(lambda: circles(ana).get(circle.id).leavers())
+            await enter(ana, circle, remove=[cy.keyring.id], left=True)
+            await until(lambda: cy.keyring.id not in members(cy, circle))
+            await use(cy, (await make(ana, circle))["link"])
+            await until(lambda: cy.keyring.id in members(cy, circle))
+
             await enter(ana, circle, remove=[cy.keyring.id])
             await until(lambda: cy.keyring.id not in members(cy, circle))
             await use(cy, (await make(ana, circle))["link"])
@@ -231,14 +238,16 @@ def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
         assert "ever written" in ana.get(f"/network/invite?circle={segment}").text
         assert ana.post("/network/invite", form | {"circle": segment}).status == 400
         made = ana.run(
-            "invite", "friend", "--local", "--circle", circle[:9], "--share-history", "--json"
+            "invite", "friend", "--local", "--circle", "<b>mill", "--share-history", "--json"
         )
         link = json.loads(made.stdout)["link"]
 
         refused = cy.run("join", link)
         assert "private circle “<b>Mill”" in refused.stderr
         assert "--yes" in refused.stderr
-        assert "&lt;b&gt;Mill" in cy.post("/network/connect", {"address": link}).text
+        asked = cy.post("/network/connect", {"address": altered(link, creator=lab_feed_id(7))}).text
+        assert "&lt;b&gt;Mill" in asked
+        assert f"/people/{segment_of(lab_feed_id(7))}" in asked
         assert (
             "Works once"
             in ana.get(f"/network/invite/{segment_of(json.loads(made.stdout)['id'])}").text

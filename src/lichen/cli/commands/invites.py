@@ -9,7 +9,7 @@ import click
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.ids import Names
 from lichen.cli.publishing import read_stdin
 from lichen.cli.session import Session, number_member, text_member
 from lichen.cli.since import Since, since_option
@@ -118,7 +118,7 @@ def _read(given: str) -> str:
     examples=(
         "lichen invite friend --note 'Photos of the trip are here'",
         "lichen invite friend --local --qr",
-        "lichen invite friend --circle %Kwa6Ey --share-history",
+        "lichen invite friend --circle 'Mill Lane' --share-history",
         "lichen invite friend --file invite.txt --svg invite.svg",
     ),
     exits=NETWORK_EXITS,
@@ -129,7 +129,9 @@ def _read(given: str) -> str:
 @click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
 @click.option("--local", is_flag=True, help=_("Meet on the local network."))
 @click.option("--address", default="", metavar="HOST:PORT", help=_("Meet at your public address."))
-@click.option("--circle", metavar="ID", help=_("Also invite your friend into this circle."))
+@click.option(
+    "--circle", default="", metavar="CIRCLE", help=_("Also invite your friend into this circle.")
+)
 @click.option(
     "--share-history",
     is_flag=True,
@@ -139,12 +141,7 @@ def _read(given: str) -> str:
 @click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
 @click.option("--file", type=_FILE, help=_("Write the link to this file."))
 async def friend_command(
-    session: Session,
-    qr: bool,
-    svg: Path | None,
-    file: Path | None,
-    circle: str | None,
-    **options: JsonValue,
+    session: Session, qr: bool, svg: Path | None, file: Path | None, **options: JsonValue
 ) -> None:
     """Make a link with which a friend connects to you. You then follow each other.
 
@@ -154,10 +151,7 @@ async def friend_command(
     from lichen.node.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
 
     options["shareHistory"] = options.pop("share_history")
-    async with session.client() as client:
-        if circle is not None:
-            options["circle"] = await resolve_id(client, circle, MESSAGE)
-        answer = await client.call("invite.friend", options)
+    answer = await session.call("invite.friend", options)
     link, out = text_member(answer, "link"), session.out
     if qr and not out.is_json:
         lines = qr_lines(link)

@@ -158,7 +158,7 @@ class CircleLinks:
             # In a group, the steward already fetches everybody who was sent the key.
             if circle.group is None:
                 await circles.publish({"type": MEMBER, "invited": feed}, circle)
-        elif not any(feed in feeds_in(e.statement.content.get("remove")) for e in circle.minutes):
+        elif not _was_removed(circle, feed):
             check_room(circle, 1)
             await circles.publish({"type": CIRCLE, "after": circle.last, "add": [feed]}, circle)
 
@@ -260,3 +260,9 @@ class CircleLinks:
                 context.store.local.set_setting(SETTING, value, is_durable=True)
             )
         context.hub.notify("invite")
+
+
+def _was_removed(circle: Circle, feed: FeedId) -> bool:
+    """Return whether a steward has ever removed or declined somebody; leaving does not count."""
+    contents = (entry.statement.content for entry in circle.minutes)
+    return any(feed in feeds_in(c.get("remove")) and c.get("left") is not True for c in contents)

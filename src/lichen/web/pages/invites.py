@@ -62,9 +62,10 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         return Shown("web/join.html", data | {"fault": error}, 400)
     if isinstance(invite, invites.FriendLink) and invite.circle:
         return Moved(f"/network/connect?circle={segment_of(invite.circle.id)}")
-    if isinstance(invite, invites.PeerAddress) and joined.kind != "room":
-        return Moved(back_of(visit))
-    return Moved(f"{back_of(visit)}?{urlencode({'joined': joined.kind, 'peer': joined.peer})}")
+    query = {"circle": circle} if (circle := visit.form.get("back-circle")) else {}
+    if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
+        query |= {"joined": joined.kind, "peer": joined.peer}
+    return Moved(f"{back_of(visit)}?{urlencode(query)}" if query else back_of(visit))
 
 
 async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
