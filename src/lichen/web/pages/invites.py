@@ -179,9 +179,10 @@ async def invite_friend(visit: OwnVisit) -> Answer:
 async def show_link(visit: OwnVisit) -> Answer:
     """Show a friend link, or what became of it."""
     given = _given(visit)
+    circle = await asyncio.to_thread(visit.peer.circles.get, given.circle) if given.circle else None
     data = {
         "given": given,
-        "circle": given.circle and await asyncio.to_thread(visit.peer.circles.get, given.circle),
+        "circle": circle,
         "fault": visit.service.circle_links.faults.get(given.id) if given.awaits else None,
         "rooms": rendezvous.best_rooms(visit.service),
         "faces": await visit.peer.faces([given.used_by] if given.used_by else []),
