@@ -25,6 +25,8 @@ MEMBERS_MAX: Final = 200
 """The members of a circle: an encrypted close cannot list many more answers."""
 DELEGATES_MAX: Final = 2
 """The delegates of one seat."""
+INVITED_MAX: Final = 10
+"""The latest people invited by one member whose feeds are fetched before they are admitted."""
 NAME_CHARACTERS_MAX: Final = 100
 MAJORITY, TWO_THIRDS, CONSENT = RULES = ("majority", "two-thirds", "consent")
 """How a proposal passes."""
@@ -79,7 +81,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """Whom a steward has ever removed, declined or unseated."""
     ever_members: frozenset[FeedId]
     feeds: tuple[FeedId, ...]
-    """Whose feeds a reader needs: members, past stewards, and the electorate of each close."""
+    """Whose feeds a reader needs: members, past stewards, each close's electorate, the invited."""
 
     @property
     def readers(self) -> str:
@@ -263,11 +265,21 @@ def _requests(
     return requests
 
 
-def _feeds(minutes: Sequence[MinutesEntry], statements: Iterable[Statement]) -> tuple[FeedId, ...]:
+def _feeds(minutes: Sequence[MinutesEntry], statements: Sequence[Statement]) -> tuple[FeedId, ...]:
     feeds = dict.fromkeys(entry.state.steward for entry in reversed(minutes))
     feeds |= dict.fromkeys(minutes[-1].state.members)
     closed_at = {str(each.content.get("after")) for each in statements if each.type == CLOSE}
     for entry in reversed(minutes):
         if entry.statement.key in closed_at:
             feeds |= dict.fromkeys(entry.state.members)
-    return tuple(feeds)
+    return tuple(feeds | dict.fromkeys(_invited(minutes, statements)))
+
+
+def _invited(minutes: Sequence[MinutesEntry], statements: Iterable[Statement]) -> list[FeedId]:
+    """Return who has used a member's link, so that their request reaches the steward."""
+    invited: dict[FeedId, list[FeedId]] = {feed: [] for feed in minutes[-1].state.members}
+    for each in statements:
+        feed = each.content.get("invited")
+        if each.type == MEMBER and each.author in invited and is_feed_id(feed):
+            invited[each.author].append(feed)
+    return [feed for feeds in invited.values() for feed in feeds[-INVITED_MAX:]]

@@ -120,10 +120,9 @@ def test_a_member_invites_while_the_steward_is_away(
             assert ben.shell.core.graph.value(cy.keyring.id, steward) == FOLLOWS
             own = ben.store.log.run(ben.keyring.id, 1, 99, 1 << 20)
             assert sum(b'"invited"' in each.data for each in own) == (not is_private)
-            if is_private:
-                async with peer("ana") as ana:
-                    await link_up(ana, ben)
-                    await until(lambda: circles(ana).get(circle.id).applicants() == [cy.keyring.id])
+            async with peer("ana") as ana:
+                await link_up(ana, ben)
+                await until(lambda: circles(ana).get(circle.id).applicants() == [cy.keyring.id])
 
     asyncio.run(scene())
 
