@@ -225,7 +225,8 @@ class App(msgspec.Struct, frozen=True):
     private_views: tuple[View, ...] = ()
     """Views of decrypted messages, stored in ``private.db`` and read with ``peer.private.views``.
 
-    Their folds get the decrypted content. Their names and tables must differ from all others.
+    Their folds get the decrypted content. Their names must differ from those of all other
+    views, but a table may have the name of one in a public view.
     """
     private_path: Callable[[Peer, Opened], str | None] | None = None
     """Returns the path of the app's page for a private message, or None. Links lead there."""

@@ -179,13 +179,8 @@ def _asked(feed: str, statements: Sequence[Statement]) -> dict[MsgId, FeedId | N
         key, founder = each.content.get("circle"), each.content.get("founder")
         if each.author == feed and circles.is_founding(each):
             found[each.key] = each.author
-        elif (
-            each.author == feed
-            and each.type == MEMBER
-            and is_msg_id(key)
-            and "joined" in each.content
-        ):
-            found[key] = founder if each.content.get("joined") and is_feed_id(founder) else None
+        elif each.author == feed and is_msg_id(key) and "joined" in each.content:
+            found[key] = founder if each.content["joined"] and is_feed_id(founder) else None
     return found
 
 

@@ -12,4 +12,6 @@ CORRECTIONS = (
     r"^/groups/\$group_root/invite\.json .* -> \.data\.offered: had 0 items, has 1",
     # A clearer label.
     r'^/status\.json .* -> \.data\.titles\.secret: was "Key", is "Secret key"$',
+    # A digest for live updates, with one part for each view. There are more views.
+    r"^/status\.json .* -> \.data\.views_version: ",
 )

@@ -20,7 +20,7 @@ from lichen.apps.gatherings.content import (
     encode_answer,
     encode_update,
 )
-from lichen.apps.gatherings.queries import open_circle, open_gathering
+from lichen.apps.gatherings.queries import open_gathering
 from lichen.feed.boxes.groups import CONTENT_BYTES_MAX
 from lichen.feed.canonical import encode_compact
 from lichen.feed.formats import ContentError
@@ -50,7 +50,7 @@ def is_member(peer: Peer, circle: Circle) -> bool:
 
 async def own_circle(peer: Peer, text: str) -> Circle:
     """Return the circle for a new gathering. Raises ApiError unless the owner is a member."""
-    circle = await open_circle(peer, text)
+    circle = await peer.circles.find(text)
     if not is_member(peer, circle):
         raise ApiError("refused", N_("Only members can announce a gathering in this circle."))
     return circle

@@ -189,8 +189,9 @@ async def show_form(visit: Visit) -> Answer:
 
 
 async def compose(visit: Visit) -> Answer:
-    """Show the form for a new gathering in a circle, with the details that another page sends."""
-    circle = await actions.own_circle(visit.peer, visit.form.get("circle", ""))
+    """Show the form for a new gathering, with the details that another page sends."""
+    named = visit.form.get("circle")
+    circle = None if named is None else await actions.own_circle(visit.peer, named)
     typed = await asyncio.to_thread(actions.details_of, None)
     for name in ("title", "start", "zone"):
         typed[name] = clean_line(visit.form.get(name, ""), LINE_CHARACTERS_MAX) or typed[name]

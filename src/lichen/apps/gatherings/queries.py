@@ -133,25 +133,6 @@ async def folded(peer: Peer) -> None:
         await peer.private.folded(PRIVATE_VIEW.name)
 
 
-async def open_circle(peer: Peer, text: str) -> Circle:
-    """Return a circle by its id, or a joined one by its name or id prefix. Raises ApiError."""
-    if is_msg_id(text := text.strip()):
-        return await peer.circles.find(text)
-    await peer.circles.folded()
-    found = [
-        each
-        for each in await asyncio.to_thread(peer.circles.joined)
-        if text and (each.name.strip().casefold() == text.casefold() or each.id.startswith(text))
-    ]
-    if len(found) == 1:
-        return found[0]
-    hint, shown = N_("Use the id of one: lichen circle list"), clean_line(text, 60)
-    if found:
-        raise ApiError("usage", N_("Several circles match {text}.", text=shown), hint)
-    words = N_("You are in no circle with the id or name {text}.", text=shown)
-    raise ApiError("not-found", words, hint)
-
-
 async def open_gathering(peer: Peer, key: object) -> Gathering:
     """Return the gathering with an id. Raises ApiError."""
     await folded(peer)

@@ -20,7 +20,7 @@ async def _list(peer: Peer, request: api.List) -> AsyncIterator[api.Gathering]:
     limit = max(0, min(request.limit, api.PAGE_MAX))
     await queries.folded(peer)
     after = await queries.open_gathering(peer, request.after) if request.after else None
-    circle = None if request.circle is None else await queries.open_circle(peer, request.circle)
+    circle = None if request.circle is None else await peer.circles.find(request.circle)
     page = queries.ListPage(request.list, _now_ms(), limit, after, circle.id if circle else None)
     for each in await asyncio.to_thread(queries.list_gatherings, peer, page):
         yield each

@@ -31,6 +31,7 @@ async def show(visit: Visit) -> Answer:
 
     waiting, promises, joined, others = await asyncio.to_thread(read)
     parts, awaited = await circle_parts(visit, None), await asyncio.to_thread(peer.circles.awaited)
+    pending = peer.circles.pending()
     data = {
         "version": version,
         "waiting": waiting,
@@ -40,12 +41,15 @@ async def show(visit: Visit) -> Answer:
         "requests": {each.id: _request_count(peer, each) for each in joined},
         "nesting": await asyncio.to_thread(nest, peer, joined),
         "awaited": awaited,
+        "pending": pending,
         "parts": parts,
         "circle": None,
     }
     stewards = [each.steward for each in (*joined, *others)]
     people = [*people_in([*waiting, *promises]), *stewards, *faces_in(parts)]
-    return await shown(visit, "all", data, [*people, *awaited.values()])
+    return await shown(
+        visit, "all", data, [*people, *awaited.values(), *(each.inviter for each in pending)]
+    )
 
 
 async def show_questions(visit: Visit) -> Answer:

@@ -147,7 +147,10 @@ def _discussion(peer: Peer, tally: Tally) -> str:
     if not readers:
         return f"/thread/{thread}"
     info = peer.groups.get(readers) if group_of_readers(readers) else None
-    return f"/groups/{segment_of(info.root)}/thread/{thread}" if info else f"/private/{thread}"
+    if info is not None:
+        return f"/groups/{segment_of(info.root)}/thread/{thread}"
+    others = [feed for feed in readers.split() if feed != peer.id] or [peer.id]
+    return f"/private/{'.'.join(map(segment_of, others))}"
 
 
 def _chosen_date(tally: Tally) -> dict[str, str] | None:

@@ -14,10 +14,8 @@ from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.accounts.wording import ADVICE, NO_MINUTES, ONLY_MEMBERS, PAID
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
-from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Circle, Peer
-from lichen.text.lines import clean_line
 from lichen.words import N_
 
 
@@ -35,26 +33,15 @@ def read_value(text: str, language: str, account: Account) -> Decimal:
 
 
 async def find_circle(peer: Peer, text: str) -> Circle:
-    """Return the owner's private circle with this id, id prefix or name. Raises ApiError."""
-    await peer.circles.folded()
-    typed = clean_line(text, NAME_CHARACTERS_MAX).removesuffix("…")
-    found = [
-        each
-        for each in await asyncio.to_thread(peer.circles.joined)
-        if clean_line(each.name, NAME_CHARACTERS_MAX).casefold() == typed.casefold()
-        or (len(typed) > 1 and each.id.startswith(typed))
-    ]
-    private = [each for each in found if each.group]
-    if not found:
+    """Return one of the owner's private circles by its id or name. Raises ApiError."""
+    circle = await peer.circles.find(text)
+    if not circle.has_joined(peer.id):
         raise ApiError("not-found", N_("You are not in this circle."))
-    if not private:
+    if circle.group is None:
         raise ApiError("refused", N_("Only a private circle can have an account."))
-    if len(private) > 1:
-        hint = N_("Give one of these ids: {ids}", ids=" ".join(each.id for each in private))
-        raise ApiError("usage", N_("Several of your circles match."), hint)
-    if peer.id not in private[0].members:
+    if peer.id not in circle.members:
         raise ApiError("refused", ONLY_MEMBERS)
-    return private[0]
+    return circle
 
 
 async def propose(
