@@ -5,6 +5,7 @@ import re
 import unicodedata
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import pairwise
 
 from msgspec.structs import replace
 
@@ -48,8 +49,16 @@ DURATION_MS = 7 * DAY_MS
 """How long a question is open unless the asker says otherwise."""
 DURATION_MS_MAX = 100 * 365 * DAY_MS
 SYNONYMS = {"yes": "agree", "no": "disagree", "veto": "block", "take": "taken"}
-_NUMBER = re.compile(r"(\d+|\d{1,3}(?:[.,' ]\d{3})+|\d{1,2}(?:,\d\d)+,\d{3})(?:[.,](\d\d?))?")
-_SLOT = re.compile(r"(.+?)(?: ?= ?|: |(?<!\d):| [x\u00d7] ?| ?\((?=\d+\)))(\d{1,4})\)?")
+STEP_RATIO_MAX = 20
+"""50,100 is read as two steps, but 1,500 could as well be one."""
+_NUMBER = re.compile(
+    r"(?P<whole>\d+|\d{1,3}(?P<mark>[.,' ])\d{3}(?:(?P=mark)\d{3})*|\d{1,2}(?:,\d\d)+,\d{3})"
+    r"(?:(?!(?P=mark))[.,](?P<parts>\d\d?))?"
+)
+_PEOPLE = r"(?: ?(?i:people|persons?))?"
+_SLOT = re.compile(
+    rf"(.+?)(?: ?= ?| ?: |(?<!\d):| [x\u00d7] ?| ?\((?=\d+{_PEOPLE}\)))(\d{{1,3}}){_PEOPLE}\)?"
+)
 _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
 
 
@@ -84,9 +93,11 @@ def with_deadline(question: Question, text: str, zone: Zone, now_ms: float) -> Q
         return question
     deadline_ms = now_ms + DURATION_MS
     if text.strip():
-        seconds = span_s(text.strip().removeprefix("in "))
-        last = dt.time(23, 59)
-        deadline_ms = now_ms + 1000 * seconds if seconds else _parse_time(text, zone, now_ms, last)
+        seconds = span_s(text.strip().lower().removeprefix("in "))
+        if seconds is None:
+            deadline_ms = _parse_time(text, zone, now_ms, dt.time(23, 59))
+        else:
+            deadline_ms = now_ms + 1000 * seconds
     elif question.kind == DATE:  # so that it is closed before the first date
         first_ms = min(question.numbers)
         deadline_ms = min(deadline_ms, max(first_ms - 2 * DAY_MS, (now_ms + first_ms) / 2))
@@ -98,7 +109,14 @@ def with_deadline(question: Question, text: str, zone: Zone, now_ms: float) -> Q
 
 def parse_choices(question: Question, given: Sequence[int | str], now_ms: float) -> tuple[int, ...]:
     """Return the options that some indexes or typed texts stand for."""
+    if question.kind in (DATE, SIGN_UP) and is_numbered(question.kind, question.options):
+        given = [part for each in given for part in _listed_numbers(each)]
     return tuple(sorted({_parse_choice(question, each, now_ms) for each in given}))
+
+
+def is_numbered(kind: str, options: Sequence[str]) -> bool:
+    """Return whether options can be chosen by position: not if some are numbers themselves."""
+    return kind != PLEDGE and not any(each.isdecimal() for each in options)
 
 
 def parse_amount(text: str, unit: str) -> int:
@@ -106,12 +124,10 @@ def parse_amount(text: str, unit: str) -> int:
 
     There are at most two decimals, so three digits after a separator are always thousands.
     """
-    plain = unicodedata.normalize("NFKC", text).casefold().replace(unit.casefold() or " ", " ")
-    plain = plain.translate({0x66B: ",", 0x66C: " ", 0x2019: "'"})
-    signless = "".join(sign for sign in plain if unicodedata.category(sign) != "Sc")
-    found = _NUMBER.fullmatch(signless.strip().removesuffix(",-").removesuffix(".-"))
-    if found is not None and len(found[1]) < LINE_CHARACTERS_MAX:
-        whole, parts = int(re.sub(r"\D", "", found[1])), int((found[2] or "").ljust(2, "0"))
+    found = _NUMBER.fullmatch(_without_unit(text, unit).removesuffix(",-").removesuffix(".-"))
+    if found is not None and len(found["whole"]) < LINE_CHARACTERS_MAX:
+        whole = int(re.sub(r"\D", "", found["whole"]))
+        parts = int((found["parts"] or "").ljust(2, "0"))
         number = whole * PARTS + parts if unit else 0 if parts else whole
         if 0 < number < NUMBER_MAX and not re.match(r"0\D\d{3}", found[0]):
             return number
@@ -165,14 +181,14 @@ def _parse_options(
         return FIXED_OPTIONS[kind], ()
     options, numbers = list(typed), []
     if kind == PLEDGE:
-        numbers = sorted({parse_amount(each, unit) for line in typed for each in _steps(line)})
+        numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
         options = [*map(str, numbers)]
     elif kind == DATE:
         numbers = sorted({_parse_date(each, zone, now_ms) for each in typed})
         options = [*map(encode_time, numbers)]
     elif kind == SIGN_UP:
         slots = [_SLOT.fullmatch(each) or (each, each, "1") for each in typed]
-        options, numbers = [each[1] for each in slots], [max(1, int(each[2])) for each in slots]
+        options, numbers = [each[1] for each in slots], [parse_amount(e[2], "") for e in slots]
     if len({each.casefold() for each in options}) < len(options):
         raise ApiError("usage", N_("Two options are the same."))
     least, most = 2 if kind == CHOICE else 1, STEPS_MAX if kind == PLEDGE else OPTIONS_MAX
@@ -182,28 +198,70 @@ def _parse_options(
     return tuple(options), tuple(numbers)
 
 
-def _steps(line: str) -> list[str]:
-    """Split a list of steps. A bare comma separates them, unless zeros follow as in 1,000."""
-    parts = re.split(r"[;/]|, |\s(?!\d{3}\b)(?=\d)|\s(?=[1-9]\d\d\b)", line)
-    if len(parts) == 1 and not re.search(r",0\d", line):
-        parts = split_commas(line)
-    return [each.strip(", ") for each in parts if re.search(r"\w", each)]
+def _without_unit(text: str, unit: str) -> str:
+    """Remove a unit, or the sign of its currency, from the start and the end of a number."""
+    plain, name = (unicodedata.normalize("NFKC", each).casefold() for each in (text, unit))
+    names = [re.escape(name)] if name else [_PEOPLE]
+    if name and any(unicodedata.category(sign) == "Sc" for sign in plain):
+        from babel.numbers import get_currency_symbol  # noqa: PLC0415 (slow to import)
+
+        symbol = get_currency_symbol(name[:3].upper(), "en").casefold()
+        names += [re.escape(symbol), re.escape(symbol[-1])] if not symbol.isalnum() else []
+    affix = "|".join(names)
+    plain = re.sub(rf"^(?:{affix})|(?:{affix})$", "", plain.strip())
+    return plain.translate({0x66B: ",", 0x66C: " ", 0x2019: "'"}).strip()
+
+
+def _steps(line: str, unit: str) -> list[str]:
+    """Split a list of steps. A comma or space that may be part of a number is not guessed at."""
+    parts = [_without_unit(each, unit) for each in re.split(r"[;/]|, ", line)]
+    if len(parts) == 1 and not re.search(r"[, ]0\d", parts[0]):
+        words = " ".join(split_commas(parts[0])).split()
+        parts = [_without_unit(each, unit) for each in words]
+        if any(_may_be_one(*pair, unit) for pair in pairwise(parts)):
+            raise ApiError(
+                "usage",
+                N_("In “{text}” it is not clear where a step ends.", text=clean_line(line, 30)),
+                N_("Write numbers like 1500 or 12.50, and put a semicolon between steps."),
+            )
+    return [each.strip(", ") for each in parts if each.strip(", ")]
+
+
+def _may_be_one(left: str, right: str, unit: str) -> bool:
+    """Return whether two neighbouring steps look like one number, such as 1,500 or 12,50."""
+    if not (left.isdecimal() and right.isdecimal()):
+        return False
+    first, second = int(left), int(right)
+    if len(right) == 3:
+        return len(left) <= 3 and not first < second <= STEP_RATIO_MAX * first
+    is_half = right in ("5", "50") and first % 5 != 0
+    return bool(unit) and len(right) < 3 and (second <= first or is_half)
+
+
+def _listed_numbers(given: int | str) -> Sequence[int | str]:
+    """Split a list such as 1,3; leave anything else whole."""
+    parts = " ".join(split_commas(str(given))).split()
+    is_list = len(parts) > 1 and all(re.fullmatch(r"\d\d?", each) for each in parts)
+    return parts if is_list else [given]
 
 
 def _parse_date(text: str, zone: Zone, now_ms: float) -> int:
     """Parse an option of a date poll. Midnight stands for the whole day."""
     epoch_ms = _parse_time(text, zone, now_ms, dt.time())
-    if not now_ms - DAY_MS < epoch_ms < now_ms + DURATION_MS_MAX:
+    is_day = _moment(epoch_ms, zone).time() == dt.time()
+    if not now_ms - DAY_MS * is_day < epoch_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))
     return epoch_ms
 
 
 def _parse_time(text: str, zone: Zone, now_ms: float, usual: dt.time) -> int:
     """Parse a date with a time, or a date alone, which gets the ``usual`` time."""
-    now = dt.datetime.fromtimestamp(now_ms / 1000, zone.rules)
+    now = _moment(now_ms, zone)
     try:
         moment = dt.datetime.combine(parse_day(text, now.date()), usual, zone.rules)
     except ApiError as error:
+        if re.fullmatch(r"\d\d?\.\d\d", text.strip()):  # 17.05 may be a day, or a time of day
+            raise
         try:
             moment = parse_time(text, zone, now, now)
         except ApiError:
@@ -217,15 +275,28 @@ def _parse_choice(question: Question, given: int | str, now_ms: float) -> int:
     options = [each.casefold() for each in question.options]
     found = [given] if isinstance(given, int) else _matches(question, options, given, now_ms)
     if len(found) != 1 or not 0 <= found[0] < len(options):
-        listed = [f"{number} ({each})" for number, each in enumerate(question.options, 1)]
-        if question.kind == PLEDGE:
-            listed = [f"{n / PARTS:.2f}" if question.unit else str(n) for n in question.numbers]
+        shown = clean_line(str(given), 30)
         raise ApiError(
             "usage",
-            N_("“{text}” is not one of the options.", text=clean_line(str(given), 30)),
-            N_("Choose one of: {choices}", choices=", ".join(listed)),
+            N_("“{text}” fits several options.", text=shown)
+            if len(found) > 1
+            else N_("“{text}” is not one of the options.", text=shown),
+            N_("Choose one of: {choices}", choices=", ".join(_typable(question))),
         )
     return found[0]
+
+
+def _typable(question: Question) -> Sequence[str]:
+    """Return the options as they can be typed."""
+    labels: Sequence[str] = question.options
+    if question.unit:
+        labels = [f"{each / PARTS:.2f}".removesuffix(".00") for each in question.numbers]
+    elif question.kind == DATE:
+        moments = (_moment(each, zone_of(question.zone)) for each in question.numbers)
+        labels = [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in moments]
+    if not is_numbered(question.kind, question.options):
+        return labels
+    return [f"{number} ({each})" for number, each in enumerate(labels, 1)]
 
 
 def _matches(question: Question, options: list[str], text: str, now_ms: float) -> list[int]:
@@ -237,17 +308,32 @@ def _matches(question: Question, options: list[str], text: str, now_ms: float) -
     word = SYNONYMS.get(word, word) if question.kind in FIXED_OPTIONS else word
     if word in options:
         return [options.index(word)]
-    if word.isdecimal():
+    if word.isdecimal() and is_numbered(question.kind, options):
         return [int(word) - 1]
+    if word.isdecimal():  # 1 is not the beginning of 10
+        return []
     if question.kind != DATE:
         return [index for index, each in enumerate(options) if word and each.startswith(word)]
     zone = zone_of(question.zone)
+    today, *days = (_moment(each, zone).date() for each in (now_ms, *numbers))
+    if found := [index for index, day in enumerate(days) if _names_day(text, day, today)]:
+        return found
     with suppress(ApiError):
-        day = parse_day(text, dt.datetime.fromtimestamp(now_ms / 1000, zone.rules).date())
-        days = (dt.datetime.fromtimestamp(each / 1000, zone.rules).date() for each in numbers)
-        return [index for index, each in enumerate(days) if each == day]
-    epoch_ms = _parse_time(text, zone, now_ms, dt.time())
-    return [index for index, each in enumerate(numbers) if each == epoch_ms]
+        epoch_ms = _parse_time(text, zone, now_ms, dt.time())
+        return [index for index, each in enumerate(numbers) if each == epoch_ms]
+    return []
+
+
+def _names_day(text: str, day: dt.date, today: dt.date) -> bool:
+    """Return whether a text can mean a day. A weekday means every such day, not only the next."""
+    with suppress(ApiError):
+        meant, later = (parse_day(text, today + dt.timedelta(days)) for days in (0, 1))
+        return day == (meant if (later - meant).days == 1 else parse_day(text, day))
+    return False
+
+
+def _moment(epoch_ms: float, zone: Zone) -> dt.datetime:
+    return dt.datetime.fromtimestamp(epoch_ms / 1000, zone.rules)
 
 
 def zone_of(name: str) -> Zone:

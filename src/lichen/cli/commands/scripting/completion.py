@@ -135,6 +135,7 @@ KINDS = {
     "channel": {"--channel", "--subscribe", "--unsubscribe"},
     "group": {"GROUP"},
     "repo": {"REPO", "repo"},
+    "circle": {"CIRCLE"},
 }
 """The kind of name that a parameter takes, by its metavar, flag or argument name."""
 
@@ -251,6 +252,9 @@ async def _ask(client: "Client", kind: str, typed: str) -> list[JsonValue]:
         return list_member(await client.call("groups.list"))
     if kind == "repo":
         return [each async for each in client.source("git.list", {"limit": PAGE_MAX})]
+    if kind == "circle":
+        lists = (client.source("circles.list", {"others": each}) for each in (False, True))
+        return [each for listed in lists async for each in listed]
     found: list[JsonValue] = []
     if kind == "person":
         for which in ("follows", "followers", "nearby", "blocked"):

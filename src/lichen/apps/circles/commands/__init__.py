@@ -1,0 +1,15 @@
+"""The commands of the circles app."""
+
+from lichen.sdk.cli import Commands, _
+
+COMMANDS = Commands(
+    {
+        _("Act together"): {
+            "circle": ("circle", _("Circles: found one, join, admit, read the minutes.")),
+            "poll": ("poll", _("Questions: decide, find a date, pledge, share out work.")),
+        }
+    },
+    lines=dict.fromkeys(
+        ("circle", "circle-member", "poll", "position", "poll-close", "poll-resolution"), "lines"
+    ),
+)

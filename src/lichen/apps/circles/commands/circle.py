@@ -1,0 +1,362 @@
+"""The ``lichen circle`` commands."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from lichen.apps.circles import api
+from lichen.apps.circles.commands.dialogue import (
+    FINDS,
+    PUBLISHES,
+    can_ask,
+    confirm,
+    facts,
+    feeds_of,
+    now_ms,
+    quorum_option,
+    readers,
+    report,
+    resolve_group,
+    resolve_people,
+    rule_option,
+    section,
+    suggest,
+    wording_for,
+)
+from lichen.apps.circles.wording import ROLES, Wording
+from lichen.sdk.cli import (
+    WORDS,
+    Output,
+    Session,
+    _,
+    command,
+    command_group,
+    local_time,
+    safe_line,
+    short_id,
+    usage_error,
+    warn_if_incomplete,
+)
+
+if TYPE_CHECKING:
+    from lichen.sdk.cli import Client
+
+_circle = click.argument("circle", metavar="CIRCLE")
+_people = click.argument("people", metavar="WHO...", nargs=-1, required=True)
+_optional_people = click.argument("people", metavar="[WHO]...", nargs=-1)
+
+
+@command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
+@click.option(
+    "--others", is_flag=True, help=_("Circles of your groups and of people whom you follow.")
+)
+async def list_command(session: Session, others: bool) -> None:
+    """List the circles that you are in, or have asked to join."""
+    out = session.out
+    async with session.client() as client:
+        found = [each async for each in api.ListCircles(others).stream(client)]
+        await warn_if_incomplete(out, client)
+    if out.is_json:
+        for each in found:
+            out.line_of_json(each)
+    elif found:
+        rows = [
+            (
+                short_id(each.id),
+                readers(is_private=bool(each.group)),
+                WORDS.number(each.member_count),
+                safe_line(each.name, 40),
+                WORDS.translate(ROLES[each.role]),
+            )
+            for each in found
+        ]
+        out.table((_("ID"), _("READERS"), _("MEMBERS"), _("NAME"), _("YOU")), rows)
+    else:
+        out.info(_("No circles in this list."))
+        suggest(out, "", "circle new NAME", "group list" if others else "circle list --others")
+
+
+@command("show", examples=("lichen circle show mill",), exits=FINDS)
+@_circle
+async def show_command(session: Session, circle: str) -> None:
+    """Show a circle with its members, rules and requests to join."""
+    out = session.out
+    async with session.client() as client:
+        one = await api.GetCircle(circle).call(client)
+        say = await wording_for(client, one)
+        await warn_if_incomplete(out, client)
+    lines = [out.style(safe_line(say.circle(one.name)), "bold"), one.id]
+    lines += facts({
+        _("Readers"): readers(is_private=bool(one.group)),
+        _("Steward"): say.people([one.steward]),
+        _("Part of"): _label(say, one.parent_name, one.parent) if one.parent else "",
+        _("A proposal passes if"): say.rule([one.rule], one.quorum),
+    })  # fmt: skip
+    lines += [WORDS.translate(ROLES[one.role]), *map(say.note, one.notes)]
+    seats = [f"{_label(say, e.name, e.circle)}: {say.people(e.delegates)}" for e in one.seats]
+    asking = [
+        say.people([each.feed]) + (f" · {_label(say, each.seat_name, each.seat)}" * bool(each.seat))
+        for each in one.applicants
+    ]
+    moves = [
+        f"{_label(say, e.old.name, e.old.id)} → {_label(say, e.new.name, e.new.id)}: {say.move(e)}"
+        for e in one.moves
+    ]
+    lines += section(out, _("Members"), (say.people([each]) for each in one.members))
+    lines += section(out, _("Seats"), seats)
+    lines += section(out, _("Requests to join"), asking)
+    lines += section(out, _("Continuation"), moves)
+    out.value(one, "\n".join(lines))
+    _suggest_next(out, one)
+
+
+@command(
+    "minutes",
+    examples=("lichen circle minutes mill", "lichen circle minutes mill --csv"),
+    exits=FINDS,
+)
+@_circle
+@click.option("--csv", is_flag=True, help=_("Print CSV for a spreadsheet; save it with > FILE."))
+async def minutes_command(session: Session, circle: str, csv: bool) -> None:
+    """List the changes and decisions of a circle in order."""
+    out = session.out
+    async with session.client() as client:
+        rows = [each async for each in api.Minutes(circle).stream(client)]
+        say = await (_public_wording if csv else wording_for)(client, rows)
+        await warn_if_incomplete(out, client)
+    if csv:
+        from lichen.apps.circles.minutes import encode_csv  # noqa: PLC0415 (not for --help)
+
+        text = "".join(encode_csv(rows, WORDS, say, now_ms()))
+        out.line_of_json({"csv": text}) if out.is_json else out.document(text)
+        return
+    for row in rows:
+        when, key = out.style(local_time(row.at_ms), "dim"), row.poll.id if row.poll else ""
+        out.value(row, f"{when}  {safe_line(say.minutes(row, now_ms()))}  {short_id(key)}".rstrip())
+
+
+@command(
+    "new",
+    examples=(
+        'lichen circle new "Mill Lane" --pass two-thirds --quorum 50',
+        'lichen circle new "Our house" --private --invite ana --invite ben',
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("name")
+@click.option("--private", is_flag=True, help=_("Start a private group for it."))
+@click.option("--group", metavar="GROUP", help=_("Found it in this private group."))
+@click.option(
+    "--continues",
+    metavar="CIRCLE",
+    help=_("Take the place of this circle. Its members are admitted when they ask."),
+)
+@click.option(
+    "--invite",
+    "people",
+    metavar="WHO",
+    multiple=True,
+    help=_("Whom to invite to a private circle; repeat it for several."),
+)
+@rule_option
+@quorum_option
+async def new_command(
+    session: Session, group: str | None, people: Sequence[str], **details: Any
+) -> None:
+    """Found a circle and print its id. You are its steward.
+
+    It is public unless you give --private or --group, or continue a private circle: everybody can
+    then read its members, questions and answers.
+    """
+    async with session.client() as client:
+        place, feeds = await resolve_group(client, group), await resolve_people(client, people)
+        if place and feeds:
+            _warn_of_history(session.out, is_sure=False)
+        await _publish(session, client, api.Create(group=place, people=feeds, **details))
+
+
+@command("change", examples=('lichen circle change mill --name "Mill Road"',), exits=PUBLISHES)
+@_circle
+@click.option("--name", metavar="TEXT", help=_("The new name."))
+@rule_option
+@quorum_option
+async def change_command(session: Session, **details: Any) -> None:
+    """Change the name or the rules of a circle, as its steward."""
+    async with session.client() as client:
+        await _publish(session, client, api.Change(**details))
+
+
+@command(
+    "join",
+    examples=("lichen circle join mill", "lichen circle join village --seat mill"),
+    exits=PUBLISHES,
+)
+@_circle
+@click.option("--seat", metavar="CIRCLE", help=_("Ask to be a delegate of this circle of yours."))
+async def join_command(session: Session, circle: str, seat: str | None) -> None:
+    """Ask to join a circle. In a public circle, everybody can see that.
+
+    For a private circle, first accept the invitation to its group: lichen group accept. For a
+    link to a circle, use lichen join.
+    """
+    async with session.client() as client:
+        await _publish(session, client, api.Join(circle, seat))
+
+
+@command("leave", examples=("lichen circle leave mill",), exits=PUBLISHES)
+@_circle
+async def leave_command(session: Session, circle: str) -> None:
+    """Leave a circle, or withdraw your request to join. You stay in its private group."""
+    async with session.client() as client:
+        await _publish(session, client, api.Leave(circle))
+
+
+@command(
+    "admit",
+    examples=("lichen circle admit mill ana ben", "lichen circle admit mill --all"),
+    exits=PUBLISHES,
+)
+@_circle
+@_optional_people
+@click.option("--all", "everybody", is_flag=True, help=_("Admit everybody who has asked."))
+async def admit_command(
+    session: Session, circle: str, people: Sequence[str], everybody: bool
+) -> None:
+    """Admit people who have asked to join, as the steward."""
+    if bool(people) == everybody:
+        hint = _("Who has asked: lichen circle show CIRCLE")
+        raise usage_error(_("Either name people, or add --all."), hint)
+    async with session.client() as client:
+        feeds = await resolve_people(client, people)
+        await _publish(session, client, api.Admit(circle, feeds, everybody))
+
+
+@command("remove", examples=("lichen circle remove mill ben",), exits=PUBLISHES)
+@_circle
+@_people
+async def remove_command(session: Session, circle: str, people: Sequence[str]) -> None:
+    """Remove members, or decline requests to join, as the steward.
+
+    They can still read the circle. To end that, continue a private circle in a new group: lichen
+    circle new NAME --continues CIRCLE.
+    """
+    async with session.client() as client:
+        await _publish(session, client, api.Remove(circle, await resolve_people(client, people)))
+
+
+@command("unseat", examples=("lichen circle unseat village ben",), exits=PUBLISHES)
+@_circle
+@_people
+async def unseat_command(session: Session, circle: str, people: Sequence[str]) -> None:
+    """End the seats of delegates, as the steward. They stay members."""
+    async with session.client() as client:
+        await _publish(session, client, api.Unseat(circle, await resolve_people(client, people)))
+
+
+@command("hand-over", examples=("lichen circle hand-over mill ana",), exits=PUBLISHES)
+@_circle
+@click.argument("who", metavar="WHO")
+async def hand_over_command(session: Session, circle: str, who: str) -> None:
+    """Make another member the steward. Only they can hand the circle back."""
+    async with session.client() as client:
+        await _publish(session, client, api.HandOver(circle, *await resolve_people(client, [who])))
+
+
+@command(
+    "invite",
+    examples=("lichen circle invite house ana ben", "lichen circle invite mill --local"),
+    exits=PUBLISHES,
+)
+@_circle
+@_optional_people
+@click.option(
+    "--share-history",
+    is_flag=True,
+    help=_("Let your friend read everything that was ever written in a private circle."),
+)
+@click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
+@click.option("--local", is_flag=True, help=_("Meet on the local network."))
+@click.option("--address", default="", metavar="HOST:PORT", help=_("Meet at your public address."))
+async def invite_command(
+    session: Session, circle: str, people: Sequence[str], share_history: bool, **place: Any
+) -> None:
+    """Send people the key of a private circle; without WHO, make a link to any circle.
+
+    The key opens all history of the circle's group, for good. A link is for one friend, and works
+    while both peers are running. For a note or a QR code, use lichen invite friend --circle.
+    """
+    out = session.out
+    async with session.client() as client:
+        one, feeds = await api.GetCircle(circle).call(client), await resolve_people(client, people)
+        if one.group and (feeds or share_history or can_ask(out)):
+            _warn_of_history(out, is_sure=share_history)
+            share_history = True
+        if feeds:
+            report(out, await api.Invite(one.id, feeds).call(client), _INVITED)
+            return
+        asked = {"circle": one.id, "shareHistory": share_history, **place}
+        made: Any = await client.call("invite.friend", asked)
+    out.value(made, made["link"])
+    words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
+    out.info(words.format(time=WORDS.moment(made["expires_s"])))
+
+
+_INVITED = _("Once they have accepted the invitation to its group, they can join the circle.")
+
+
+def _warn_of_history(out: Output, *, is_sure: bool) -> None:
+    out.alert(_("The key opens everything that was ever written in the group, for good."))
+    if not is_sure:
+        confirm(out, _("Share the key?"))
+
+
+async def _publish(
+    session: Session, client: "Client", request: api.Create | api.CircleRequest
+) -> None:
+    """Send a request, and print the new entries of the minutes and the owner's role."""
+    done = await request.call(client)
+    one = await api.GetCircle(done.id).call(client)
+    rows = [
+        row async for row in api.Minutes(done.id).stream(client) if row.message in done.messages
+    ]
+    say = await wording_for(client, rows)
+    where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
+    role = f"{where}: {WORDS.translate(ROLES[one.role])}"
+    report(session.out, done, *(say.minutes(row, now_ms()) for row in rows), role)
+    if isinstance(request, api.Create | api.Join):
+        _suggest_next(session.out, one)
+
+
+def _suggest_next(out: Output, one: api.CircleDetails) -> None:
+    if one.role in ("outsider", "listed"):
+        suggest(out, one.id, "circle join ID")
+    elif one.role == "steward" and one.applicants:
+        suggest(out, one.id, "circle admit ID --all")
+    elif one.role == "steward" and one.member_count == 1:
+        suggest(out, one.id, "circle invite ID")
+    elif one.role != "applicant":
+        suggest(out, one.id, "poll list --circle ID")
+
+
+def _label(say: Wording, name: str, key: str | None) -> str:
+    return f"{safe_line(say.circle(name))} ({short_id(key or '')})"
+
+
+async def _public_wording(client: "Client", rows: object) -> Wording:
+    """Return a wording without private names, for a file that is passed on."""
+    asked: Any = {"ids": [*{*feeds_of(rows)}], "public": True}
+    names: Any = await client.call("social.names", asked)
+    return Wording(WORDS, lambda feed: names.get(feed) or short_id(feed))
+
+
+circle_command = command_group(
+    "circle",
+    _(
+        "Circles: people who decide and act together, in public or in private. CIRCLE is a name "
+        "or an id, or the beginning of either."
+    ),
+    *(list_command, show_command, minutes_command, new_command, change_command),
+    *(join_command, leave_command, admit_command, remove_command, unseat_command),
+    *(hand_over_command, invite_command),
+)

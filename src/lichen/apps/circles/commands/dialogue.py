@@ -1,0 +1,135 @@
+"""What ``lichen circle`` and ``lichen poll`` share: options, names, warnings and reports."""
+
+import re
+import sys
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from lichen.apps.circles import api
+from lichen.apps.circles.wording import Wording
+from lichen.feed.circles import RULES
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.sdk import ApiError
+from lichen.sdk.cli import (
+    DATA_EXITS,
+    FEED,
+    WORDS,
+    Exit,
+    Names,
+    Output,
+    _,
+    find_group,
+    resolve_id,
+    safe_line,
+)
+
+if TYPE_CHECKING:
+    from lichen.sdk.cli import Client
+
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
+PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
+ID_CHARACTERS = 9
+"""The beginning of an id that suggested commands use."""
+
+
+def _percent(_context: click.Context, _param: click.Parameter, text: str | None) -> int | None:
+    found = re.fullmatch(r" *(\d{1,3}) *%? *", text or "")
+    if text is not None and found is None:
+        raise click.BadParameter(_("Write a whole percentage, such as 50."))
+    return int(found[1]) if found else None
+
+
+rule_option = click.option(
+    "--pass",
+    "rule",
+    type=click.Choice(RULES, case_sensitive=False),
+    help=_("What a proposal needs to pass. Consent is a majority without a veto."),
+)
+quorum_option = click.option(
+    "--quorum",
+    metavar="PERCENT",
+    callback=_percent,
+    help=_("The share of the members who must answer a proposal."),
+)
+
+
+def now_ms() -> float:
+    """Return the time of this machine."""
+    return time.time() * 1000
+
+
+async def resolve_people(client: "Client", typed: Iterable[str]) -> list[str]:
+    """Return the feeds for some names or ids. Raises ApiError."""
+    return [await resolve_id(client, each, FEED) for each in typed]
+
+
+async def resolve_group(client: "Client", typed: str | None) -> str | None:
+    """Return the id of the group with a name or id, if one is given. Raises ApiError."""
+    found = None if typed is None else await find_group(client, typed)
+    return str(found["id"]) if isinstance(found, dict) else None
+
+
+async def wording_for(client: "Client", shown: object) -> Wording:
+    """Return a wording that knows the name of everybody in some results."""
+    names = Names(client)
+    await names.learn(feeds_of(shown))
+    return Wording(WORDS, names.name)
+
+
+def feeds_of(shown: object) -> Iterator[FeedId]:
+    """Yield the feeds that occur in some results."""
+    if is_feed_id(shown):
+        yield shown
+    elif isinstance(shown, msgspec.Struct):
+        yield from feeds_of(msgspec.structs.astuple(shown))
+    elif isinstance(shown, list | tuple):
+        for each in shown:
+            yield from feeds_of(each)
+
+
+def readers(*, is_private: bool) -> str:
+    """Return who can read a circle or a question, in one word."""
+    return _("private") if is_private else _("public")
+
+
+def facts(labelled: Mapping[str, str]) -> list[str]:
+    """Return a line for each fact that is not empty."""
+    return [f"{label}: {safe_line(fact)}" for label, fact in labelled.items() if fact]
+
+
+def section(out: Output, title: str, lines: Iterable[str]) -> list[str]:
+    """Return a heading with indented lines, or nothing if there are none."""
+    body = [f"  {line}" for line in lines]
+    return ["", out.style(title, "bold"), *body] if body else []
+
+
+def can_ask(out: Output) -> bool:
+    """Return whether a person at a terminal can answer a prompt."""
+    return sys.stdin.isatty() and out.is_error_tty and not out.is_json
+
+
+def confirm(out: Output, prompt: str) -> None:
+    """On a terminal, ask whether to go on. Raises ApiError if the answer is no."""
+    if can_ask(out) and not click.confirm(prompt, err=True):
+        raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
+
+
+def report(out: Output, done: api.Done, *sentences: str) -> None:
+    """Print the id of what has changed, and some sentences; or say that nothing has."""
+    out.value(done, done.id)
+    if not done.messages:
+        out.info(_("Nothing to change; nothing was published."))
+    for each in filter(None, sentences):
+        out.info(safe_line(each))
+
+
+def suggest(out: Output, key: str, *commands: str) -> None:
+    """Print the commands to run next, with the beginning of an id for ``ID``."""
+    for each in commands:
+        line = "lichen " + each.replace("ID", key[:ID_CHARACTERS], 1)
+        out.info(_("Next: {command}").format(command=line))

@@ -1,0 +1,57 @@
+"""One-line summaries of the messages of circles and questions."""
+
+from lichen.apps.circles.content import title_of
+from lichen.feed.circles import feeds_in
+from lichen.sdk.cli import Content, NameLookup, _, safe_line, short_id
+
+
+def circle_line(content: Content, _author: str, names: NameLookup) -> str:
+    """Describe the founding of a circle, or an entry of its minutes."""
+    if "after" not in content:
+        return f"{_('founds a circle')}\n{_text(content, 'name')}".strip()
+    people = {
+        _("Admitted: {people}"): feeds_in(content.get("add")),
+        _("Left: {people}") if content.get("left") else _("Removed: {people}"): feeds_in(
+            content.get("remove")
+        ),
+        _("{people} became the steward."): feeds_in([content.get("steward")]),
+    }
+    changes = [k.format(people=", ".join(map(names.name, v))) for k, v in people.items() if v]
+    return "\n".join([_about(_("changes the circle {id}"), content, "circle"), *changes])
+
+
+def circle_member_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe a request to join a circle, or a notice of leaving."""
+    does = (
+        _("asks to join the circle {id}") if content.get("joined") else _("leaves the circle {id}")
+    )
+    return _about(does, content, "circle")
+
+
+def poll_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe a question, with its title on a second line."""
+    return f"{_('asks a question')}\n{title_of(content)}".strip()
+
+
+def position_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe an answer, with its reason on a second line."""
+    return f"{_about(_('answers the question {id}'), content)}\n{_text(content, 'reason')}".strip()
+
+
+def poll_close_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe a close."""
+    return _about(_("closes the question {id}"), content)
+
+
+def poll_resolution_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe an outcome, with its text on a second line."""
+    return f"{_about(_('writes the outcome of {id}'), content)}\n{_text(content, 'body')}".strip()
+
+
+def _about(words: str, content: Content, member: str = "root") -> str:
+    return words.format(id=short_id(_text(content, member)))
+
+
+def _text(content: Content, member: str) -> str:
+    value = content.get(member)
+    return safe_line(value) if isinstance(value, str) else ""

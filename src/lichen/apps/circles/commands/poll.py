@@ -1,0 +1,459 @@
+"""The ``lichen poll`` commands."""
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from lichen.apps.circles import api, rules
+from lichen.apps.circles.commands.dialogue import (
+    FINDS,
+    PUBLISHES,
+    can_ask,
+    confirm,
+    facts,
+    now_ms,
+    quorum_option,
+    readers,
+    report,
+    resolve_group,
+    resolve_people,
+    rule_option,
+    section,
+    suggest,
+    wording_for,
+)
+from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.input import is_numbered
+from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, KIND_NAMES, Wording, caution
+from lichen.sdk import ApiError, local_zone
+from lichen.sdk.cli import (
+    MESSAGE,
+    WORDS,
+    Output,
+    Session,
+    _,
+    command,
+    command_group,
+    encoding_option,
+    indented,
+    limit_option,
+    read_stdin,
+    resolve_id,
+    safe_block,
+    safe_line,
+    short_id,
+    usage_error,
+    warn_if_incomplete,
+)
+
+if TYPE_CHECKING:
+    from lichen.sdk.cli import Client
+
+_PUBLIC = _("This is public: everybody can read the question, and who answers what.")
+_ANSWER_WORDS = {
+    PROPOSAL: "agree|disagree|abstain|veto [--reason TEXT]",
+    CHOICE: "OPTION",
+    DATE: "NUMBER... [--maybe NUMBER]",
+    PLEDGE: "STEP [--with WHO]",
+    SIGN_UP: "SLOT...",
+    TASK: "needed|take|done",
+}
+_question = click.argument("question", metavar="ID")
+_until = click.option(
+    "--until", default="", metavar="TIME", help=_("The deadline, such as 2031-05-17, friday or 3d.")
+)
+_yes = click.option("--yes", is_flag=True, help=_("Do not ask before publishing in public."))
+
+
+@command(
+    "list",
+    examples=("lichen poll list waiting", "lichen poll list board --circle mill"),
+    exits=FINDS,
+)
+@click.argument(
+    "which",
+    type=click.Choice(
+        ["all", "waiting", "promises", "open", "closed", "board"], case_sensitive=False
+    ),
+    default="all",
+)
+@click.option("--circle", metavar="CIRCLE", help=_("Only the questions of this circle."))
+@click.option("--offset", type=click.IntRange(0), default=0, metavar="N", help=_("Skip so many."))
+@limit_option(50)
+async def list_command(
+    session: Session, which: str, circle: str | None, offset: int, limit: int
+) -> None:
+    """List the questions of your circles, groups and conversations, and those you answered.
+
+    "waiting" has what waits for you, by deadline; "board" has tasks, the most needed first.
+    """
+    out = session.out
+    async with session.client() as client:
+        found = [each async for each in api.ListPolls(which, circle, limit, offset).stream(client)]
+        say = await wording_for(client, found)
+        await warn_if_incomplete(out, client)
+    for poll in found:
+        duty = WORDS.translate(DUTIES.get(poll.duty or "", ""))
+        head = f"{out.style(short_id(poll.id), 'dim')}  {safe_line(say.title(poll))}"
+        state = _joined(say.status(poll, now_ms()), duty)
+        out.value(poll, head + "\n" + indented(f"{_place(poll)}\n{state}"))
+    if not found:
+        out.info(_("No questions in this list. Ask one: lichen poll new"))
+    elif len(found) == limit:
+        out.info(_("There may be more. Add: --offset {n}").format(n=offset + limit))
+
+
+@command("show", examples=("lichen poll show %Kwa6Ey",), exits=FINDS)
+@_question
+async def show_command(session: Session, question: str) -> None:
+    """Show a question with its options, totals and answers, and who has not answered."""
+    out = session.out
+    async with session.client() as client:
+        poll = await _get(client, question)
+        say = await wording_for(client, poll)
+        await warn_if_incomplete(out, client)
+    lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, _place(poll)]
+    lines += facts({
+        _("Asked by"): say.people([poll.asker]),
+        _("A proposal passes if"): say.rule(poll.rules, poll.quorum) * (poll.kind == PROPOSAL),
+    })  # fmt: skip
+    lines += ["", _quoted(poll.body), ""] if poll.body.strip() else []
+    lines += [safe_line(each) for each in _state(say, poll) if each]
+    lines += section(out, _("Options"), _options(say, poll))
+    lines += section(out, _("Answers"), _answers(say, poll))
+    lines += section(out, _("Not answered"), (say.people([each]) for each in poll.unanswered))
+    if outcome := poll.outcome:
+        said = [say.options(poll, outcome.choices), say.totals(poll, outcome.totals)]
+        head = _joined(say.people([outcome.author]), *said)
+        lines += section(out, _("Outcome"), [f"{head}\n{_quoted(outcome.body)}".rstrip()])
+    out.value(poll, "\n".join(lines))
+    if poll.cannot_answer not in (None, "closed"):
+        out.info(WORDS.translate(CANNOT_ANSWER[poll.cannot_answer]))
+    elif not poll.cannot_answer and not poll.is_private:
+        out.info(_PUBLIC)
+    suggest(out, poll.id, *_next_commands(poll))
+
+
+@command(
+    "new",
+    examples=(
+        'lichen poll new pledge "Clear the stream" --circle mill --steps 5,10 --until 2031-05-17',
+        'lichen poll new proposal "Buy a ladder" --circle mill --pass consent --quorum 50%',
+        'lichen poll new choice "Which colour?" --to ana --option Green --option Blue',
+        'lichen poll new date Picnic --circle mill --date "17 May 14:00" --date "18 May"',
+        'lichen poll new sign-up Watering --circle mill --slot "Saturday: 3" --slot "Sunday: 2"',
+        'lichen poll new task "Mend the gate" --circle mill',
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("kind", type=click.Choice(KINDS, case_sensitive=False))
+@click.argument("title")
+@click.option("--circle", metavar="CIRCLE", help=_("Ask in this circle."))
+@click.option("--group", metavar="GROUP", help=_("Ask in this private group."))
+@click.option(
+    "--to", metavar="WHO", multiple=True, help=_("Ask in private; repeat it for several.")
+)
+@click.option("--body", default="", metavar="TEXT", help=_("Markdown; - reads standard input."))
+@click.option("--option", metavar="TEXT", multiple=True, help=_("An option of a choice."))
+@click.option("--date", metavar="TIME", multiple=True, help=_("A day, or a day with a time."))
+@click.option(
+    "--slot", metavar="TEXT", multiple=True, help=_("A slot of a sign-up, and whom it needs.")
+)
+@click.option(
+    "--steps", metavar="LIST", multiple=True, help=_("The totals at which a pledge can be met.")
+)
+@click.option("--unit", default="", metavar="TEXT", help=_("Pledge amounts, such as EUR or hours."))
+@_until
+@click.option(
+    "--zone", metavar="NAME", help=_("Time zone of the dates, such as Europe/Lisbon or UTC+2.")
+)
+@rule_option
+@quorum_option
+@click.option(
+    "--count-people", is_flag=True, help=_("In a circle of circles: count people, not seats.")
+)
+@_yes
+@encoding_option
+async def new_command(session: Session, encoding: str | None, yes: bool, **given: Any) -> None:
+    """Ask a question and print its id. By default it is open for a week.
+
+    It has the readers of its circle, group or conversation. Without --circle, --group or --to, it
+    is public. Answers are signed, and not secret. Repeat --option, --date or --slot for each.
+    """
+    kind = given["kind"]
+    fitting = {
+        "--unit": not given["unit"] or kind == PLEDGE,
+        "--pass": not given["rule"] or kind == PROPOSAL,
+        "--quorum": not given["quorum"] or kind == PROPOSAL,
+        "--until": not given["until"] or kind != TASK,
+    }
+    if unfit := [flag for flag, fits in fitting.items() if not fits]:
+        raise usage_error(_("This kind of question takes no {option}.").format(option=unfit[0]))
+    options = [each for name in ("option", "date", "slot", "steps") for each in given.pop(name)]
+    flag = {CHOICE: "--option", DATE: "--date", SIGN_UP: "--slot", PLEDGE: "--steps"}.get(kind)
+    if flag and not options:
+        raise usage_error(_("This kind of question needs {option}.").format(option=flag))
+    request = api.Ask(options=options, **{k: v for k, v in given.items() if v is not None})
+    request.body = read_stdin(encoding) if request.body == "-" else request.body
+    # A running peer may have been started with another TZ.
+    request.zone = request.zone or local_zone(is_needed=True).name
+    async with session.client() as client:
+        request.to = await resolve_people(client, request.to)
+        request.group = await resolve_group(client, request.group)
+        is_private = bool(request.to or request.group)
+        if request.circle is not None:
+            circle = await api.GetCircle(request.circle).call(client)
+            request.circle, is_private = circle.id, is_private or bool(circle.group)
+        if not is_private:
+            _warn_of_public(session.out, asks=not yes)
+        await _ask(session, client, request)
+
+
+@command(
+    "answer",
+    examples=(
+        "lichen poll answer %Kwa6Ey 5 --with ana   # a pledge: if at least 5 do, and Ana",
+        'lichen poll answer %Kwa6Ey disagree --reason "Too dear"',
+        "lichen poll answer %Kwa6Ey 1 3 --maybe 2   # dates, by their numbers",
+        "lichen poll answer %Kwa6Ey 500 --amount 12.50",
+    ),
+    exits=PUBLISHES,
+)
+@_question
+@click.argument("choices", metavar="[OPTION]...", nargs=-1)
+@click.option("--maybe", metavar="OPTION", multiple=True, help=_("A date that works if need be."))
+@click.option("--none", is_flag=True, help=_("None of the dates works."))
+@click.option("--amount", default="", metavar="NUMBER", help=_("How much you pledge."))
+@click.option(
+    "--with", "companions", metavar="WHO", multiple=True, help=_("Pledge only if they take part.")
+)
+@click.option("--guest", default="", metavar="TEXT", help=_("Sign up somebody without a peer."))
+@click.option("--reason", default="", metavar="TEXT", help=_("Why you answer so."))
+@click.option("--withdraw", is_flag=True, help=_("Withdraw your answer, or that of your guest."))
+@click.option("--done", is_flag=True, help=_("Mark your part of a pledge, or a task, as done."))
+@click.option("--contest", is_flag=True, help=_("Contest the totals reported for your seat."))
+@_yes
+async def answer_command(
+    session: Session, question: str, none: bool, yes: bool, **given: Any
+) -> None:
+    """Answer a question. This replaces your earlier answer.
+
+    OPTION is a number from lichen poll show, a text or its beginning, or a date. For a pledge it is
+    the lowest step at which you will act. Whoever can read the question can read your answer: if
+    the question is public, everybody.
+    """
+    out, request = session.out, api.Answer(question, **given)
+    ways = [request.choices or request.maybe, none, request.withdraw, request.done, request.contest]
+    if sum(map(bool, ways)) != 1:
+        words = _("Give either options, or one of --none, --withdraw, --done and --contest.")
+        raise usage_error(words, _("The options: lichen poll show ID"))
+    async with session.client() as client:
+        poll = await _get(client, question)
+        request.id, request.companions = poll.id, await resolve_people(client, request.companions)
+        request.choices, request.maybe = (
+            _chosen(poll, request.choices),
+            _chosen(poll, request.maybe),
+        )
+        if request.done and poll.kind == TASK:
+            request.choices, request.done = ["done"], False
+        if not (poll.is_private or poll.cannot_answer or request.withdraw):
+            if request.guest and poll.kind == SIGN_UP:
+                out.alert(_("The name of your guest will be public, and cannot be taken back."))
+            _warn_of_public(out, asks=bool(request.guest or request.reason) and not yes)
+        await _publish(session, client, request)
+
+
+@command(
+    "close",
+    examples=("lichen poll close %Kwa6Ey", "lichen poll close %Kwa6Ey --anyway"),
+    exits=PUBLISHES,
+)
+@_question
+@click.option(
+    "--anyway", is_flag=True, help=_("Even before the deadline, or without news from some members.")
+)
+async def close_command(session: Session, question: str, anyway: bool) -> None:
+    """Close a question for good, and print its result.
+
+    In a circle, the steward closes proposals and choices. Otherwise the asker closes. Their peer
+    does so by itself a day after the deadline, once it has news from all members.
+    """
+    out = session.out
+    async with session.client() as client:
+        poll = await _get(client, question)
+        try:
+            await _publish(session, client, api.ClosePoll(poll.id, anyway))
+        except ApiError as error:
+            if "--anyway" not in error.hint:
+                raise
+            doubt, early = error.translate(WORDS)[0], WORDS.translate(caution(api.Note("not-due")))
+            if doubt != early and now_ms() < (poll.deadline_ms or 0):
+                out.warning(early)
+            if not can_ask(out):
+                raise
+            out.warning(doubt)
+            confirm(out, _("Close anyway?"))
+            await _publish(session, client, api.ClosePoll(poll.id, anyway=True))
+
+
+@command(
+    "outcome",
+    examples=(
+        'lichen poll outcome %Kwa6Ey "We meet at the bridge"',
+        "lichen poll outcome %Kwa6Ey --option 2   # settles a tie",
+    ),
+    exits=PUBLISHES,
+)
+@_question
+@click.argument("text", default="")
+@click.option("--option", metavar="OPTION", multiple=True, help=_("The option that you settle on."))
+@encoding_option
+async def outcome_command(
+    session: Session, question: str, text: str, option: Sequence[str], encoding: str | None
+) -> None:
+    """Say what follows from your question, to its readers. TEXT is Markdown; - reads it."""
+    body = read_stdin(encoding) if text == "-" else text
+    async with session.client() as client:
+        poll = await _get(client, question)
+        await _publish(session, client, api.WriteOutcome(poll.id, body, _chosen(poll, option)))
+
+
+@command("again", examples=("lichen poll again %Kwa6Ey --until 1w",), exits=PUBLISHES)
+@_question
+@_until
+@click.option("--circle", metavar="CIRCLE", help=_("Ask in this circle."))
+@_yes
+async def again_command(
+    session: Session, question: str, until: str, circle: str | None, yes: bool
+) -> None:
+    """Ask a copy of a question with a new deadline, and print its id."""
+    async with session.client() as client:
+        poll = await _get(client, question)
+        place = None if circle is None else await api.GetCircle(circle).call(client)
+        if not (poll.is_private or (place and place.group)):
+            _warn_of_public(session.out, asks=not yes)
+        await _ask(session, client, api.AskAgain(poll.id, until, circle))
+
+
+@command("pass-down", examples=("lichen poll pass-down %Kwa6Ey",), exits=PUBLISHES)
+@_question
+async def pass_down_command(session: Session, question: str) -> None:
+    """Ask a wider circle's question in your own, as its steward and delegate.
+
+    It prints the id of the copy, which ends three days earlier. Your peer reports its totals.
+    """
+    async with session.client() as client:
+        await _ask(session, client, api.PassDown(await resolve_id(client, question, MESSAGE)))
+
+
+async def _get(client: "Client", typed: str) -> api.PollDetails:
+    return await api.GetPoll(await resolve_id(client, typed, MESSAGE)).call(client)
+
+
+def _chosen(poll: api.PollDetails, typed: Sequence[int | str]) -> list[int | str]:
+    """Replace what is the label of an option in the terminal's language by its index."""
+    say = Wording(WORDS, short_id)
+    labels = [safe_line(say.option(poll, index)).casefold() for index in range(len(poll.options))]
+    words = [safe_line(str(each)).casefold() for each in typed]
+    return [labels.index(w) if w in labels else each for w, each in zip(words, typed, strict=True)]
+
+
+def _warn_of_public(out: Output, *, asks: bool) -> None:
+    if asks and can_ask(out):
+        out.warning(_PUBLIC)
+        confirm(out, _("Publish it?"))
+    else:
+        out.info(_PUBLIC)
+
+
+async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRequest) -> None:
+    """Ask a question, and print how it was read."""
+    done = await request.call(client)
+    poll = await api.GetPoll(done.id).call(client)
+    say = await wording_for(client, poll)
+    options = _options(say, poll) if poll.kind not in (PROPOSAL, TASK) else ()
+    report(session.out, done, _place(poll), *_state(say, poll), *options)
+    suggest(session.out, poll.id, *_next_commands(poll))
+
+
+async def _publish(session: Session, client: "Client", request: api.PollRequest) -> None:
+    """Send a request about a question, and print the new answer and the state."""
+    done = await request.call(client)
+    poll = await api.GetPoll(done.id).call(client)
+    say = await wording_for(client, poll)
+    own = [_answer(say, poll, row) for row in poll.answers if row.message in done.messages]
+    if isinstance(request, api.Answer) and request.withdraw and done.messages:
+        own = [_("Withdrawn")]
+    report(session.out, done, *own, *_state(say, poll))
+
+
+def _joined(*parts: str) -> str:
+    return safe_line(" · ".join(filter(None, parts)))
+
+
+def _quoted(text: str) -> str:
+    """Mark every line of a text, so that none can pass for a result."""
+    return indented("\n".join(f"> {line}" for line in safe_block(text).strip().splitlines()))
+
+
+def _place(poll: api.PollSummary) -> str:
+    kind = WORDS.translate(KIND_NAMES[poll.kind])
+    return _joined(kind, readers(is_private=poll.is_private), poll.circle_name)
+
+
+def _state(say: Wording, poll: api.PollDetails) -> list[str]:
+    is_gathering = poll.kind == PLEDGE and poll.state == rules.OPEN and poll.origin is None
+    progress = say.progress(poll) if is_gathering else ""
+    return [say.status(poll, now_ms()), progress, *map(say.note, poll.notes)]
+
+
+def _options(say: Wording, poll: api.PollDetails) -> Iterator[str]:
+    has_numbers = is_numbered(poll.kind, [each.label for each in poll.options])
+    for index, option in enumerate(poll.options):
+        line = (
+            f"{index + 1}. " * has_numbers + f"{say.option(poll, index)}: {say.total(poll, index)}"
+        )
+        now = WORDS.number(option.latest / (100 if poll.unit else 1))
+        has_changed = poll.kind == PLEDGE and option.latest != option.total
+        yield _joined(line, _("now {total}").format(total=now) * has_changed)
+
+
+def _answer(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
+    who = say.people([row.author])
+    if row.guest:
+        who = _("{guest}, guest of {person}").format(guest=row.guest, person=who)
+    marks = {
+        _("takes part"): row.is_acting,
+        _("done"): row.is_done,
+        _("not counted"): not (row.is_counted or row.is_withdrawn),
+        _("changed since"): not row.is_latest,
+    }
+    seat = "" if row.seat is None else say.circle(row.seat)
+    said = f"{_joined(who, seat)}: {say.answer(poll, row)}"
+    return _joined(said, *(mark for mark, is_so in marks.items() if is_so))
+
+
+def _answers(say: Wording, poll: api.PollDetails) -> Iterator[str]:
+    for row in poll.answers:
+        yield f"{_answer(say, poll, row)}\n{_quoted(row.reason)}".rstrip()
+
+
+def _next_commands(poll: api.PollDetails) -> list[str]:
+    if poll.duty in ("close", "pass-down"):
+        return [f"poll {poll.duty} ID"]
+    if poll.duty == "act":
+        return ["poll answer ID --done"]
+    if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
+        return [f"poll answer ID {_ANSWER_WORDS[poll.kind]}" + " --amount NUMBER" * bool(poll.unit)]
+    if poll.cannot_answer == "not-a-member":
+        return [f"circle join {(poll.circle or '')[:9]}"]
+    return ["poll again ID"] if poll.state == rules.INVALID else []
+
+
+poll_command = command_group(
+    "poll",
+    _("Questions: proposals, choices, dates, pledges, sign-ups and tasks."),
+    *(list_command, show_command, new_command, answer_command),
+    *(close_command, outcome_command, again_command, pass_down_command),
+)
