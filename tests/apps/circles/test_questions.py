@@ -127,7 +127,7 @@ def test_amounts_add_up_exactly(trio: Trio) -> None:
         answer(ana, key, 0, amount="1", companions=[cy.id])
     answer(ana, key, 0, amount="0,10")
     answer(ben, key, "0.3", amount="€0.20")
-    assert "Enough so far for 0.3 EUR" in text_of(ben.get(f"/questions/{segment_of(key)}"))
+    assert "Enough so far for 0.30 EUR" in text_of(ben.get(f"/questions/{segment_of(key)}"))
     with refused("no such question"):
         poll(cy, key)
 

@@ -189,7 +189,7 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     is_asked = bool(question.circle or question.statement.readers)
     is_full = question.kind == SIGN_UP and not any(free_places(tally))
     if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
-        return ANSWER if own_answer(tally, own) is None else None
+        return None if any(each.author == own for each in tally.poll.answers) else ANSWER
     return None
 
 

@@ -128,10 +128,18 @@ class Wording:
 
     # Options and answers
 
+    def number(self, poll: api.PollSummary, number: int) -> str:
+        """Return a number of people, or an amount with no decimals or two."""
+        from babel.numbers import format_decimal  # noqa: PLC0415 (slow to import)
+
+        if poll.unit and number % PARTS:
+            return format_decimal(number / PARTS, "#,##0.00", self._words.tag.partition("-")[0])
+        return self._words.number(number // PARTS if poll.unit else number)
+
     def amount(self, poll: api.PollSummary, number: int) -> str:
         """Return a step or a total of a pledge, with its unit."""
         if poll.unit:
-            return f"{self._words.number(number / PARTS)} {self._words.isolate(poll.unit)}"
+            return f"{self.number(poll, number)} {self._words.isolate(poll.unit)}"
         return self._say(N_many("{n} person", "{n} people", number))
 
     def option(self, poll: api.PollSummary, index: int) -> str:
@@ -168,16 +176,14 @@ class Wording:
                 N_("{yes} yes, {maybe} if need be", yes=option.total, maybe=option.maybe)
             )
         if poll.kind in (PLEDGE, SIGN_UP):
-            scale = PARTS if poll.unit else 1
-            some, needed = option.total / scale, (option.number or 0) / scale
+            some, needed = (self.number(poll, each or 0) for each in (option.total, option.number))
             return self._say(N_("{some} of {all}", some=some, all=needed))
         return number(option.total)
 
     def totals(self, poll: api.PollSummary, totals: Sequence[int]) -> str:
         """Return reported totals, each with its option."""
-        scale = PARTS if poll.unit else 1
         return "; ".join(
-            f"{self.option(poll, index)}: {self._words.number(total / scale)}"
+            f"{self.option(poll, index)}: {self.number(poll, total)}"
             for index, total in enumerate(totals[: len(poll.options)])
         )
 
@@ -190,7 +196,7 @@ class Wording:
         elif poll.kind == PLEDGE:
             parts = [
                 self.amount(poll, row.amount) if row.amount else "",
-                self._say(N_("from {step}", step=self.options(poll, row.choices))),
+                self._say(N_("if it reaches {step}", step=self.options(poll, row.choices))),
                 (
                     row.companions
                     and self._say(N_("only with {people}", people=self.people(row.companions)))
@@ -264,7 +270,16 @@ class Wording:
         if ahead:
             gap, index = min(ahead)
             more, step = self.amount(poll, gap), self.option(poll, index)
-            parts.append(N_("Still missing for {step}: {more}.", more=more, step=step))
+            parts.append(
+                N_("Another {amount} would reach {step}.", amount=more, step=step)
+                if poll.unit
+                else N_many(
+                    "{n} more person is needed to make {step}.",
+                    "{n} more people are needed to make {step}.",
+                    gap,
+                    step=poll.options[index].number,
+                )
+            )
         return " ".join(map(self._say, parts))
 
     def note(self, note: api.Note) -> str:
