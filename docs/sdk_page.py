@@ -66,6 +66,7 @@ INTERNAL = {
     "ApiError": "details words",
     "App": "is_private",
     "BaseRequest": "parse to_args",
+    "Circles": "pending",
     "Entry": "feed",
     "Exit": "words",
     "FormState": "fault said was word",
@@ -79,7 +80,7 @@ INTERNAL = {
     " unaudited unaudited_count unaudited_feeds",
     "Output": "end_quiet",
     "Page": "retry_invite",
-    "Peer": "introductions_version key_guard known_facts own",
+    "Peer": "apps introductions_version key_guard known_facts own",
     "PeerBlobs": "beginning close earlier is_opened mark on_received perform report set_mark"
     " set_opened",
     "Session": "configured given maintenance_client reconfigure save_to_config settings_in",
@@ -91,6 +92,7 @@ INTERNAL = {
 CONSTRUCTED = frozenset(
     {"ApiError", "App", "Commands", "Download", "FactsView", "Kind", "LogPage", "Moved", "Names"}
     | {"NavItem", "Page", "Sent", "Shown", "TextForm", "Tie", "Watch"}
+    | {"ActivityItem", "Composer", "StatementIndex"}
 )
 """The classes whose constructors apps call."""
 

@@ -173,6 +173,13 @@ def encode_request(
     return content | {"founder": founder} | ({"after": after} if after else {})
 
 
+def encode_entry(
+    circle: MsgId, after: MsgId, changes: Mapping[str, JsonValue]
+) -> dict[str, JsonValue]:
+    """Return an entry of the minutes. With ``root``, other apps do not show it as a new thread."""
+    return {"type": CIRCLE, "circle": circle, "root": circle, "after": after, **changes}
+
+
 def feeds_in(value: JsonValue) -> list[FeedId]:
     """Return the distinct feed ids in a list."""
     feeds = [each for each in value if is_feed_id(each)] if isinstance(value, list) else []

@@ -237,9 +237,10 @@ class App(msgspec.Struct, frozen=True):
     newest_posts: Callable[[Peer, str, int], Sequence[Stored]] | None = None
     """Returns up to a number of public posts of a feed, thread or ``#channel``, for Atom."""
     on_sync: Callable[[Peer], Awaitable[object]] | None = None
-    """Requests extra data during ``lichen sync``, which starts no ``work``.
+    """Requests data or publishes what is due during ``lichen sync``, which starts no ``work``.
 
-    It is called first, and again before the sync ends, until its result repeats.
+    It is called first, and again once the feeds are caught up, until its result repeats. What it
+    publishes is delivered. An ``ApiError`` fails the sync.
     """
     ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
     """Returns what would lack messages without a feed, even a blocked one. Called in a thread."""

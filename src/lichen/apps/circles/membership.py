@@ -11,6 +11,7 @@ from lichen.feed.circles import (
     DELEGATES_MAX,
     NAME_CHARACTERS_MAX,
     RULES,
+    encode_entry,
     encode_request,
 )
 from lichen.feed.message import FeedId, MsgId
@@ -219,8 +220,8 @@ async def record(peer: Peer, circle: Circle, entries: Sequence[Content]) -> api.
     """Append entries to the minutes. The caller holds their lock."""
     made: list[MsgId] = []
     for changes in entries:
-        entry: Content = {"type": CIRCLE, "root": circle.id, "after": [circle.last, *made][-1]}
-        made.append((await peer.circles.publish(entry | changes, circle)).key)
+        entry = encode_entry(circle.id, made[-1] if made else circle.last, changes)
+        made.append((await peer.circles.publish(entry, circle)).key)
     return api.Done(circle.id, made)
 
 

@@ -16,7 +16,7 @@ from collections.abc import Awaitable, Callable
 from msgspec.structs import asdict, replace
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.circles import CIRCLE, MEMBER, Circle, feeds_in
+from lichen.feed.circles import MEMBER, Circle, encode_entry
 from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId
 from lichen.node.circles import LOCK, Circles, check_room
@@ -158,9 +158,9 @@ class CircleLinks:
             # In a group, the steward already fetches everybody who was sent the key.
             if circle.group is None:
                 await circles.publish({"type": MEMBER, "invited": feed}, circle)
-        elif not _was_removed(circle, feed):
+        elif feed not in circle.refused:
             check_room(circle, 1)
-            await circles.publish({"type": CIRCLE, "after": circle.last, "add": [feed]}, circle)
+            await circles.publish(encode_entry(circle.id, circle.last, {"add": [feed]}), circle)
 
     # The newcomer
 
@@ -260,9 +260,3 @@ class CircleLinks:
                 context.store.local.set_setting(SETTING, value, is_durable=True)
             )
         context.hub.notify("invite")
-
-
-def _was_removed(circle: Circle, feed: FeedId) -> bool:
-    """Return whether a steward has ever removed or declined somebody; leaving does not count."""
-    contents = (entry.statement.content for entry in circle.minutes)
-    return any(feed in feeds_in(c.get("remove")) and c.get("left") is not True for c in contents)
