@@ -9,12 +9,13 @@ from urllib.parse import quote
 import msgspec
 import pytest
 
-from lichen.node.app import App
+from lichen.node.app import App, NavItem
 from lichen.node.errors import ApiError
 from lichen.node.page import OwnVisit, Visit, Watch
 from lichen.web import limits, live
 from lichen.web.live import PING, Live
-from lichen.words import words_for
+from lichen.web.navigation import Places
+from lichen.words import N_, words_for
 
 Play = Callable[[Any], None]
 Ask = Callable[[Visit], Awaitable[Any]]
@@ -85,6 +86,33 @@ def lines_of(site: Any, **watches: Ask) -> Live:
         site.service,
         [App("test", "", watches=tuple(Watch(name, watch) for name, watch in watches.items()))],
     )
+
+
+def test_a_place_within_another_adds_to_its_count(visit: Play) -> None:
+    async def scene(site: Any) -> None:
+        inner, broken = Counter(2), Counter(ApiError("refused", "no"))
+        app = App(
+            "test",
+            "",
+            watches=(Watch("a", Counter(3)), Watch("b", inner), Watch("c", broken)),
+            places=(
+                NavItem("/b", N_("B"), "home", 1, "b", within="/a"),
+                NavItem("/a", N_("A"), "home", 2, "a"),
+                NavItem("/c", N_("C"), "home", 3, "c", within="/a"),
+                NavItem("/alone", N_("Alone"), "home", 4, within="/missing"),
+            ),
+        )
+        lines = Live(site.service, [app])
+        asking = OwnVisit(site.service.peer_for(""), words_for("en"), 0.0, service=site.service)
+        tab, alone = await Places([app], lines).tabs(asking, "/b/page?x")
+        assert (tab.path, tab.number, tab.is_here) == ("/a", 5, True)
+        assert (alone.path, alone.is_here) == ("/alone", False)
+        inner.answer = 4
+        line = EventStream(lines, site, tab.watch)
+        assert await line.receive() == (tab.watch, 7)
+        await line.close()
+
+    visit(scene)
 
 
 def test_what_followed_people_write_is_reported_and_what_others_do_is_not(

@@ -178,6 +178,11 @@ class NavItem(msgspec.Struct, frozen=True):
     """Entries are sorted by this."""
     watch: str = ""
     """The name of a ``Watch`` whose answer is shown as a count beside the label, unless it is 0."""
+    within: str = ""
+    """The path of an entry that stands for this one, if an app declares it.
+
+    That entry is current on this one's pages, and shows the sum of both counts.
+    """
 
 
 class Kind(msgspec.Struct, frozen=True):

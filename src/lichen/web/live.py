@@ -17,7 +17,7 @@ from lichen.node.app import App
 from lichen.node.errors import ApiError
 from lichen.node.hub import Notice
 from lichen.node.logs import log
-from lichen.node.page import OwnVisit, Visit, Watch
+from lichen.node.page import OWN_PAGES, OwnVisit, Visit, Watch
 from lichen.node.service import Service
 from lichen.store.errors import StoreError
 from lichen.web import limits
@@ -49,6 +49,10 @@ class Live:
         """End all streams."""
         self._is_closed = True
         self._change()
+
+    def add(self, watch: Watch) -> None:
+        """Add a watch of Lichen's own."""
+        self._watches[watch.name] = (watch, OWN_PAGES)
 
     def questions(self, asked: Sequence[str], visit: OwnVisit) -> dict[str, tuple[Watch, Visit]]:
         """Return a page's watches by the text that requested each, omitting unknown ones.
