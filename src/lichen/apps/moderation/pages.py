@@ -50,6 +50,7 @@ async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
         "feed": feed,
         "hidden": people[0] if people else None,
         "terms": terms_of(network.choices.people.get(feed)),
+        "circles": await queries.shared_circles(peer, feed),
         "is_shown": feed in network.choices.shown,
         "faces": await peer.faces([feed, *(cause.by if cause else ())]),
     }
@@ -88,6 +89,7 @@ async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
     data = {
         "feed": feed,
         "removal": removal,
+        "circles": await queries.shared_circles(peer, feed),
         "named_max": NAMED_MAX,
         "faces": await peer.faces([feed, *named]),
     }

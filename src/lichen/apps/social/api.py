@@ -123,6 +123,18 @@ class Unfollow(ContactRequest):
     METHOD = "social.unfollow"
 
 
+class ListSharedCircles(Request[list[str]]):
+    """List the ids of the owner's circles that somebody is a member of.
+
+    Blocking them means that their answers there can be neither checked nor counted.
+    """
+
+    METHOD = "social.sharedCircles"
+    READS = "always"
+    POSITIONAL = ("id",)
+    id: str
+
+
 class Block(ContactRequest):
     """Block a feed publicly. For a reason or a private block, use ``moderation.block``."""
 

@@ -25,6 +25,7 @@ APP = App(
     private_views=(PrivateSearchView(),),
     private_pages=("/search", "/message/{message}"),
     newest_posts=later("lichen.apps.social.queries.timeline:newest_posts"),
+    circle_part=later("lichen.apps.social.pages.circles:show_part"),
     work=hold_posts,
     methods=ChainMap(
         later("lichen.apps.social.service:METHODS"),

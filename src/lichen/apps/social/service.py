@@ -1,5 +1,6 @@
 """Methods for threads, votes and contacts, and the table of the most used ``social.`` methods."""
 
+import asyncio
 import math
 from collections.abc import AsyncIterator, Mapping
 from itertools import islice
@@ -127,6 +128,13 @@ async def block(peer: Peer, request: api.Block) -> Published:
     return await publish(peer, abouts.encode_block(feed), request, is_already=is_already)
 
 
+async def shared_circles(peer: Peer, request: api.ListSharedCircles) -> list[str]:
+    """Return the ids of the owner's circles that somebody is a member of."""
+    await peer.circles.folded()
+    joined = await asyncio.to_thread(peer.circles.joined)
+    return [each.id for each in joined if request.id in each.members and request.id != peer.id]
+
+
 async def _undo_time(peer: Peer, request: api.UndoTime) -> api.UndoSetting:
     if request.seconds is not None:
         holds.set_wait(peer, request.seconds)
@@ -142,7 +150,7 @@ def _other_feed(peer: Peer, request: api.ContactRequest, refusal: Phrase) -> Fee
 
 METHODS = {
     **method_table(_thread, _timeline, post, vote, follow, unfollow, block, _undo_time),
-    **method_table(revisions.edit, revisions.delete, revisions.history),
+    **method_table(revisions.edit, revisions.delete, revisions.history, shared_circles),
     **method_table(names.get_name, names.get_names, names.list_names),
     **method_table(names.feeds_by_name, names.things_by_name),
     **method_table(names.set_name, names.set_profile, names.set_private_name),

@@ -10,7 +10,8 @@ Threads, vote targets and authors are stored as marks (``store/log/marks.py``).
 All folds are commutative and idempotent: a row is only added, or replaced or removed by a later
 message in the same feed.
 
-Private messages are not folded here. Votes belong to a message and are in no thread.
+Private messages are not folded here. Votes and the records of circles and questions belong to a
+message, and are in no thread.
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,6 +21,7 @@ import apsw
 from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_place, parse_vote
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import CIRCLE, CLOSE, MEMBER
 from lichen.feed.message import MsgId
 from lichen.feed.revisions import DELETION
 from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
@@ -34,6 +36,8 @@ CHANNELS_OF_POST_MAX = 20
 """The most channels of one post: more than is ever meant, and a bound on its rows."""
 NO_STARTS = frozenset({"post", "vote", "contact", "about", "channel", "pub", None})
 """Types without a row in ``social_starts``: most of a log, and never another app's card."""
+NO_REPLIES = frozenset({"vote", "position", CIRCLE, MEMBER, CLOSE})
+"""Types that are in no thread even with a ``root``: hundreds of them would hide its discussion."""
 
 _InChannel = tuple[str, int, bytes, int]
 _ADD_START = "INSERT INTO social_starts VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
@@ -76,7 +80,7 @@ class ThreadsView:
 
     name = "social_threads"
     title = N_("Threads")
-    version = 5
+    version = 6
     schema = """
     CREATE TABLE social_threads(
         thread BLOB NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
@@ -99,7 +103,7 @@ class ThreadsView:
         places = [
             (message_mark(thread), row.received_no, feed_mark(row.author), role, row.type == "post")
             for row in rows
-            if isinstance(row.content, dict) and row.type != "vote"
+            if isinstance(row.content, dict) and row.type not in NO_REPLIES
             for thread, role in _places(row, row.content)
         ]
         if places:

@@ -1,11 +1,14 @@
 """``people``, ``follow``, ``unfollow`` and ``block``."""
 
+import sys
+
 import click
 
 from lichen.apps.social import api
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
 from lichen.cli.removal import block_and_remove
 from lichen.feed.canonical import JsonValue
+from lichen.sdk import ApiError
 from lichen.sdk.cli import (
     DATA_EXITS,
     FEED,
@@ -60,14 +63,16 @@ async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None
     is_flag=True,
     help=_("Also delete their messages and files here, after listing what is affected."),
 )
-@click.option("--yes", is_flag=True, help=_("With --remove: do not ask."))
+@click.option("--yes", is_flag=True, help=_("Do not ask for confirmation."))
 async def block_command(
     session: Session, who: str, is_dry_run: bool, remove: bool, yes: bool, **more: JsonValue
 ) -> None:
     """Block a feed: you do not connect to its peer, and do not fetch or pass on its messages.
 
     Everybody can see whom you block, unless you add --private. To undo it, use unblock.
+    If you are in a circle with them, you are warned and, in a terminal, asked first.
     """
+    await _warn_of_circles(session, who, asks=not (yes or remove or is_dry_run))
     if remove:
         await block_and_remove(session, who, more, is_sure=yes, is_dry_run=is_dry_run)
         return
@@ -77,6 +82,27 @@ async def block_command(
             report_published(session.out, await client.call("moderation.block", {**asked}), "")
         return
     await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unfollow ID"))
+
+
+async def _warn_of_circles(session: Session, who: str, *, asks: bool) -> None:
+    """Warn if somebody is a fellow member of a circle. Raises ApiError if the user declines."""
+    try:
+        async with session.client() as client:
+            circles = await api.ListSharedCircles(await resolve_id(client, who, FEED)).call(client)
+    except ApiError:
+        return  # the block itself reports it, with the command to try again
+    if not circles:
+        return
+    out = session.out
+    out.warning(
+        _(
+            "You are in a circle with them. If you block them, you cannot check their answers,"
+            " and as steward you cannot count them."
+        )
+    )
+    can_ask = sys.stdin.isatty() and out.is_error_tty and not out.is_json
+    if asks and can_ask and not click.confirm(_("Block them anyway?"), err=True):
+        raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
 
 
 async def _relate(

@@ -8,13 +8,21 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.apps.social.api import PEOPLE_KINDS, Block, ContactRequest, Follow, SetProfile, Unfollow
+from lichen.apps.social.api import (
+    PEOPLE_KINDS,
+    Block,
+    ContactRequest,
+    Follow,
+    ListSharedCircles,
+    SetProfile,
+    Unfollow,
+)
 from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, timeline
 from lichen.apps.social.queries.reactions import reactions
-from lichen.apps.social.service import block, follow, unfollow
+from lichen.apps.social.service import block, follow, shared_circles, unfollow
 from lichen.feed.message import FeedId
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.files import prepare_face
@@ -85,6 +93,7 @@ async def show_profile(visit: Visit) -> Answer:
             "is_limited": feed in store.storage.limit.feeds(),
             "is_hidden": feed in network.hidden,
             "is_blocked_privately": profiles.is_blocked_privately(store, network, feed),
+            "shares_circle": bool(await shared_circles(store, ListSharedCircles(feed))),
             "is_first": before is None,
             "faces": await visit.peer.faces(named),
         },

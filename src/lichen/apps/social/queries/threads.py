@@ -1,7 +1,7 @@
 """Queries for threads, as one viewer sees them."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import cast
 
 import msgspec
@@ -16,7 +16,7 @@ from lichen.apps.social.queries.entries import (
     titled,
 )
 from lichen.apps.social.rules import heads, sort_thread
-from lichen.apps.social.view import BEGINS
+from lichen.apps.social.view import ANSWERS, BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.threads import ThreadPosition
 from lichen.people.network import as_hex
@@ -168,6 +168,23 @@ def count_replies_after(store: Records, viewer: FeedId, thread: MsgId, after_no:
     )
     ignored = as_marks(network_of(store, viewer).hidden | {viewer})
     return read_numbers(store, sql, message_mark(thread), after_no, ignored, FRESH_MAX)[0]
+
+
+def newest_replies(
+    store: Records, viewer: FeedId, thread: MsgId, authors: Iterable[FeedId], limit: int
+) -> list[Entry]:
+    """Return the newest visible posts that some people wrote in a thread, newest first."""
+    network = network_of(store, viewer)
+    sql = (
+        "SELECT received_no FROM social_threads WHERE thread = ? AND is_post = 1 AND role = ?"
+        " AND +feed IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?"
+    )
+    feeds = as_marks({*authors} - network.hidden)
+    numbers = read_numbers(store, sql, message_mark(thread), ANSWERS, feeds, WINDOW_DEFAULT)
+    entries = [read_entry(stored) for stored in store.log.at_numbers(numbers)]
+    hidden = causes_of(network, entries)
+    shown = [each for each in entries if each.key not in hidden and each.change != "deleted"]
+    return sorted(shown, key=lambda each: (each.shown_ms, each.received_no), reverse=True)[:limit]
 
 
 def thread_root(store: Records, key: MsgId) -> MsgId:

@@ -1,0 +1,26 @@
+"""The posts of a public circle: its members' replies to its first message."""
+
+import asyncio
+
+from lichen.apps.social.queries.threads import newest_replies
+from lichen.sdk import Circle
+from lichen.sdk.web import Shown, Visit, title_of
+
+POSTS_SHOWN = 5
+"""The posts on the page of a circle."""
+
+
+async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
+    """Return the section with the newest posts of a public circle."""
+    if circle is None or circle.group is not None:
+        return None
+    peer = visit.peer
+    await peer.folded()
+    posts = await asyncio.to_thread(
+        newest_replies, peer, peer.id, circle.id, circle.members, POSTS_SHOWN
+    )
+    data = {
+        "posts": [(post, title_of(post)) for post in posts],
+        "faces": await peer.faces(post.author for post in posts),
+    }
+    return Shown("social/circle.html", data)
