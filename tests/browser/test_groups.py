@@ -53,7 +53,7 @@ def test_two_people_share_a_group(
     ada.page.get_by_role("link", name="Start a thread").click()
     send(ada.page, "The heron is back.")
 
-    groups = bo.page.get_by_role("navigation").get_by_role("link", name="Groups")
+    groups = bo.page.get_by_role("navigation").get_by_role("link", name="Circles")
     if has_scripts:
         expect(groups.first).to_contain_text("1")
     else:

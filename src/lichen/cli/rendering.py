@@ -124,7 +124,12 @@ def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
         out.style(names.name(post.author), "bold"),
         out.style(short_id(post.key), "dim"),
     )
-    return "  ".join(head) + "\n" + indented(safe_block(post.text).strip("\n")) + "\n"
+    return "  ".join(head) + "\n" + indented(safe_block(post_text(post)).strip("\n")) + "\n"
+
+
+def post_text(post: "DecryptedPost") -> str:
+    """Return the text of a private post, or the label and title of another app's message."""
+    return ": ".join(filter(None, (post.label and _(post.label), post.text)))
 
 
 def indented(text: str) -> str:

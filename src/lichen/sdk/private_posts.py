@@ -9,7 +9,7 @@ import asyncio
 import secrets
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Self
+from typing import Self, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -17,24 +17,29 @@ from msgspec.structs import replace
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
+from lichen.feed.posts import TYPE, PostContent, encode_post_content, parse_post_content
+from lichen.node.app import Kind
 from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 from lichen.node.page import Sent, Visit, digest_of
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
 from lichen.people.mentions import Resolved, linked_in, resolve, was_typed_as
 from lichen.people.rules import believable_ms
 from lichen.sdk.checks import parse_warning
-from lichen.sdk.entries import message_json
+from lichen.sdk.entries import Entry, message_json, read_entry
 from lichen.sdk.forms import number_in
 from lichen.sdk.mentions import AmbiguousNamesError, check_choices, describe_names, parse_choices
 from lichen.sdk.private_requests import DecryptedPost, PrivatePostRequest, PublishedPrivately
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
-from lichen.text.excerpts import first_words
+from lichen.text.excerpts import TITLE_CHARACTERS_MAX, first_words
+from lichen.text.lines import clean_line
 from lichen.words import N_, Words
+
+Argument = TypeVar("Argument")
 
 FORM_ID_CHARACTERS_MAX = 60
 """The longest form id to accept from a browser."""
@@ -43,11 +48,29 @@ DUPLICATE_SEARCH_MAX = 100
 
 
 class PrivatePost(msgspec.Struct, frozen=True):
-    """A decrypted post. ``said`` is its content, and ``claimed_ms`` its author's timestamp."""
+    """A decrypted post. ``said`` is its content, and ``claimed_ms`` its author's timestamp.
+
+    Another app's message that starts a thread also has ``entry`` and ``label``. Its title stands
+    for the text.
+    """
 
     stored: Stored
     said: PostContent
     claimed_ms: float
+    entry: Entry | None = None
+    label: str = ""
+
+    @classmethod
+    def read(cls, peer: Peer, opened: Opened) -> Self | None:
+        """Return a post, or a message that ``Kind.on_home`` lets start a thread; else None."""
+        if (said := parse_post_content(opened.content)) is not None:
+            return cls.of(opened.stored, said)
+        kind = peer.shared(_kinds).get(listed_type(opened.content))
+        if kind is None or not kind.on_home:
+            return None
+        entry = read_entry(opened.stored, opened.content)
+        title = clean_line(_shown(kind, kind.title, entry.content), TITLE_CHARACTERS_MAX)
+        return cls(opened.stored, PostContent(title), entry.claimed_ms, entry, str(kind.label))
 
     @classmethod
     def of(cls, stored: Stored, said: PostContent) -> Self:
@@ -83,7 +106,42 @@ class PrivatePost(msgspec.Struct, frozen=True):
     def as_result(self, timestamp: float) -> DecryptedPost:
         """Return it as a method does, with the given time."""
         said, received = self.said, self.stored.received_ms
-        return DecryptedPost(self.key, self.feed, timestamp, received, said.text, said.root)
+        post = DecryptedPost(self.key, self.feed, timestamp, received, said.text, said.root)
+        return replace(post, type=self.entry.type or "", label=self.label) if self.entry else post
+
+
+def listed_type(content: Mapping[str, JsonValue]) -> str | None:
+    """Return the type of a post, or of a message that may start a thread, as on Home; else None.
+
+    Views store all of these, so that installing an app needs no new fold.
+    """
+    type_ = content.get("type")
+    may_start = content.get("root") is None and content.get("partial") is not True
+    return type_ if isinstance(type_, str) and (type_ == TYPE or may_start) else None
+
+
+def shown_types(peer: Peer) -> str:
+    """Return the types of messages that conversations and groups show, as a list for SQL."""
+    return msgspec.json.encode([TYPE, *peer.home_types()]).decode()
+
+
+def own_page_of(peer: Peer, opened: Opened) -> str:
+    """Return the path that a message's ``Kind`` gives it, or an empty one."""
+    kind = peer.shared(_kinds).get(str(opened.content.get("type")))
+    return _shown(kind, kind.path, opened.stored.key) if kind and kind.path else ""
+
+
+def _shown(kind: Kind, show: Callable[[Argument], str], argument: Argument) -> str:
+    """Call a function of a kind. If it fails, log that and return an empty text."""
+    try:
+        return show(argument)
+    except Exception:
+        log.exception("kind-failed", type=kind.type)
+        return ""
+
+
+def _kinds(peer: Peer) -> dict[str | None, Kind]:
+    return {kind.type: kind for app, _peer in peer.apps() for kind in app.kinds}
 
 
 def causal_order(causes: Mapping[MsgId, Sequence[MsgId]]) -> list[MsgId]:

@@ -11,8 +11,8 @@ LIMIT_MAX = 200
 """The most conversations, threads or messages that one call returns."""
 
 
-class DecryptedPost(Hidden, frozen=True):
-    """A decrypted post of a conversation or group."""
+class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
+    """A decrypted post of a conversation or group, or another app's message that is shown there."""
 
     key: MsgId
     author: FeedId
@@ -22,6 +22,10 @@ class DecryptedPost(Hidden, frozen=True):
     text: str
     root: MsgId | None
     """The first message of its thread; null if it is that message."""
+    type: str = "post"
+    """Absent for a post. Of another type, ``text`` is the title."""
+    label: str = ""
+    """With ``type``: what such a message is called, in English."""
 
 
 class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):

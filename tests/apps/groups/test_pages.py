@@ -44,7 +44,7 @@ async def stream(site: Any, name: str, **request: Any) -> list[Any]:
 
 
 def count_in(page: Any) -> int:
-    found = re.search(r'data-watch="groups.unread"( hidden)?>(\d+)<', page.text)
+    found = re.search(r'data-watch="[^"]*groups.unread"( hidden)?>(\d+)<', page.text)
     assert found is not None
     return int(found[2])
 

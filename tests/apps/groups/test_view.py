@@ -13,7 +13,7 @@ from lichen.store.log import feed_mark
 from lichen.store.views import FoldRow
 
 FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]
-KEYS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(1, 4)]
+KEYS = [msg_id_from_bytes(n.to_bytes(32, "big")) for n in range(1, 4)]
 GROUPS = [key.replace(".sha256", ".cloaked") for key in KEYS[:2]]
 SECRET = "the secret words"
 TANGLE = {"root": KEYS[0], "previous": [KEYS[0]]}
@@ -25,7 +25,7 @@ def content(kind: str, group: str, root: Any, feed: str, name: Any) -> Any:
         "post": {"text": SECRET, "root": root},
         "about": {"about": group, "name": name},
         "group/add-member": {"version": "v1", "groupKey": "A" * 43 + "=", "root": KEYS[0]},
-        "vote": {},
+        "poll": {"root": root},
     }[kind]
     tangles = {"group": TANGLE, "members": TANGLE}
     return {"type": kind, "recps": [group, feed], "tangles": tangles, **said}
@@ -33,7 +33,7 @@ def content(kind: str, group: str, root: Any, feed: str, name: Any) -> Any:
 
 contents = st.builds(
     content,
-    st.sampled_from(["post", "post", "about", "group/add-member", "vote"]),
+    st.sampled_from(["post", "post", "about", "group/add-member", "poll"]),
     st.sampled_from(GROUPS),
     st.sampled_from([None, *KEYS]),
     st.sampled_from(FEEDS),
@@ -76,10 +76,10 @@ def test_a_thread_stores_authors_and_no_text() -> None:
     answer = row(2, 1, content("post", GROUPS[0], first.key, FEEDS[0], ""), GROUPS[0], 1.4e12)
     found = folded([[first, answer]])
     place = (group_mark(GROUPS[0]), msg_key_bytes(first.key))
-    assert found["groups_threads"] == [(*place, 1_500_000_000_000, 1, 2)]
+    assert found["groups_threads"] == [(*place, 1_500_000_000_000, 1, 2, "post")]
     assert found["groups_said"] == [
-        (*place, 1, feed_mark(FEEDS[0])),
-        (*place, 2, feed_mark(FEEDS[1])),
+        (*place, 1, feed_mark(FEEDS[0]), "post"),
+        (*place, 2, feed_mark(FEEDS[1]), "post"),
     ]
 
 

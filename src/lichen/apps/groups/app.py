@@ -13,5 +13,8 @@ APP = App(
     pages=later("lichen.apps.groups.pages:PAGES"),
     watches=later("lichen.apps.groups.pages:WATCHES"),
     ties=later("lichen.apps.groups.pages.paths:ties_with"),
-    places=(NavItem("/groups", N_("Groups"), "groups:groups", 16, watch="groups.unread"),),
+    places=(
+        NavItem("/groups", N_("Groups"), "groups:groups", 16, "groups.unread", within="/circles"),
+    ),
+    circle_part=later("lichen.apps.groups.pages.circles:show_part"),
 )

@@ -14,10 +14,9 @@ import orjson
 from lichen.apps.groups.rules import Claim, choose_name
 from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.sdk import EVERYTHING, GroupInfo, Peer, Stored, as_marks, feed_mark, network_of
-from lichen.sdk.private_posts import PrivatePost, causal_order
+from lichen.sdk import EVERYTHING, Circle, GroupInfo, Peer, Stored, as_marks, feed_mark, network_of
+from lichen.sdk.private_posts import PrivatePost, causal_order, shown_types
 
 UNREAD_SEARCH_MAX = 1_000
 """How many of the most recently active threads are searched for unread messages."""
@@ -112,6 +111,12 @@ def find_group(peer: Peer, root: MsgId) -> Group | None:
     return found[0] if found else None
 
 
+def circles_in(peer: Peer, group: str) -> list[Circle]:
+    """Return the circles of a group, except those that blocked people have founded."""
+    blocks = network_of(peer, peer.id).blocks
+    return [each for each in peer.circles.in_group(group) if each.founder not in blocks]
+
+
 def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
     """Map members to who invited them, except those who added themselves."""
     rows = peer.private.views.read(
@@ -123,7 +128,9 @@ def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
 def active_members(peer: Peer, group: Group) -> set[FeedId]:
     """Return the members who are known to have joined; the others may have declined."""
     rows = peer.private.views.read(
-        "SELECT DISTINCT feed FROM groups_said WHERE group_id = ?", (group.mark,)
+        "SELECT DISTINCT feed FROM groups_said"
+        " WHERE group_id = ? AND type IN (SELECT value FROM json_each(?))",
+        (group.mark, shown_types(peer)),
     )
     marks = {mark for (mark,) in rows}
     wrote = (feed for feed in group.info.members if feed_mark(feed) in marks)
@@ -141,8 +148,9 @@ def summaries(peer: Peer) -> list[Summary]:
             "SELECT group_id, last_ms, last_no FROM json_each(?) g"
             " CROSS JOIN groups_threads ON group_id = unhex(g.value) AND thread ="
             " (SELECT thread FROM groups_threads WHERE group_id = unhex(g.value)"
+            "  AND type IN (SELECT value FROM json_each(?))"
             "  ORDER BY last_ms DESC, last_no DESC LIMIT 1)",
-            (_listed(group.mark for group in groups),),
+            (_listed(group.mark for group in groups), shown_types(peer)),
         )
     }
     blocks = network_of(peer, peer.id).blocks
@@ -163,11 +171,12 @@ def summaries(peer: Peer) -> list[Summary]:
 def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
     """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
     known = {group.mark: group for group in groups if not group.info.is_left}
-    unread = []
+    unread, types = [], shown_types(peer)
     for mark, thread, newest_no in peer.private.views.read(
         "SELECT group_id, thread, newest_no FROM groups_threads"
-        " WHERE newest_no > 0 ORDER BY newest_no DESC LIMIT ?",
-        (UNREAD_SEARCH_MAX,),
+        " WHERE newest_no > 0 AND type IN (SELECT value FROM json_each(?))"
+        " ORDER BY newest_no DESC LIMIT ?",
+        (types, UNREAD_SEARCH_MAX),
     ):
         if _bytes(mark) in known:
             read_to = _read_to(peer, known[_bytes(mark)], msg_id_from_bytes(_bytes(thread)))
@@ -177,8 +186,9 @@ def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
         "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
         " AND received_no > (t.value ->> 2)"
-        " WHERE feed NOT IN (SELECT value FROM json_each(?)) GROUP BY 1",
-        (orjson.dumps(unread).decode(), _never_unread(peer)),
+        " WHERE feed NOT IN (SELECT value FROM json_each(?))"
+        " AND groups_said.type IN (SELECT value FROM json_each(?)) GROUP BY 1",
+        (orjson.dumps(unread).decode(), _never_unread(peer), types),
     )
     return Counter({_bytes(mark): _number(count) for mark, count in rows})
 
@@ -189,23 +199,25 @@ def open_message(peer: Peer, stored: Stored) -> PrivatePost | None:
     The tables record which key decrypted it. The group named in its content is only a claim.
     """
     opened = peer.private.get(stored.key)
-    said = None if opened is None else parse_post_content(opened.content)
-    return None if said is None else PrivatePost.of(stored, said)
+    return None if opened is None else PrivatePost.read(peer, opened)
 
 
-def read_threads(peer: Peer, group: Group, before: Cursor | None = None) -> Threads:
+def read_threads(
+    peer: Peer, group: Group, before: Cursor | None = None, limit: int = THREADS_MAX
+) -> Threads:
     """Return a page of a group's threads, the most recently active first."""
     rows = peer.private.views.read(
         "SELECT thread, last_ms, last_no, newest_no FROM groups_threads"
         " WHERE group_id = ? AND (last_ms, last_no) < (?, ?)"
+        " AND type IN (SELECT value FROM json_each(?))"
         " ORDER BY last_ms DESC, last_no DESC LIMIT ?",
-        (group.mark, *(before or FIRST), THREADS_MAX + 1),
+        (group.mark, *(before or FIRST), shown_types(peer), limit + 1),
     )
     threads = [
         read_thread(peer, group, msg_id_from_bytes(_bytes(row[0])), limit=REPLIES_SHOWN)
-        for row in rows[:THREADS_MAX]
+        for row in rows[:limit]
     ]
-    last = rows[THREADS_MAX - 1] if len(rows) > THREADS_MAX else None
+    last = rows[limit - 1] if len(rows) > limit else None
     return Threads(
         tuple(threads),
         max((_number(row[3]) for row in rows), default=0),
@@ -226,8 +238,8 @@ def read_thread(
     root_no = 0 if first is None else first.received_no
     ((count, is_root_here),) = peer.private.views.read(
         "SELECT count(*), ifnull(max(received_no = ?), 0) FROM groups_said"
-        " WHERE group_id = ? AND thread = ?",
-        (root_no, *place),
+        " WHERE group_id = ? AND thread = ? AND type IN (SELECT value FROM json_each(?))",
+        (root_no, *place, shown_types(peer)),
     )
     root = open_message(peer, first) if first is not None and is_root_here else None
     numbers = [
@@ -278,8 +290,9 @@ def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = Non
     ((count,),) = peer.private.views.read(
         "SELECT count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = ? AND thread = unhex(t.value) AND received_no > ?"
-        " WHERE feed NOT IN (SELECT value FROM json_each(?))",
-        (_listed(threads), group.mark, after, _never_unread(peer)),
+        " WHERE feed NOT IN (SELECT value FROM json_each(?))"
+        " AND groups_said.type IN (SELECT value FROM json_each(?))",
+        (_listed(threads), group.mark, after, _never_unread(peer), shown_types(peer)),
     )
     return _number(count)
 

@@ -3,6 +3,9 @@
 A message belongs to the group whose key decrypted it. Its text is not copied, but decrypted again
 for display. The fold is independent of order: a thread only gains messages and records the latest,
 a member's later name replaces an earlier one, and the first invitation counts.
+
+Messages of all types that may start a thread are stored, and queries choose among them. A thread's
+``type`` is that of its root until it has a post.
 """
 
 from collections.abc import Sequence
@@ -11,23 +14,23 @@ import apsw
 
 from lichen.apps.groups.content import ABOUT, ADD, parse_added, parse_name
 from lichen.feed.message import MsgId
-from lichen.feed.posts import TYPE as POST
-from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_key_bytes
+from lichen.feed.threads import parse_place
 from lichen.sdk import FoldRow, believable_ms, feed_mark
+from lichen.sdk.private_posts import listed_type
 from lichen.words import N_
 
 _ADD_MESSAGE = """
-INSERT INTO groups_said(group_id, thread, received_no, feed) VALUES (?, ?, ?, ?)
+INSERT INTO groups_said(group_id, thread, received_no, feed, type) VALUES (?, ?, ?, ?, ?)
 ON CONFLICT DO NOTHING
 """
 _ADD_THREAD = """
-INSERT INTO groups_threads(group_id, thread, last_ms, last_no, newest_no)
-VALUES (?1, ?2, ?3, ?4, ?4)
+INSERT INTO groups_threads(group_id, thread, last_ms, last_no, newest_no, type)
+VALUES (?1, ?2, ?3, ?4, ?4, ?5)
 ON CONFLICT DO UPDATE SET newest_no = max(newest_no, excluded.newest_no),
     last_no = iif((excluded.last_ms, excluded.last_no) > (last_ms, last_no),
         excluded.last_no, last_no),
-    last_ms = max(last_ms, excluded.last_ms)
+    last_ms = max(last_ms, excluded.last_ms), type = iif(excluded.type = 'post', 'post', type)
 """
 _SET_NAME = """
 INSERT INTO groups_names(group_id, feed, sequence, said_ms, name) VALUES (?, ?, ?, ?, ?)
@@ -53,18 +56,18 @@ class GroupsView:
 
     name = "groups_said"
     title = N_("Messages in private groups")
-    version = 1
-    types = frozenset({POST, ABOUT, ADD})
+    version = 2
     schema = """
     CREATE TABLE groups_threads(
         group_id BLOB NOT NULL, thread BLOB NOT NULL,
         last_ms INTEGER NOT NULL, last_no INTEGER NOT NULL, newest_no INTEGER NOT NULL,
-        PRIMARY KEY (group_id, thread)) STRICT, WITHOUT ROWID;
+        type TEXT NOT NULL, PRIMARY KEY (group_id, thread)) STRICT, WITHOUT ROWID;
     CREATE INDEX groups_threads_active ON groups_threads(group_id, last_ms, last_no);
     CREATE INDEX groups_threads_newest ON groups_threads(newest_no);
     CREATE TABLE groups_said(
         group_id BLOB NOT NULL, thread BLOB NOT NULL, received_no INTEGER NOT NULL,
-        feed INTEGER NOT NULL, PRIMARY KEY (group_id, thread, received_no)) STRICT, WITHOUT ROWID;
+        feed INTEGER NOT NULL, type TEXT NOT NULL,
+        PRIMARY KEY (group_id, thread, received_no)) STRICT, WITHOUT ROWID;
     CREATE TABLE groups_names(
         group_id BLOB NOT NULL, feed INTEGER NOT NULL, sequence INTEGER NOT NULL,
         said_ms INTEGER NOT NULL, name TEXT NOT NULL,
@@ -76,17 +79,18 @@ class GroupsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Record posts, names and invitations."""
+        """Record messages, names and invitations."""
         for row in rows:
             if row.group is None or not isinstance(row.content, dict):
                 continue
             mark, at_ms = group_mark(row.group), int(believable_ms(row.timestamp, row.received_ms))
-            said, name = parse_post_content(row.content), parse_name(row.content, row.group)
-            if said is not None:
-                thread = msg_key_bytes(said.root or row.key)
-                db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, feed_mark(row.author)))
-                db.execute(_ADD_THREAD, (mark, thread, at_ms, row.received_no))
+            type_, name = listed_type(row.content), parse_name(row.content, row.group)
+            author = feed_mark(row.author)
+            if type_ not in {None, ABOUT, ADD}:
+                thread = msg_key_bytes(parse_place(row.content).root or row.key)
+                db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, author, type_))
+                db.execute(_ADD_THREAD, (mark, thread, at_ms, row.received_no, type_))
             if name is not None:
-                db.execute(_SET_NAME, (mark, feed_mark(row.author), row.sequence, at_ms, name))
+                db.execute(_SET_NAME, (mark, author, row.sequence, at_ms, name))
             for feed in parse_added(row.content, row.group):
                 db.execute(_ADD_MEMBER, (mark, feed, row.author, at_ms, row.received_no))

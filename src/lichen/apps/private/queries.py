@@ -21,9 +21,8 @@ from lichen.apps.private.rules import (
 )
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import parse_post_content
 from lichen.sdk import EVERYTHING, N_, ApiError, Peer, SocialNetwork, as_marks, network_of
-from lichen.sdk.private_posts import PrivatePost, causal_order
+from lichen.sdk.private_posts import PrivatePost, causal_order, shown_types
 
 CONVERSATIONS_MAX = 2_000
 """How many of the newest conversations are searched for unread ones."""
@@ -78,15 +77,14 @@ def partners(peer: Peer) -> list[FeedId]:
 
 
 def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None) -> Message | None:
-    """Decrypt a direct post; None if it is unreadable, not a post, or not for these people."""
+    """Decrypt a direct message; None if it is unreadable, not shown, or not for these people."""
     opened = peer.private.get(key)
-    said = None if opened is None else parse_post_content(opened.content)
-    if opened is None or said is None or opened.group is not None:
+    if opened is None or opened.group is not None:
         return None
     readers = parse_people(opened.content, opened.stored.author)
     if readers is None or (people is not None and readers | {peer.id} != people):
         return None
-    return Message.of(opened.stored, said)
+    return Message.read(peer, opened)
 
 
 def summaries(peer: Peer) -> list[Summary]:
@@ -95,8 +93,9 @@ def summaries(peer: Peer) -> list[Summary]:
     last: dict[tuple[FeedId, ...], int] = {}
     for people, last_no in peer.private.views.read(
         "SELECT people, last_no FROM private_conversations"
-        " WHERE last_no > 0 ORDER BY last_no DESC LIMIT ?",
-        (CONVERSATIONS_MAX,),
+        " WHERE last_no > 0 AND type IN (SELECT value FROM json_each(?))"
+        " ORDER BY last_no DESC LIMIT ?",
+        (shown_types(peer), CONVERSATIONS_MAX),
     ):
         others = others_of(orjson.loads(str(people)), peer.id)
         if not network.blocks.issuperset(others):
@@ -148,10 +147,12 @@ def _unread(
         "SELECT s.value ->> 0, count(*) FROM json_each(?) s CROSS JOIN private_said"
         " ON conversation = unhex(s.value ->> 0) AND received_no > (s.value ->> 1)"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))"
+        " AND private_said.type IN (SELECT value FROM json_each(?))"
         " AND (claimed_ms >= ? OR claimed_ms < ? OR received_no > ?) GROUP BY 1",
         (
             orjson.dumps([(id_, read_to) for id_, (_others, read_to) in marks.items()]).decode(),
             as_marks({peer.id, *network.blocks}),
+            shown_types(peer),
             *(old_ms, NETWORK_BEGAN_MS, old_no),
         ),
     )
@@ -183,8 +184,9 @@ def read_conversation(
         int(str(number))
         for (number,) in peer.private.views.read(
             "SELECT received_no FROM private_said"
-            " WHERE conversation IN (?, ?) AND received_no < ? ORDER BY received_no DESC LIMIT ?",
-            (ids[0], ids[-1], before or EVERYTHING, limit + 1),
+            " WHERE conversation IN (?, ?) AND received_no < ?"
+            " AND type IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
+            (ids[0], ids[-1], before or EVERYTHING, shown_types(peer), limit + 1),
         )
     ]
     shown = sorted(numbers[:limit])
@@ -218,9 +220,10 @@ def place_in(
 ) -> tuple[MsgId, tuple[MsgId, ...]] | None:
     """Return the root and branch of the next message, or None if it starts the conversation.
 
+    Without ``answers`` it continues the last post's thread, which other programs can show too.
     Raises ApiError if ``answers`` is not in this conversation.
     """
-    found = [each.placed for each in read_conversation(peer, others).messages]
+    found = [each.placed for each in read_conversation(peer, others).messages if not each.entry]
     if answers is None:
         return place_of_answer(found, found[-1]) if found else None
     answered = read_message(peer, answers, frozenset({peer.id, *others}))
@@ -238,8 +241,9 @@ def count_after(peer: Peer, others: Collection[FeedId], after: int) -> int:
     ids, blocks = conversation_ids(others, peer.id), network_of(peer, peer.id).blocks
     ((count,),) = peer.private.views.read(
         "SELECT count(*) FROM private_said WHERE conversation IN (?, ?) AND received_no > ?"
-        " AND feed NOT IN (SELECT value FROM json_each(?))",
-        (ids[0], ids[-1], after, as_marks({peer.id, *blocks})),
+        " AND feed NOT IN (SELECT value FROM json_each(?))"
+        " AND type IN (SELECT value FROM json_each(?))",
+        (ids[0], ids[-1], after, as_marks({peer.id, *blocks}), shown_types(peer)),
     )
     return int(str(count))
 

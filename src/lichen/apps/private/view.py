@@ -3,6 +3,9 @@
 A message's text is not copied, but decrypted again for display. The fold is independent of order: a
 conversation only gains messages, and its ``last_no`` only grows. A message that a group key
 decrypted belongs to no conversation, whatever its ``recps`` say.
+
+Messages of all types that may start a thread are stored, and queries choose among them. So
+``private_conversations`` has a row for each type in a conversation.
 """
 
 from collections.abc import Sequence
@@ -11,16 +14,16 @@ import apsw
 import orjson
 
 from lichen.apps.private.rules import conversation_id, parse_people
-from lichen.feed.posts import TYPE
 from lichen.sdk import FoldRow, feed_mark
+from lichen.sdk.private_posts import listed_type
 from lichen.words import N_
 
 _ADD_CONVERSATION = """
-INSERT INTO private_conversations(conversation, people, last_no) VALUES (?, ?, ?)
+INSERT INTO private_conversations(conversation, people, last_no, type) VALUES (?, ?, ?, ?)
 ON CONFLICT DO UPDATE SET last_no = excluded.last_no WHERE excluded.last_no > last_no
 """
 _ADD_MESSAGE = """
-INSERT INTO private_said(conversation, received_no, feed, claimed_ms) VALUES (?, ?, ?, ?)
+INSERT INTO private_said(conversation, received_no, feed, claimed_ms, type) VALUES (?, ?, ?, ?, ?)
 ON CONFLICT DO NOTHING
 """
 
@@ -30,16 +33,16 @@ class ConversationsView:
 
     name = "private_conversations"
     title = N_("Private messages")
-    version = 2
-    types = frozenset({TYPE})
+    version = 3
     schema = """
     CREATE TABLE private_conversations(
-        conversation BLOB PRIMARY KEY, people TEXT NOT NULL, last_no INTEGER NOT NULL)
-        STRICT, WITHOUT ROWID;
+        conversation BLOB NOT NULL, people TEXT NOT NULL, last_no INTEGER NOT NULL,
+        type TEXT NOT NULL, PRIMARY KEY (conversation, type)) STRICT, WITHOUT ROWID;
     CREATE INDEX private_conversations_newest ON private_conversations(last_no);
     CREATE TABLE private_said(
         conversation BLOB NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
-        claimed_ms REAL NOT NULL, PRIMARY KEY (conversation, received_no)) STRICT, WITHOUT ROWID;
+        claimed_ms REAL NOT NULL, type TEXT NOT NULL,
+        PRIMARY KEY (conversation, received_no)) STRICT, WITHOUT ROWID;
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
@@ -47,13 +50,13 @@ class ConversationsView:
         conversations, messages = [], []
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
-            people = parse_people(content, row.author)
-            if content.get("type") == TYPE and people is not None and row.group is None:
+            people, type_ = parse_people(content, row.author), listed_type(content)
+            if type_ is not None and people is not None and row.group is None:
                 conversation = conversation_id(people)
                 listed = orjson.dumps(sorted(people)).decode()
-                conversations.append((conversation, listed, row.received_no))
+                conversations.append((conversation, listed, row.received_no, type_))
                 messages.append(
-                    (conversation, row.received_no, feed_mark(row.author), row.timestamp)
+                    (conversation, row.received_no, feed_mark(row.author), row.timestamp, type_)
                 )
         if messages:
             db.executemany(_ADD_CONVERSATION, conversations)

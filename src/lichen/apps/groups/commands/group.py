@@ -9,7 +9,7 @@ import msgspec
 from lichen.apps.groups import api
 from lichen.cli.mentions import read_text
 from lichen.cli.private_groups import find_group, find_invitation, group_label
-from lichen.cli.rendering import render_post, text_preview
+from lichen.cli.rendering import post_text, render_post, text_preview
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -222,7 +222,7 @@ def _summary(group: api.GroupSummary, names: Names) -> str:
         head += "  " + _("left")
     elif group.unread:
         head += "  " + _("{count} new").format(count=WORDS.number(group.unread))
-    return f"{head}\n{indented(text_preview(last.text if last else ''))}\n"
+    return f"{head}\n{indented(text_preview(post_text(last) if last else ''))}\n"
 
 
 @command(

@@ -11,7 +11,7 @@ from lichen.node.private.groups import INVITED_MAX
 from lichen.people.suggestions import people_called
 from lichen.sdk import ApiError, Peer
 from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
-from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, segment_of
 from lichen.words import Phrase
 
 
@@ -109,13 +109,18 @@ async def show_invitation(visit: Visit) -> Answer:
 
 
 async def answer_invitation(visit: Visit) -> Answer:
-    """Accept or decline an invitation."""
+    """Decline an invitation, or accept it and lead to the group's only circle or to the group."""
     invitation = await invitation_at(visit)
     if invitation is None:
         return Moved(path_of(message_at(visit, "group")))
     if visit.form.get("act") == "accept":
         await visit.peer.groups.accept(invitation.id)
-        return Moved(path_of(invitation.root))
+        await visit.peer.circles.folded()
+        circles = await asyncio.to_thread(queries.circles_in, visit.peer, invitation.id)
+        is_one = len(circles) == 1
+        return Moved(
+            f"/circles/{segment_of(circles[0].id)}" if is_one else path_of(invitation.root)
+        )
     if visit.form.get("act") == "decline":
         await visit.peer.groups.decline(invitation.id)
     return Moved("/groups")

@@ -9,8 +9,8 @@ import asyncio
 from lichen.apps.groups.actions import folded
 from lichen.apps.groups.queries import Group, find_group, groups_of, read_thread
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import parse_post_content
 from lichen.sdk import ApiError, Invitation, Opened, Peer, Tie
+from lichen.sdk.private_posts import PrivatePost
 from lichen.sdk.web import Visit, message_at, segment_of
 from lichen.words import N_
 
@@ -26,10 +26,10 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     info = None if opened.group is None else peer.groups.get(opened.group)
     if info is None:
         return None
-    key, said = opened.stored.key, parse_post_content(opened.content)
-    if said is None:
+    key, post = opened.stored.key, PrivatePost.read(peer, opened)
+    if post is None:
         return path_of(info.root)
-    thread = read_thread(peer, Group(info, ""), said.root or key)
+    thread = read_thread(peer, Group(info, ""), post.said.root or key)
     is_recent = any(each.key == key for each in thread.messages)
     page = "" if is_recent else f"?before={opened.stored.received_no + 1}"
     return f"{path_of(info.root, thread.key)}{page}#m-{segment_of(key)}"
@@ -44,7 +44,7 @@ async def group_at(visit: Visit) -> Group:
         raise ApiError(
             "not-found",
             visit.words.gettext("You are not a member of this group."),
-            visit.words.gettext("A member can invite you; the invitation appears under Groups."),
+            visit.words.gettext("A member can invite you; the invitation appears under Circles."),
         )
     return group
 

@@ -80,9 +80,12 @@ async def _show_group(visit: Visit, group: Group, typed: Form | None = None) -> 
     peer, before = visit.peer, _parse_cursor(visit.query.get("before", ""))
     found = await asyncio.to_thread(queries.read_threads, peer, group, before)
     unread = await asyncio.to_thread(queries.count_unread, peer, [group])
+    await peer.circles.folded()
     shown = {
         **await _common_data(visit, group, found.threads, typed),
         "threads": found.threads,
+        "circles": await asyncio.to_thread(queries.circles_in, peer, group.info.id),
+        "composers": [] if group.info.is_left else peer.composers("group"),
         "older": "-".join(map(str, found.older_before or ())),
         "is_first": before is None,
         "is_writing": bool(typed.draft.text or typed.fault) or "write" in visit.query,

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.apps.private import api
-from lichen.cli.rendering import render_post, text_preview
+from lichen.cli.rendering import post_text, render_post, text_preview
 from lichen.feed.message import FeedId
 from lichen.sdk import believable_ms
 from lichen.sdk.cli import (
@@ -110,7 +110,7 @@ def _summary(conversation: api.ConversationSummary, names: Names) -> str:
     head = f"{local_time(_written_ms(last))}  {people}" if last else people
     if conversation.unread:
         head += "  " + _("{count} new").format(count=WORDS.number(conversation.unread))
-    return f"{head}\n{indented(text_preview(last.text if last else ''))}\n"
+    return f"{head}\n{indented(text_preview(post_text(last) if last else ''))}\n"
 
 
 def _written_ms(message: DecryptedPost | None) -> float:

@@ -137,6 +137,7 @@ async def _show(
             "answered": answered,
             "said": said,
             "readers": people,
+            "composers": peer.composers("conversation") if len(people) > 1 else [],
             "is_asked": is_asked,
             "is_preview": is_preview and bool(draft.text.strip()),
             "has_new_files": has_new_files,

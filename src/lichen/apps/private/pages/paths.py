@@ -9,6 +9,7 @@ from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
 from lichen.sdk import Opened, Peer, Tie
 from lichen.sdk.forms import parse_part
+from lichen.sdk.private_posts import own_page_of, shown_types
 from lichen.sdk.web import Visit, feed_of, segment_of
 from lichen.words import N_
 
@@ -16,7 +17,7 @@ SEPARATOR = "."
 """Separates the people in the path of a conversation."""
 _WITH = """
 SELECT people FROM private_conversations WHERE last_no > 0 AND instr(people, ?)
-ORDER BY last_no DESC
+AND type IN (SELECT value FROM json_each(?)) ORDER BY last_no DESC
 """
 
 
@@ -26,8 +27,10 @@ def path_of(people: Iterable[FeedId]) -> str:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the link to a message in its conversation, or None if it belongs to none."""
+    """Return the page that a message's ``Kind`` names, else its link in a conversation, or None."""
     key, others = opened.stored.key, others_of(opened.recps, peer.id)
+    if own_page := own_page_of(peer, opened):
+        return own_page
     if read_message(peer, key) is None:
         return None
     is_recent = any(each.key == key for each in read_conversation(peer, others).messages)
@@ -47,6 +50,6 @@ def people_at(visit: Visit) -> tuple[FeedId, ...]:
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
     """Return the conversations with a feed, newest first, even if it is blocked."""
-    rows = peer.private.views.read(_WITH, (feed,))
+    rows = peer.private.views.read(_WITH, (feed, shown_types(peer)))
     found = dict.fromkeys(others_of(orjson.loads(str(people)), peer.id) for (people,) in rows)
     return [Tie("conversation", N_("Conversation"), "", path_of(each), each) for each in found]

@@ -1,0 +1,63 @@
+"""The sections that groups add to the list of circles, and to the page of a private circle."""
+
+import asyncio
+
+from lichen.apps.groups import actions, queries
+from lichen.apps.groups.pages.paths import path_of
+from lichen.sdk import Circle, Peer
+from lichen.sdk.web import Shown, Visit
+from lichen.text.excerpts import first_words
+
+THREADS_SHOWN = 5
+"""The threads on the page of a circle."""
+
+
+async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
+    """Return the posts of a private circle or, for None, invitations and groups."""
+    if circle is not None and circle.group is None:
+        return None
+    await actions.folded(visit.peer)
+    if circle is None:
+        return await _groups(visit.peer)
+    return await _posts(visit.peer, circle.readers)
+
+
+async def _groups(peer: Peer) -> Shown:
+    """List the groups without a joined circle, and all else that the number in the menu counts."""
+    await peer.circles.folded()
+    joined = {each.group for each in await asyncio.to_thread(peer.circles.joined)}
+    found = await asyncio.to_thread(queries.summaries, peer)
+    groups = [e for e in found if e.group.info.id not in joined and not e.group.info.is_left]
+    unread = [each for each in found if each.group.info.id in joined and each.unread]
+    invitations = await asyncio.to_thread(peer.groups.invitations)
+    ids = [each.group.info.id for each in groups]
+    people = {feed for each in (*groups, *unread) for feed in each.group.first_members}
+    people |= {each.last.feed for each in (*groups, *unread) if each.last is not None}
+    data = {
+        "invitations": invitations,
+        "groups": groups,
+        "unread": unread,
+        "circles": await asyncio.to_thread(lambda: {i: queries.circles_in(peer, i) for i in ids}),
+        "path_of": path_of,
+        "first_words": first_words,
+        "faces": await peer.faces(people | {each.invited_by for each in invitations}),
+    }
+    return Shown("groups/among_circles.html", data)
+
+
+async def _posts(peer: Peer, group_id: str) -> Shown | None:
+    info = await asyncio.to_thread(peer.groups.get, group_id)
+    if info is None:
+        return None
+    group = queries.Group(info, "")
+    found = await asyncio.to_thread(queries.read_threads, peer, group, limit=THREADS_SHOWN)
+    threads = [thread for thread in found.threads if thread.messages]
+    unread = await asyncio.to_thread(queries.count_unread, peer, [group])
+    data = {
+        "threads": threads,
+        "unread": unread[group.mark],
+        "is_left": info.is_left,
+        "path": path_of(info.root),
+        "faces": await peer.faces(thread.messages[0].feed for thread in threads),
+    }
+    return Shown("groups/posts.html", data)
