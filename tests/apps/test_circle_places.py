@@ -89,6 +89,7 @@ def test_another_apps_message_starts_a_thread_in_a_group(pair: list[RunningPeer]
     hint = ana.publish({"type": "riddle-hint", **to}).key
     ana.publish({"type": "riddle", "title": "Part of it", "root": key, **to})
     ana.publish({"type": "unheard-of", **to})
+    ana.publish({"type": "git-repo", "name": "on its own pages", **to})
 
     (summary,) = bo.call(ListGroups())
     assert (summary.unread, summary.last and summary.last.key) == (1, key)

@@ -62,11 +62,11 @@ class PrivatePost(msgspec.Struct, frozen=True):
 
     @classmethod
     def read(cls, peer: Peer, opened: Opened) -> Self | None:
-        """Return a post, or a message that ``Kind.on_home`` lets start a thread; else None."""
+        """Return a post, or another app's message that starts a thread; else None."""
         if (said := parse_post_content(opened.content)) is not None:
             return cls.of(opened.stored, said)
-        kind = peer.shared(_kinds).get(listed_type(opened.content))
-        if kind is None or not kind.on_home:
+        kind = peer.shared(_listed_kinds).get(listed_type(opened.content) or "")
+        if kind is None:
             return None
         entry = read_entry(opened.stored, opened.content)
         title = clean_line(_shown(kind, kind.title, entry.content), TITLE_CHARACTERS_MAX)
@@ -122,7 +122,7 @@ def listed_type(content: Mapping[str, JsonValue]) -> str | None:
 
 def shown_types(peer: Peer) -> str:
     """Return the types of messages that conversations and groups show, as a list for SQL."""
-    return msgspec.json.encode([TYPE, *peer.home_types()]).decode()
+    return msgspec.json.encode([TYPE, *peer.shared(_listed_kinds)]).decode()
 
 
 def own_page_of(peer: Peer, opened: Opened) -> str:
@@ -140,7 +140,16 @@ def _shown(kind: Kind, show: Callable[[Argument], str], argument: Argument) -> s
         return ""
 
 
-def _kinds(peer: Peer) -> dict[str | None, Kind]:
+def _listed_kinds(peer: Peer) -> dict[str, Kind]:
+    """Return the kinds with ``on_home`` of the apps that have ``composers``.
+
+    Other apps keep their private messages on their own pages, as git does with pushes.
+    """
+    apps = (app for app, _peer in peer.apps() if app.composers)
+    return {kind.type: kind for app in apps for kind in app.kinds if kind.on_home}
+
+
+def _kinds(peer: Peer) -> dict[str, Kind]:
     return {kind.type: kind for app, _peer in peer.apps() for kind in app.kinds}
 
 
