@@ -171,3 +171,19 @@ def test_a_group_is_created_and_written_to_by_keyboard(window: Window) -> None:
     expect(page.get_by_role("button", name="Send encrypted")).to_be_focused()
     page.keyboard.press("Enter")
     expect(page.get_by_role("article").filter(has_text="All by keys")).to_be_visible()
+
+
+def test_a_group_among_circles_with_long_words(window: Window) -> None:
+    page, peer = window.page, window.peer
+    window.go("/groups/new")
+    page.get_by_label("Name of the group").fill("Harbour")
+    page.get_by_role("button", name="Start the group").click()
+    expect(page.get_by_role("link", name="Circles").first).to_have_attribute("aria-current", "page")
+    to = {"recps": [page.locator("input[name=group]").first.input_value()]}
+    peer.publish({"type": "post", "text": LONG, **to})
+    peer.publish({"type": "circle", "name": LONG, **to})
+    window.reload()
+    audit_page(page)
+    page.get_by_role("link", name=LONG).first.click()
+    expect(page.get_by_role("heading", name="Posts")).to_be_visible()
+    audit_page(page)
