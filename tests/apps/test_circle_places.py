@@ -44,7 +44,7 @@ RIDDLES = App(
             lambda content: str(content["title"]),
             "riddles/kind.html",
             riddle_path,
-            on_home=True,
+            in_groups=True,
         ),
         Kind("riddle-hint", N_("Hint"), lambda _content: "A hint"),
     ),

@@ -202,6 +202,8 @@ class Kind(msgspec.Struct, frozen=True):
     """Returns the path of the page for such a message. None: its thread is the page."""
     on_home: bool = False
     """Such a message starts a card on Home and on profiles, unless it has a ``root``."""
+    in_groups: bool = False
+    """A private one starts a thread in its group or conversation, unless it has a ``root``."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]

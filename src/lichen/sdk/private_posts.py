@@ -141,12 +141,7 @@ def _shown(kind: Kind, show: Callable[[Argument], str], argument: Argument) -> s
 
 
 def _listed_kinds(peer: Peer) -> dict[str, Kind]:
-    """Return the kinds with ``on_home`` of the apps that have ``composers``.
-
-    Other apps keep their private messages on their own pages, as git does with pushes.
-    """
-    apps = (app for app, _peer in peer.apps() if app.composers)
-    return {kind.type: kind for app in apps for kind in app.kinds if kind.on_home}
+    return {name: kind for name, kind in _kinds(peer).items() if kind.in_groups}
 
 
 def _kinds(peer: Peer) -> dict[str, Kind]:

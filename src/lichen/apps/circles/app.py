@@ -118,11 +118,16 @@ APP = App(
     methods=later("lichen.apps.circles.service:METHODS"),
     pages=later("lichen.apps.circles.pages:PAGES"),
     watches=later("lichen.apps.circles.pages:WATCHES"),
-    places=(NavItem("/circles", N_("Circles"), "circles:circles", 16, watch="circles.waiting"),),
+    places=(
+        NavItem("/circles", N_("Circles"), "circles:circles", 16, watch="circles.waiting"),
+        NavItem("/questions", N_("Questions"), "pledge", 16, within="/circles"),
+    ),
     kinds=(
-        Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True),
+        Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True, in_groups=True),
         Kind(MEMBER, N_("Joining or leaving a circle"), _untitled, _TEMPLATE, circle_path),
-        Kind(POLL, N_("Question"), title_of, _TEMPLATE, question_path, on_home=True),
+        Kind(
+            POLL, N_("Question"), title_of, _TEMPLATE, question_path, on_home=True, in_groups=True
+        ),
         Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, question_path),
         Kind(CLOSE, N_("Result"), _untitled, _TEMPLATE, question_path),
         Kind(RESOLUTION, N_("Outcome"), _untitled, _TEMPLATE, question_path),

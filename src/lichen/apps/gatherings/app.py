@@ -28,6 +28,14 @@ APP = App(
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
     places=(NavItem("/gatherings", N_("Gatherings"), "calendar", 35, watch="gatherings.due"),),
     kinds=(
-        Kind("gathering", N_("Gathering"), title_of, "gatherings/kind.html", path_of, on_home=True),
+        Kind(
+            "gathering",
+            N_("Gathering"),
+            title_of,
+            "gatherings/kind.html",
+            path_of,
+            on_home=True,
+            in_groups=True,
+        ),
     ),
 )
