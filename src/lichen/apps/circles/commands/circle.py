@@ -25,8 +25,10 @@ from lichen.apps.circles.commands.dialogue import (
     wording_for,
 )
 from lichen.apps.circles.wording import ROLES, Wording
+from lichen.sdk import ApiError
 from lichen.sdk.cli import (
     WORDS,
+    Exit,
     Output,
     Session,
     _,
@@ -42,6 +44,7 @@ from lichen.sdk.cli import (
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
+_INVITED = _("Once they have accepted the invitation to its group, they can join the circle.")
 _circle = click.argument("circle", metavar="CIRCLE")
 _people = click.argument("people", metavar="WHO...", nargs=-1, required=True)
 _optional_people = click.argument("people", metavar="[WHO]...", nargs=-1)
@@ -171,6 +174,8 @@ async def new_command(
     """
     async with session.client() as client:
         place, feeds = await resolve_group(client, group), await resolve_people(client, people)
+        if details["continues"] is not None:  # an empty name must not give a public circle
+            details["continues"] = (await api.GetCircle(details["continues"]).call(client)).id
         if place and feeds:
             _warn_of_history(session.out, is_sure=False)
         await _publish(session, client, api.Create(group=place, people=feeds, **details))
@@ -201,7 +206,13 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
     link to a circle, use lichen join.
     """
     async with session.client() as client:
-        await _publish(session, client, api.Join(circle, seat))
+        try:
+            await _publish(session, client, api.Join(circle, seat))
+        except ApiError as error:
+            if error.slug != Exit.NOT_FOUND.slug or not await client.call("groups.invitations"):
+                raise
+            hint = _("Open invitations: lichen group list")
+            raise ApiError(error.slug, error.message, hint) from error
 
 
 @command("leave", examples=("lichen circle leave mill",), exits=PUBLISHES)
@@ -302,9 +313,6 @@ async def invite_command(
     out.info(words.format(time=WORDS.moment(made["expires_s"])))
 
 
-_INVITED = _("Once they have accepted the invitation to its group, they can join the circle.")
-
-
 def _warn_of_history(out: Output, *, is_sure: bool) -> None:
     out.alert(_("The key opens everything that was ever written in the group, for good."))
     if not is_sure:
@@ -324,7 +332,9 @@ async def _publish(
     where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
     role = f"{where}: {WORDS.translate(ROLES[one.role])}"
     report(session.out, done, *(say.minutes(row, now_ms()) for row in rows), role)
-    if isinstance(request, api.Create | api.Join):
+    if isinstance(request, api.Create) and request.people:
+        session.out.info(_INVITED)
+    elif isinstance(request, api.Create | api.Join):
         _suggest_next(session.out, one)
 
 
@@ -345,9 +355,11 @@ def _label(say: Wording, name: str, key: str | None) -> str:
 
 async def _public_wording(client: "Client", rows: object) -> Wording:
     """Return a wording without private names, for a file that is passed on."""
-    asked: Any = {"ids": [*{*feeds_of(rows)}], "public": True}
-    names: Any = await client.call("social.names", asked)
-    return Wording(WORDS, lambda feed: names.get(feed) or short_id(feed))
+    names = {}
+    for feed in {*feeds_of(rows)}:
+        found: Any = await client.call("social.namesOf", {"id": feed})
+        names[feed] = next((e["name"] for e in found["names"] if e["source"] != "private"), "")
+    return Wording(WORDS, lambda feed: safe_line(names[feed]) or short_id(feed))
 
 
 circle_command = command_group(

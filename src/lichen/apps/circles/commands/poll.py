@@ -23,7 +23,7 @@ from lichen.apps.circles.commands.dialogue import (
     suggest,
     wording_for,
 )
-from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.content import CHOICE, DATE, KINDS, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.input import is_numbered
 from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, KIND_NAMES, Wording, caution
 from lichen.sdk import ApiError, local_zone
@@ -124,8 +124,7 @@ async def show_command(session: Session, question: str) -> None:
     lines += section(out, _("Answers"), _answers(say, poll))
     lines += section(out, _("Not answered"), (say.people([each]) for each in poll.unanswered))
     if outcome := poll.outcome:
-        said = [say.options(poll, outcome.choices), say.totals(poll, outcome.totals)]
-        head = _joined(say.people([outcome.author]), *said)
+        head = _outcome(say, poll, outcome)
         lines += section(out, _("Outcome"), [f"{head}\n{_quoted(outcome.body)}".rstrip()])
     out.value(poll, "\n".join(lines))
     if poll.cannot_answer not in (None, "closed"):
@@ -385,6 +384,8 @@ async def _publish(session: Session, client: "Client", request: api.PollRequest)
     own = [_answer(say, poll, row) for row in poll.answers if row.message in done.messages]
     if isinstance(request, api.Answer) and request.withdraw and done.messages:
         own = [_("Withdrawn")]
+    if poll.outcome and poll.outcome.message in done.messages:
+        own = [f"{_('Outcome')}: {_outcome(say, poll, poll.outcome)}"]
     report(session.out, done, *own, *_state(say, poll))
 
 
@@ -414,7 +415,7 @@ def _options(say: Wording, poll: api.PollDetails) -> Iterator[str]:
         line = (
             f"{index + 1}. " * has_numbers + f"{say.option(poll, index)}: {say.total(poll, index)}"
         )
-        now = WORDS.number(option.latest / (100 if poll.unit else 1))
+        now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
         has_changed = poll.kind == PLEDGE and option.latest != option.total
         yield _joined(line, _("now {total}").format(total=now) * has_changed)
 
@@ -437,6 +438,11 @@ def _answer(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
 def _answers(say: Wording, poll: api.PollDetails) -> Iterator[str]:
     for row in poll.answers:
         yield f"{_answer(say, poll, row)}\n{_quoted(row.reason)}".rstrip()
+
+
+def _outcome(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -> str:
+    said = say.options(poll, outcome.choices), say.totals(poll, outcome.totals)
+    return _joined(say.people([outcome.author]), *said)
 
 
 def _next_commands(poll: api.PollDetails) -> list[str]:

@@ -1,0 +1,204 @@
+"""``lichen circle`` and ``lichen poll`` on real data folders, which exchange messages by file."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import click
+import pytest
+from commanding import run_command
+
+from lichen.apps.circles.commands import circle, dialogue, lines, poll
+from lichen.cli.exits import Exit
+from lichen.sdk.cli import short_id
+
+HOSTILE = "a\x1b[2J\u202eb\nPassed"
+
+
+class Person:
+    """A data folder on which commands run."""
+
+    def __init__(self, folder: Path, name: str) -> None:
+        self.home, self.said = folder / name, ""
+        self.id = self("whoami").strip()
+        self("name", self.id, name)
+
+    def __call__(self, *words: str, code: Exit = Exit.DONE, stdin: str = "") -> str:
+        """Return the output of a command, and keep its messages in ``said``."""
+        ended = run_command(self.home, *words, stdin=stdin)
+        assert ended.returncode == code, ended.stderr
+        self.said = ended.stderr
+        return ended.stdout.rstrip("\n")
+
+    def json(self, *words: str) -> list[Any]:
+        return [json.loads(line) for line in self(*words, "--json").splitlines()]
+
+    def hears(self, other: "Person") -> None:
+        self("import", "--wait-audit", "-", stdin=other("export"))
+
+
+@pytest.fixture
+def ana(tmp_path: Path) -> Person:
+    return Person(tmp_path, "Ana")
+
+
+def test_two_people_found_a_circle_and_meet_a_pledge(ana: Person, tmp_path: Path) -> None:
+    ben = Person(tmp_path, "Ben")
+    mill = ana("circle", "new", "Mill Lane", "--pass", "Consent", "--quorum", "50%")
+    assert "public" in ana.said
+    ben.hears(ana)
+    ben("circle", "join", mill[:9])
+    assert "You have asked to join." in ben.said
+    ana.hears(ben)
+    assert "Requests to join\n  Ben (" in ana("circle", "show", "MILL")
+    ana("circle", "admit", "mill", code=Exit.USAGE)
+    ana("circle", "admit", "mill", "ben")
+    assert "Admitted: Ben" in ana.said
+    ana("circle", "admit", "mill", "--all")
+    assert "Nothing to change" in ana.said
+
+    new = ("poll", "new", "pledge", "Roof", "--circle", "mill", "--unit", "EUR")
+    key = ana(*new, "--steps", "20, 1.000")
+    assert "This is public" in ana.said
+    ana("poll", "answer", key[:8], "20", "--amount", "12,50", "--with", "ben")
+    ben.hears(ana)
+    assert "Waits for your answer" in ben("poll", "list", "waiting")
+    assert "Not answered\n  Ben (" in ben("poll", "show", key)
+    assert f"lichen poll answer {key[:9]} STEP" in ben.said
+    ben("poll", "answer", key, "20 eur", "--amount", "€10")
+    assert "Enough so far for 20 EUR." in ben.said
+    ben("poll", "close", key, "--anyway", code=Exit.REFUSED)
+    ana.hears(ben)
+    ana("poll", "close", key, code=Exit.REFUSED)
+    assert "No news from 1 of 2." in ana.said
+    assert "closed it early" in ana.said
+    ana("poll", "close", key, "--anyway")
+    ana("poll", "answer", key, "--done")
+    (shown,) = ana.json("poll", "show", key)
+    assert shown["verdict"] == {"name": "met", "choices": [0]}
+    assert [each["amount"] for each in shown["answers"] if each["isDone"]] == [1250]
+
+    ana("name", "--private", "ben", "Grumpy")
+    ana("circle", "hand-over", "mill", "grumpy")
+    assert "Grumpy" in ana("circle", "minutes", "mill")
+    table = ana("circle", "minutes", "mill", "--csv")
+    assert "Ben became the steward." in table
+    assert "Grumpy" not in table
+    ana("circle", "remove", "mill", ben.id, code=Exit.REFUSED)
+    ana("circle", "leave", "mill")
+    assert ana.json("circle", "list") == []
+    log = ana("log")
+    for words in ("founds a circle", "asks to join", "leaves the circle", "closes the question"):
+        assert words in log
+
+
+def test_dates_are_typed_in_a_zone_and_a_tie_is_settled(ana: Person) -> None:
+    ana("group", "new", "Family")
+    dates = ("--date", "17.5.2099 14:00", "--date", "18 May 2099", "--date", "2099-05-19")
+    key = ana("poll", "new", "Date", "Picnic", "--group", "family", "--zone", "tokyo", *dates)
+    assert "public" not in ana.said
+    ana("poll", "answer", key, code=Exit.USAGE)
+    ana("poll", "answer", key, "--none")
+    assert "None of these" in ana.said
+    ana("poll", "answer", key, "1", "Tuesday, May 19, 2099", "--maybe", "2")
+    ana("poll", "close", key, "--anyway")
+    assert "A tie" in ana.said
+    ana("poll", "outcome", key, "-", "--option", "3", stdin="At the bridge")
+    shown = ana("poll", "show", key)
+    assert "  2. Monday, May 18, 2099: 0 yes, 1 if need be\n" in shown
+    assert shown.endswith("Tuesday, May 19, 2099\n    > At the bridge")
+    (copy,) = ana.json("poll", "show", ana("poll", "again", key, "--until", "2w"))
+    assert (copy["isPrivate"], copy["options"][0]["label"]) == (True, "2099-05-17T05:00:00.000Z")
+
+
+def test_a_question_is_passed_down_to_a_seat(ana: Person) -> None:
+    ana("circle", "new", "Village")
+    ana("circle", "new", "Mill Lane")
+    ana("circle", "join", "village", "--seat", "mill")
+    assert "Seats\n  Mill Lane (" in ana("circle", "show", "village")
+    key = ana("poll", "new", "proposal", "A bus", "--circle", "village", "--count-people")
+    assert "Next: lichen poll pass-down" in ana.said
+    ana("poll", "pass-down", key)
+    assert "will be reported in public" in ana.said
+    assert [each["origin"] for each in ana.json("poll", "list", "--circle", "mill")] == [key]
+    ana("circle", "unseat", "village", "ana")
+    assert "No longer a delegate" in ana.said
+    assert ana("completion", "bash", "--line", "lichen poll list --circle v") == "Village"
+
+
+def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch) -> None:
+    key = ana("poll", "new", "sign-up", "Water", "--slot", "Saturday: 2")
+    proposal = ana("poll", "new", "proposal", "A ladder")
+    ana("circle", "new", "House", "--private")
+    for module in (circle, dialogue, poll):
+        monkeypatch.setattr(module, "can_ask", lambda _out: True)
+    monkeypatch.setattr(click, "confirm", lambda *_, **__: False)
+    before = ana("export")
+    for words, warning in {
+        ("poll", "new", "task", "Gate"): "This is public",
+        ("poll", "again", key): "This is public",
+        ("poll", "answer", key, "sat", "--guest", "Tom"): "guest will be public",
+        ("poll", "close", proposal): "closed it early",
+        ("circle", "invite", "house", "ana"): "for good",
+        ("circle", "invite", "house"): "for good",
+    }.items():
+        ana(*words, code=Exit.REFUSED)
+        assert warning in ana.said
+    assert ana("export") == before
+    ana("poll", "new", "task", "Gate", "--circle", "house")
+    ana("poll", "answer", key, "sat", "--guest", "Tom", "--yes", "--json")
+    assert "guest will be public" in json.loads(ana.said)["warning"]
+    monkeypatch.setattr(click, "confirm", lambda *_, **__: True)
+    ana("poll", "close", proposal)
+    assert "closed this before its deadline" in ana.said
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ("choice", "Colour"),
+        ("choice", "Colour", "--option", "a", "--option", "b", "--quorum", "50"),
+        ("proposal", "Ladder", "--quorum", "half"),
+        ("task", "Gate", "--until", "3d"),
+    ],
+)
+def test_options_that_do_not_fit_are_refused(words: tuple[str, ...], tmp_path: Path) -> None:
+    assert run_command(tmp_path, "poll", "new", *words).returncode == Exit.USAGE
+
+
+def test_an_empty_place_does_not_mean_public(ana: Person) -> None:
+    for flag in ("--circle", "--group", "--to"):
+        assert run_command(ana.home, "poll", "new", "task", "Gate", flag, "").returncode
+    assert run_command(ana.home, "circle", "new", "House", "--continues", "").returncode
+    assert "Gate" not in ana("export")
+
+
+def test_hostile_text_is_inert(ana: Person) -> None:
+    def publish(**content: object) -> str:
+        ana("publish", stdin=json.dumps(content))
+        return str(json.loads(ana("export").splitlines()[-1])["key"])
+
+    place = publish(type="circle", name=HOSTILE)
+    details = {"type": "signUp", "choices": [HOSTILE], "needed": [1]}
+    key = publish(type="poll", title=HOSTILE, body=HOSTILE, details=details, circle=place)
+    details = {"type": "signUp", "choices": [0]}
+    publish(type="position", root=key, details=details, reason=HOSTILE, guest=HOSTILE)
+    publish(type="poll-resolution", root=key, body=HOSTILE)
+    commands = ("circle list", f"circle show {place}", f"circle minutes {place}", "poll list")
+    for each in (*commands, f"poll show {key}", "log"):
+        text = ana(*each.split()) + ana.said
+        assert "b Passed" in text
+        assert not {"\x1b", "\u202e"} & {*text}
+        assert "Passed" not in map(str.strip, text.splitlines())
+
+
+class ShortNames:
+    def name(self, ref: str) -> str:
+        return short_id(ref)
+
+
+def test_lines_survive_malformed_content() -> None:
+    members = ("after", "circle", "root", "name", "add", "remove", "steward", "title", "body")
+    for name in ("circle", "circle_member", "poll", "position", "poll_close", "poll_resolution"):
+        for value in (None, 5, [[]], {"a": 1}):
+            assert getattr(lines, f"{name}_line")(dict.fromkeys(members, value), "", ShortNames())
