@@ -17,6 +17,7 @@ from lichen.feed.statements import Statement, addressed
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
+from lichen.node.invites.pending_circles import PendingCircle, pending_circles
 from lichen.node.private.groups import Groups
 from lichen.node.statements import StatementIndex, Statements
 from lichen.store.log import Stored
@@ -121,6 +122,10 @@ class Circles:
         asked = self._statements.read(self._context.keyring.id, _asked)
         return {key: feed for key, feed in asked.items() if feed and self.get(key) is None}
 
+    def pending(self) -> list[PendingCircle]:
+        """Return the circles of accepted links that the owner could not ask to join yet."""
+        return pending_circles(self._context)
+
     def in_group(self, group: str) -> list[Circle]:
         """Return the circles of a private group, in order of receipt."""
         found = map(self.get, self._statements.read(group, _founded))
@@ -174,8 +179,8 @@ def _asked(feed: str, statements: Sequence[Statement]) -> dict[MsgId, FeedId | N
         key, founder = each.content.get("circle"), each.content.get("founder")
         if each.author == feed and circles.is_founding(each):
             found[each.key] = each.author
-        elif each.author == feed and each.type == MEMBER and is_msg_id(key):
-            found[key] = founder if each.content.get("joined") and is_feed_id(founder) else None
+        elif each.author == feed and is_msg_id(key) and "joined" in each.content:
+            found[key] = founder if each.content["joined"] and is_feed_id(founder) else None
     return found
 
 
