@@ -200,5 +200,5 @@ class ShortNames:
 def test_lines_survive_malformed_content() -> None:
     members = ("after", "circle", "root", "name", "add", "remove", "steward", "title", "body")
     for name in ("circle", "circle_member", "poll", "position", "poll_close", "poll_resolution"):
-        for value in (None, 5, [[]], {"a": 1}):
+        for value in (None, 5, [[5]], {"a": 1}):
             assert getattr(lines, f"{name}_line")(dict.fromkeys(members, value), "", ShortNames())

@@ -4,7 +4,7 @@ from lichen.sdk.cli import Commands, _
 
 COMMANDS = Commands(
     {
-        _("Act together"): {
+        _("Write"): {
             "circle": ("circle", _("Circles: found one, join, admit, read the minutes.")),
             "poll": ("poll", _("Questions: decide, find a date, pledge, share out work.")),
         }

@@ -1,6 +1,7 @@
 """What ``lichen circle`` and ``lichen poll`` share: options, names, warnings and reports."""
 
 import re
+import signal
 import sys
 import time
 from collections.abc import Iterable, Iterator, Mapping
@@ -115,8 +116,15 @@ def can_ask(out: Output) -> bool:
 
 def confirm(out: Output, prompt: str) -> None:
     """On a terminal, ask whether to go on. Raises ApiError if the answer is no."""
-    if can_ask(out) and not click.confirm(prompt, err=True):
-        raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
+    if not can_ask(out):
+        return
+    # The event loop's handler would leave the prompt waiting after Ctrl-C.
+    handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        if not click.confirm(prompt, err=True):
+            raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
+    finally:
+        signal.signal(signal.SIGINT, handler)
 
 
 def report(out: Output, done: api.Done, *sentences: str) -> None:
