@@ -9,13 +9,13 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
-from figures import Row, percentile
+from figures import Row, cpu_s, percentile
 from lichen_peer import LichenPeer
 from visitor import Visitor
 
@@ -129,25 +129,29 @@ class Place:
 class Timer:
     """Times the pages of one place."""
 
-    def __init__(self, place: Place, visitor: Visitor, visits: int) -> None:
-        self._place, self._visitor, self._visits = place, visitor, visits
+    def __init__(self, place: Place, visits: int) -> None:
+        self._place, self._visits = place, visits
 
     def page(
         self, subject: str, path: str, shows: str, change: Callable[[int], None] | None = None
     ) -> Row:
         """Time a page. With ``change``, a new message arrives right before each visit."""
+        peer, times_ms, used_s = self._place.peer, [], 0.0
         self._place.deliver()
-        self._place.peer.wait_until_ready(WAIT_S_MAX)
-        first = self._visitor.get(path)
-        assert shows.encode() in first.body, f"{subject} lacks {shows}"
-        times_ms = []
-        for number in range(self._visits):
-            if change:
-                change(number)
-                self._place.deliver()
-            times_ms.append(self._visitor.get(path).ms)
+        peer.wait_until_ready(WAIT_S_MAX)
+        with Visitor(peer.open_web()) as visitor:
+            first = visitor.get(path)
+            assert shows.encode() in first.body, f"{subject} lacks {shows}"
+            for number in range(self._visits):
+                if change:
+                    change(number)
+                    self._place.deliver()
+                used_s -= cpu_s(peer.pid)
+                times_ms.append(visitor.get(path).ms)
+                used_s += cpu_s(peer.pid)
         figures = {"p50_ms": percentile(times_ms, 0.5), "p99_ms": percentile(times_ms, 0.99)}
-        return Row("pages", subject, figures | {"first_ms": first.ms, "kB": len(first.body) / 1000})
+        figures |= {"cpu_ms": 1000 * used_s / self._visits, "first_ms": first.ms}
+        return Row("pages", subject, figures | {"kB": len(first.body) / 1000})
 
 
 def question_rows(place: Place, timer: Timer, readers: str) -> Iterator[Row]:
@@ -185,20 +189,24 @@ def list_rows(place: Place, timer: Timer, readers: str, questions: int) -> Itera
         yield timer.page(f"{subject}, {readers}, after an answer", path, "Mill Lane", answer)
 
 
+@contextmanager
+def timed_place(size: int, readers: str, visits: int) -> Iterator[tuple[Place, Timer]]:
+    with tempfile.TemporaryDirectory() as folder:
+        peer = LichenPeer(Path(folder, "home"), serving=SERVING).start()
+        try:
+            place = Place(peer, size, is_private=readers == "private")
+            yield place, Timer(place, visits)
+        finally:
+            peer.kill()
+
+
 def measure(answers: int, questions: int, visits: int) -> list[Row]:
     """Time a question with so many answers, and lists of questions with a quarter as many."""
     rows: list[Row] = []
-    with tempfile.TemporaryDirectory() as folder:
-        for readers, is_list in ((r, each) for each in (0, 1) for r in ("public", "private")):
-            with ExitStack() as stack:
-                peer = LichenPeer(Path(folder, f"{readers}{is_list}"), serving=SERVING).start()
-                stack.callback(peer.kill)
-                size = answers // 4 if is_list else answers
-                place = Place(peer, size, is_private=readers == "private")
-                timer = Timer(place, stack.enter_context(Visitor(peer.open_web())), visits)
-                if is_list:
-                    rows += list_rows(place, timer, readers, questions)
-                else:
-                    rows += question_rows(place, timer, readers)
-                    rows += baseline_rows(place, timer) if readers == "public" else ()
+    for readers in ("public", "private"):
+        with timed_place(answers, readers, visits) as (place, timer):
+            rows += question_rows(place, timer, readers)
+            rows += baseline_rows(place, timer) if readers == "public" else ()
+        with timed_place(answers // 4, readers, visits) as (place, timer):
+            rows += list_rows(place, timer, readers, questions)
     return rows

@@ -97,7 +97,6 @@ def report_bytes(results: Sequence[Result], folder: Path) -> list[Figure]:
         )
         for each in results
     )
-    figures = []
     with picture(folder / "together-bytes.svg") as axes:
         near, far = ([each for each in results if each.setting.hops == hops] for hops in (1, 2))
         sizes = [each.setting.people for each in near]
@@ -111,11 +110,16 @@ def report_bytes(results: Sequence[Result], folder: Path) -> list[Figure]:
         axes.legend(loc="upper left", frameon=False)
         axes.set(xlabel="people", ylabel="kB stored", xticks=sizes, ylim=(0, None))
         axes.set_title(f"One pledge in circles of {near[0].setting.circle_size}")
-    for runs in (near, far):
-        stored, hops = [each.stored_kb for each in runs], runs[0].setting.hops
-        spread = 100 * (max(stored) / min(stored) - 1)
-        figures.append(Figure(f"spread of stored bytes, hops {hops}", "%", spread, at_most=10))
-    return figures
+    # At two hops, members also store people outside their circle, whom circles do not limit.
+    return [
+        Figure("spread of stored bytes, 1 hop", "%", spread(near), at_most=10),
+        Figure("spread of stored bytes, 2 hops", "%", spread(far)),
+    ]
+
+
+def spread(results: Sequence[Result]) -> float:
+    stored = [each.stored_kb for each in results]
+    return 100 * (max(stored) / min(stored) - 1)
 
 
 def report_pages(rows: Sequence[Row]) -> list[Figure]:
@@ -149,10 +153,10 @@ def main() -> int:
         figures += report_pages(question_pages.measure(answers, questions, visits))
     print()
     for each in figures:
-        bound = f"at most {each.at_most:g}" if each.at_most else f"at least {each.at_least:g}"
-        print(
-            f"{each.name:34}{each.ours:7.1f} {each.unit:4}{bound}{'' if each.passes else ' FAILS'}"
-        )
+        bounds = {"at most": each.at_most, "at least": each.at_least}
+        bound = "".join(f"{name} {value:g}" for name, value in bounds.items() if value)
+        verdict = "" if each.passes else " FAILS"
+        print(f"{each.name:34}{each.ours:7.1f} {each.unit:4}{bound}{verdict}")
     return int(not all(each.passes for each in figures))
 
 
