@@ -12,6 +12,7 @@ import asyncio
 import codecs
 import os
 import re
+import signal
 import sys
 import time
 from collections import deque
@@ -69,6 +70,21 @@ class Output:
         self._progress_at = 0.0
         self._progress_width = 0
         self._write_lock = asyncio.Lock()
+
+    def can_ask(self) -> bool:
+        """Return whether a person at a terminal can answer a prompt."""
+        return sys.stdin.isatty() and self.is_error_tty and not self.is_json
+
+    def confirm(self, prompt: str) -> bool:
+        """Ask a question of yes or no; without a terminal, the answer is no."""
+        if not self.can_ask():
+            return False
+        # The event loop's handler would leave the prompt waiting after Ctrl-C.
+        handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+        try:
+            return click.confirm(prompt, err=True)
+        finally:
+            signal.signal(signal.SIGINT, handler)
 
     def is_progress_due(self) -> bool:
         """Return whether to show progress: the first time, then at a readable rate."""

@@ -1,9 +1,6 @@
 """``block --remove``: preview what removing a feed affects, confirm, and remove it."""
 
-import sys
 from collections.abc import Iterator
-
-import click
 
 from lichen.cli.commands.storage import report_space, size_member
 from lichen.cli.exits import Exit
@@ -37,18 +34,13 @@ async def block_and_remove(
         out.flush()
     if is_dry_run:
         return
-    if not (is_sure or _is_confirmed(session)):
+    if not (is_sure or out.confirm(_("Block and remove?"))):
         hint = _("To block and remove without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, _("Nobody was blocked, and nothing was removed."), hint)
     out.progress(_("Removing…"))
     space = await session.call("moderation.remove", {**block, "id": feed})
     out.info(_("They are blocked, and none of their messages are on this computer."))
     report_space(out, space)
-
-
-def _is_confirmed(session: Session) -> bool:
-    can_ask = sys.stdin.isatty() and session.out.is_error_tty and not session.out.is_json
-    return can_ask and click.confirm(_("Block and remove?"), err=True)
 
 
 def _lines(preview: JsonValue, names: Names, *, is_private: bool) -> Iterator[str]:

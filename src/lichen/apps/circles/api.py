@@ -435,6 +435,8 @@ class AskAgain(PollRequest):
     until: str = ""
     circle: str | None = None
     """Another circle in which to ask it, such as the one that continues its own."""
+    zone: str = ""
+    """The time zone of ``until``; by default the peer's."""
 
 
 class PassDown(PollRequest):

@@ -20,7 +20,8 @@ from lichen.sdk import ApiError, Peer, log
 GRACE_MS = DAY_MS
 """How long after the deadline timely answers may still arrive."""
 
-Step = Callable[[], Awaitable[object]]
+Step = tuple[str, Callable[[], Awaitable[api.Done | None]]]
+"""What identifies a step, and the function that takes it."""
 
 
 async def perform(peer: Peer) -> None:
@@ -28,11 +29,18 @@ async def perform(peer: Peer) -> None:
     if peer.status().is_guarded:
         return
     await queries.folded(peer)
-    for step in await asyncio.to_thread(lambda: list(_steps(peer, questions.now_ms()))):
+    taken = peer.shared(_no_steps)
+    for name, step in await asyncio.to_thread(lambda: list(_steps(peer, questions.now_ms()))):
         try:
-            await step()
+            if name not in taken and (done := await step()) and done.messages:
+                taken.add(name)
         except ApiError as error:
             log.info("circle-duty-postponed", reason=error.slug)
+
+
+def _no_steps(_peer: Peer) -> set[str]:
+    """Return the set of steps taken in this run: one without effect must not fill the feed."""
+    return set()
 
 
 def _steps(peer: Peer, now_ms: float) -> Iterator[Step]:
@@ -40,14 +48,15 @@ def _steps(peer: Peer, now_ms: float) -> Iterator[Step]:
         if circle.steward != peer.id:
             continue
         if circle.leavers():
-            yield partial(_record_departures, peer, circle.id)
+            yield f"leave {circle.last}", partial(_record_departures, peer, circle.id)
         if people := membership.expected(peer, circle)[: MEMBERS_MAX - len(circle.members)]:
-            yield partial(membership.admit, peer, api.Admit(circle.id, [*people]))
+            request = api.Admit(circle.id, [*people])
+            yield f"admit {circle.last}", partial(membership.admit, peer, request)
     for tally in queries.concerning_owner(peer):
         if tally.closer == peer.id and queries.is_open(tally, now_ms):
             is_due = queries.is_overdue(tally.question, now_ms - GRACE_MS)
             if is_due or _is_at_top(tally):
-                yield partial(_close, peer, tally, now_ms)
+                yield f"close {tally.question.key}", partial(_close, peer, tally, now_ms)
         if tally.question.origin and tally.circle and tally.circle.steward == peer.id:
             yield from _delegate_steps(peer, tally)
 
@@ -56,13 +65,13 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     above = queries.above(peer, copy) if copy.verdict is None else None
     if above is None or above.circle is None:
         return
-    is_relayed = above.question.origin is not None
+    key, is_relayed = copy.question.key, above.question.origin is not None
     if above.verdict is not None and (above.state == CHECKED or is_relayed):
-        yield partial(questions.write_outcome, peer, api.WriteOutcome(copy.question.key))
+        yield f"result {key}", partial(questions.write_outcome, peer, api.WriteOutcome(key))
     elif copy.state == CHECKED and above.state == OPEN:
         is_delegate = above.circle.seats.get(peer.id) == copy.question.circle
         if is_delegate and queries.own_answer(above, peer.id) is None:
-            yield partial(_report, peer, copy, above.question.key)
+            yield f"report {key}", partial(_report, peer, copy, above.question.key)
 
 
 def _is_at_top(tally: Tally) -> bool:
@@ -70,26 +79,29 @@ def _is_at_top(tally: Tally) -> bool:
     return tally.count.verdict == rules.Verdict(MET, (len(tally.question.options) - 1,))
 
 
-async def _record_departures(peer: Peer, key: MsgId) -> None:
+async def _record_departures(peer: Peer, key: MsgId) -> api.Done:
     async with peer.circles.lock:
         circle = await membership.stewarded(peer, key)
-        await membership.record(peer, circle, membership.removals(circle.leavers(), left=True))
+        entries = membership.removals(circle.leavers(), left=True)
+        return await membership.record(peer, circle, entries)
 
 
-async def _close(peer: Peer, tally: Tally, now_ms: float) -> None:
+async def _close(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
     """Close a question, unless the closer should decide that."""
     doubts = {each.code for each in questions.cautions(peer, tally, now_ms)}
     if not queries.electors(tally) and not peer.neighbours():
         doubts.add("unheard")  # anybody may have answered
     if not doubts or (_is_at_top(tally) and "closer-blocks" not in doubts):
-        await questions.close(peer, api.ClosePoll(tally.question.key, anyway=True))
+        return await questions.close(peer, api.ClosePoll(tally.question.key, anyway=True))
+    return None
 
 
-async def _report(peer: Peer, copy: Tally, key: MsgId) -> None:
+async def _report(peer: Peer, copy: Tally, key: MsgId) -> api.Done:
     assert copy.close is not None, "it is checked"
     assert copy.circle is not None, "it is checked"
     vote = Vote(report=Report(copy.circle.id, copy.close.statement.key, copy.count.totals))
     async with peer.circles.lock:
         above = await queries.open_tally(peer, key)
         last = queries.own_answer(above, peer.id)
-        await questions.publish_answer(peer, above, Answer(above.question.statement, vote), last)
+        report = Answer(above.question.statement, vote)
+        return await questions.publish_answer(peer, above, report, last)

@@ -29,7 +29,7 @@ INVITED_MAX = 2_000
 
 async def create(peer: Peer, request: api.Create) -> api.Done:
     """Found a circle, with a new group if it is private and has none."""
-    old = await peer.circles.find(request.continues) if request.continues else None
+    old = None if request.continues is None else await peer.circles.find(request.continues)
     if old is not None and peer.id not in old.ever_members:
         raise ApiError("refused", N_("Only somebody who was in a circle can continue it."))
     name, people = _name(request.name), parse_people(request.people)

@@ -131,6 +131,8 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
         return "no-circle"
     if circle is not None and not (own in circle.members and circle.has_joined(own)):
         return "not-a-member"
+    if circle is None and electors(tally) and own not in electors(tally):
+        return "not-a-member"  # of a conversation whose ``recps`` omit this reader
     if circle is not None and question.counts_people and own in circle.seats:
         return "delegate"
     if question.kind == PLEDGE and tally.state != rules.INVALID:

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Sequence
+from functools import reduce
 
 from msgspec.structs import replace
 
@@ -35,8 +36,8 @@ from lichen.apps.circles.view import POLLS
 from lichen.apps.circles.wording import CANNOT_ANSWER, caution
 from lichen.feed.message import FeedId
 from lichen.feed.statements import addressed
-from lichen.sdk import BLOCKS, ApiError, Circle, Peer, local_zone
-from lichen.words import N_
+from lichen.sdk import BLOCKS, ApiError, Circle, Peer, local_zone, parse_zone
+from lichen.words import N_, Phrase
 
 COMPANIONS_MAX = 20
 RECENT_MS = 10 * 60_000
@@ -51,11 +52,11 @@ def now_ms() -> float:
 async def ask(peer: Peer, request: api.Ask) -> api.Done:
     """Ask a question."""
     question, people = parse_question(request, now_ms()), parse_people(request.to)
-    if sum(map(bool, (request.circle, request.group, people))) > 1:
+    if (request.circle is not None) + (request.group is not None) + bool(people) > 1:
         raise ApiError("usage", N_("Choose one place: a circle, a group or a conversation."))
-    if request.circle:
+    if request.circle is not None:
         return await _ask_in(peer, question, await peer.circles.find(request.circle))
-    if request.group and peer.groups.get(request.group) is None:
+    if request.group is not None and peer.groups.get(request.group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
     readers = " ".join(sorted({peer.id, *people})) if people else request.group or ""
     return await _ask_outside(peer, question, readers)
@@ -70,8 +71,9 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
         if not dates:
             raise ApiError("usage", N_("All its dates have passed."), N_("Ask a new question."))
         question = replace(question, numbers=dates, options=(*map(content.encode_time, dates),))
-    question = with_deadline(question, request.until, local_zone(is_needed=True), now)
-    if not (place := request.circle or old.circle):
+    zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
+    question = with_deadline(question, request.until, zone, now)
+    if (place := old.circle if request.circle is None else request.circle) is None:
         return await _ask_outside(peer, question, old.statement.readers)
     circle = await peer.circles.find(place)
     check_readers(old, circle, is_chosen=bool(request.circle))
@@ -162,7 +164,7 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
             return api.Done(tally.question.key, [])
         if not request.anyway and (doubts := cautions(peer, tally, now_ms())):
             hint = N_("To close it all the same, add: --anyway")
-            raise ApiError("refused", caution(doubts[0]), hint)
+            raise ApiError("refused", reduce(_both, map(caution, doubts)), hint)
         if tally.circle and rules.is_closed_by_steward(tally.question):
             await stewarded(peer, tally.circle.id)
         after, count = tally.circle.last if tally.circle else None, tally.count
@@ -224,6 +226,8 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
             choices = verdict.choices
         if not (body or request.choices):
             raise ApiError("usage", N_("Write what follows from the result, or choose an option."))
+        if tally.outcome and (tally.outcome.choices, tally.outcome.body) == (choices, body):
+            return api.Done(question.key, [])
         return await publish_about(peer, question, content.encode_outcome(question, choices, body))
 
 
@@ -270,6 +274,10 @@ async def _ask_outside(peer: Peer, question: Question, readers: str) -> api.Done
 
 
 _NO_SEATS = N_("Only votes, dates and pledges in a circle with seats can be passed down.")
+
+
+def _both(first: Phrase, second: Phrase) -> Phrase:
+    return Phrase("{first} {second}", {"first": first, "second": second})
 
 
 def _is_indexed(peer: Peer, feeds: Sequence[FeedId]) -> bool:

@@ -169,7 +169,8 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     """Return a question with its answers."""
     question, electorate = tally.question, tally.electorate
     applied, quorum = rules.rules_of(question, electorate)
-    answered = {rules.voter_of(question, electorate, e.author) for e in tally.latest.answers}
+    given = (*tally.count.answers, *tally.latest.answers)
+    answered = {rules.voter_of(question, electorate, each.author) for each in given}
     child = queries.passes_to(peer, tally, now_ms)
     return api.PollDetails(
         **asdict(poll_summary(peer, tally, now_ms)),

@@ -32,7 +32,7 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
     which, now_ms = one_of(request.list, queries.LISTS), questions.now_ms()
     start = check_limit(request.offset, 2**31, 0)
     page = slice(start, start + check_limit(request.limit, api.PAGE_MAX))
-    circle = await peer.circles.find(request.circle) if request.circle else None
+    circle = None if request.circle is None else await peer.circles.find(request.circle)
     await queries.folded(peer)
 
     def read() -> list[api.PollSummary]:

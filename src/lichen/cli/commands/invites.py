@@ -93,8 +93,7 @@ async def _confirm_circle(
     tell = out.info if is_sure else out.warning
     tell(leads.format(circle=clean_line(circle.name, 80)))
     tell(follows.format(names=", ".join(map(names.name, followed))))
-    can_ask = sys.stdin.isatty() and out.is_error_tty and not out.is_json
-    if not (is_sure or (can_ask and click.confirm(_("Follow and join?"), err=True))):
+    if not (is_sure or out.confirm(_("Follow and join?"))):
         hint = _("To follow and join without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, _("The link was not used."), hint)
 

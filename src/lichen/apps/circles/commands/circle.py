@@ -9,7 +9,6 @@ from lichen.apps.circles import api
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
     PUBLISHES,
-    can_ask,
     confirm,
     facts,
     feeds_of,
@@ -300,7 +299,7 @@ async def invite_command(
     out = session.out
     async with session.client() as client:
         one, feeds = await api.GetCircle(circle).call(client), await resolve_people(client, people)
-        if one.group and (feeds or share_history or can_ask(out)):
+        if one.group and (feeds or share_history or out.can_ask()):
             _warn_of_history(out, is_sure=share_history)
             share_history = True
         if feeds:

@@ -1,8 +1,6 @@
 """What ``lichen circle`` and ``lichen poll`` share: options, names, warnings and reports."""
 
 import re
-import signal
-import sys
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
@@ -109,22 +107,10 @@ def section(out: Output, title: str, lines: Iterable[str]) -> list[str]:
     return ["", out.style(title, "bold"), *body] if body else []
 
 
-def can_ask(out: Output) -> bool:
-    """Return whether a person at a terminal can answer a prompt."""
-    return sys.stdin.isatty() and out.is_error_tty and not out.is_json
-
-
 def confirm(out: Output, prompt: str) -> None:
     """On a terminal, ask whether to go on. Raises ApiError if the answer is no."""
-    if not can_ask(out):
-        return
-    # The event loop's handler would leave the prompt waiting after Ctrl-C.
-    handler = signal.signal(signal.SIGINT, signal.default_int_handler)
-    try:
-        if not click.confirm(prompt, err=True):
-            raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
-    finally:
-        signal.signal(signal.SIGINT, handler)
+    if out.can_ask() and not out.confirm(prompt):
+        raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
 
 
 def report(out: Output, done: api.Done, *sentences: str) -> None:

@@ -9,7 +9,6 @@ from lichen.apps.circles import api, rules
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
     PUBLISHES,
-    can_ask,
     confirm,
     facts,
     now_ms,
@@ -25,7 +24,7 @@ from lichen.apps.circles.commands.dialogue import (
 )
 from lichen.apps.circles.content import CHOICE, DATE, KINDS, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.input import is_numbered
-from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, KIND_NAMES, Wording, caution
+from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, KIND_NAMES, Wording
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.cli import (
     MESSAGE,
@@ -284,14 +283,9 @@ async def close_command(session: Session, question: str, anyway: bool) -> None:
         try:
             await _publish(session, client, api.ClosePoll(poll.id, anyway))
         except ApiError as error:
-            if "--anyway" not in error.hint:
+            if "--anyway" not in error.hint or not out.can_ask():
                 raise
-            doubt, early = error.translate(WORDS)[0], WORDS.translate(caution(api.Note("not-due")))
-            if doubt != early and now_ms() < (poll.deadline_ms or 0):
-                out.warning(early)
-            if not can_ask(out):
-                raise
-            out.warning(doubt)
+            out.warning(error.translate(WORDS)[0])
             confirm(out, _("Close anyway?"))
             await _publish(session, client, api.ClosePoll(poll.id, anyway=True))
 
@@ -332,7 +326,7 @@ async def again_command(
         place = None if circle is None else await api.GetCircle(circle).call(client)
         if not (poll.is_private or (place and place.group)):
             _warn_of_public(session.out, asks=not yes)
-        await _ask(session, client, api.AskAgain(poll.id, until, circle))
+        await _ask(session, client, api.AskAgain(poll.id, until, circle, local_zone().name))
 
 
 @command("pass-down", examples=("lichen poll pass-down %Kwa6Ey",), exits=PUBLISHES)
@@ -359,7 +353,7 @@ def _chosen(poll: api.PollDetails, typed: Sequence[int | str]) -> list[int | str
 
 
 def _warn_of_public(out: Output, *, asks: bool) -> None:
-    if asks and can_ask(out):
+    if asks and out.can_ask():
         out.warning(_PUBLIC)
         confirm(out, _("Publish it?"))
     else:

@@ -1,7 +1,5 @@
 """``people``, ``follow``, ``unfollow`` and ``block``."""
 
-import sys
-
 import click
 
 from lichen.apps.social import api
@@ -100,8 +98,7 @@ async def _warn_of_circles(session: Session, who: str, *, asks: bool) -> None:
             " and as steward you cannot count them."
         )
     )
-    can_ask = sys.stdin.isatty() and out.is_error_tty and not out.is_json
-    if asks and can_ask and not click.confirm(_("Block them anyway?"), err=True):
+    if asks and out.can_ask() and not out.confirm(_("Block them anyway?")):
         raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
 
 
