@@ -187,7 +187,7 @@ def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEn
     entry: Statement | None = root
     while entry is not None:
         if entry.type == CIRCLE:
-            state = _with_settings(_with_members(state, entry.content), entry.content)
+            state = _with_settings(_with_members(state, entry.content), entry.content, root.key)
             state = _with_seats(state, entry.content.get("seats"), root.key)
         minutes.append(MinutesEntry(entry, state))
         entry = following.pop((state.steward, entry.key), None)
@@ -206,7 +206,9 @@ def _with_members(state: CircleState, content: Mapping[str, JsonValue]) -> Circl
     return replace(state, members=tuple(members[:MEMBERS_MAX]))
 
 
-def _with_settings(state: CircleState, content: Mapping[str, JsonValue]) -> CircleState:
+def _with_settings(
+    state: CircleState, content: Mapping[str, JsonValue], circle: MsgId
+) -> CircleState:
     name, rule, quorum = map(content.get, ("name", "pass", "quorum"))
     parent = content.get("parent", state.parent)
     return replace(
@@ -214,15 +216,16 @@ def _with_settings(state: CircleState, content: Mapping[str, JsonValue]) -> Circ
         name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else state.name,
         rule=rule if isinstance(rule, str) and rule in RULES else state.rule,
         quorum=quorum if type(quorum) is int and 0 <= quorum <= 100 else state.quorum,
-        parent=parent if is_msg_id(parent) else None,
+        parent=parent if is_msg_id(parent) and parent != circle else None,
     )
 
 
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:
     """Seat delegates, and unseat those whose value is null or who are no longer members."""
-    seats = {feed: child for feed, child in state.seats.items() if feed in state.members}
+    members = set(state.members)
+    seats = {feed: child for feed, child in state.seats.items() if feed in members}
     for feed, child in changes.items() if isinstance(changes, dict) else ():
-        if is_feed_id(feed) and feed in state.members and seats.get(feed) != child:
+        if is_feed_id(feed) and feed in members and seats.get(feed) != child:
             seats.pop(feed, None)
             if is_msg_id(child) and child != circle:
                 is_free = sum(each == child for each in seats.values()) < DELEGATES_MAX
@@ -265,8 +268,9 @@ def _requests(
 
 def _feeds(minutes: Sequence[MinutesEntry], statements: Iterable[Statement]) -> tuple[FeedId, ...]:
     feeds = dict.fromkeys(entry.state.steward for entry in reversed(minutes))
-    feeds |= dict.fromkeys(minutes[-1].state.members)
-    closed_at = {str(each.content.get("after")) for each in statements if each.type == CLOSE}
+    feeds |= dict.fromkeys((minutes[0].statement.author, *minutes[-1].state.members))
+    named = (each.content.get("after") for each in statements if each.type == CLOSE)
+    closed_at = {after for after in named if isinstance(after, str)}
     for entry in reversed(minutes):
         if entry.statement.key in closed_at:
             feeds |= dict.fromkeys(entry.state.members)

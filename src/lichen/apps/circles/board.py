@@ -39,7 +39,7 @@ class Task(msgspec.Struct, frozen=True, rename="camel"):
 
 def time_of(statement: Statement) -> float:
     """Return the claimed time of a message or the time of its receipt, whichever is earlier."""
-    return min(statement.claimed_ms, statement.received_ms)
+    return max(0, min(statement.claimed_ms, statement.received_ms))
 
 
 def task_of(tally: Tally, now_ms: float) -> Task:

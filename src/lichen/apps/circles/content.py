@@ -209,7 +209,7 @@ def parse_question(statement: Statement) -> Question | None:
         options=parsed[0],
         numbers=parsed[1],
         body=body if isinstance(body, str) else "",
-        unit=_line(details.get("unit")) if kind == PLEDGE else "",
+        unit=_parse_unit(details.get("unit")) if kind == PLEDGE else "",
         zone=_line(details.get("zone")),
         deadline_ms=None if kind == TASK else _parse_time(content.get("closesAt")),
         circle=circle,
@@ -308,6 +308,8 @@ def encode_answer(
     content = _reply(POSITION, question, branch) | _present({"reason": reason, "guest": guest})
     if vote is None or vote.report is not None:
         details["choice"] = None
+        if question.kind == DATE:  # so that scuttle-poll also drops the earlier answer
+            details["choices"] = []
     elif question.kind in (DATE, SIGN_UP):
         details["choices"] = [*vote.choices]
         details |= _present({"maybe": [*vote.maybe]})
@@ -368,6 +370,11 @@ def _parse_options(
     return (options, (*numbers,)) if len(numbers) == len(options) and is_ordered else None
 
 
+def _parse_unit(value: JsonValue) -> str:
+    """Return a unit. Its presence decides the totals, but what is printable depends on Python."""
+    return (_line(value) or "?") if isinstance(value, str) and value else ""
+
+
 def _parse_vote(
     question: Question, details: Mapping[str, JsonValue], report: JsonValue
 ) -> Vote | None:
@@ -381,9 +388,7 @@ def _parse_vote(
     if choices is None or maybe is None or not _is_number(amount, NUMBER_MAX) or not amount:
         return None
     companions = feeds_in(details.get("with")) if question.kind == PLEDGE else []
-    return Vote(
-        choices, (*(each for each in maybe if each not in choices),), amount, (*companions,)
-    )
+    return Vote(choices, (*sorted({*maybe} - {*choices}),), amount, (*companions,))
 
 
 def _indexes(question: Question, value: JsonValue) -> tuple[int, ...] | None:

@@ -10,10 +10,12 @@ from collections.abc import Hashable, Iterable, Sequence
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.circles.content import (
     CHOICE,
     DATE,
+    NUMBER_MAX,
     PLEDGE,
     PROPOSAL,
     SIGN_UP,
@@ -148,7 +150,7 @@ def add_up(question: Question, answers: Sequence[Answer]) -> tuple[int, ...]:
                 totals[index] += 1
     for step in range(options) if question.kind == PLEDGE else ():
         totals[step] += sum(_vote(each).amount for each in pledgers(answers, step))
-    return tuple(totals)
+    return tuple(min(each, NUMBER_MAX - 1) for each in totals)  # a report holds no more
 
 
 def pledgers(answers: Iterable[Answer], step: int) -> list[Answer]:
@@ -241,7 +243,7 @@ def tally(poll: Poll, circle: Circle | None) -> Tally:
         electorate = circle and circle.state_at(close.statement.content.get("after"))
         state, problem, count = _check(poll, electorate, close)
     verdict = count.verdict if state in (REPORTED, CHECKED) else None
-    if question.origin is not None and outcome is not None and outcome.verdict in VERDICTS:
+    if outcome is not None and outcome.verdict:
         verdict = Verdict(outcome.verdict, outcome.choices)
     return Tally(
         poll=poll,
@@ -304,12 +306,30 @@ def _check(poll: Poll, electorate: CircleState | None, close: Close) -> tuple[st
 
 
 def _outcome(poll: Poll, circle: Circle | None) -> Outcome | None:
-    """Return the asker's latest outcome; for a copy, that of the most recent steward."""
-    writers = [poll.question.asker]
-    if poll.question.origin is not None and poll.outcomes:
+    """Return the asker's latest outcome; for a copy, that of the most recent steward.
+
+    The outcome of a copy keeps the last result that was relayed and fits the question.
+    """
+    question, writers = poll.question, [poll.question.asker]
+    if question.origin is not None and poll.outcomes:
         writers = [each.state.steward for each in (circle.minutes if circle else ())]
-    latest = {each.statement.author: each for each in poll.outcomes}
-    return next((latest[feed] for feed in reversed(writers) if feed in latest), None)
+    rank = {feed: index for index, feed in enumerate(writers)}
+    written = [each for each in poll.outcomes if each.statement.author in rank]
+    written.sort(key=lambda each: rank[each.statement.author])
+    if not written:
+        return None
+    last = written[-1]
+    relayed = [each for each in written if question.origin and _fits(question, each)]
+    result = relayed[-1] if relayed else replace(last, verdict="")
+    return replace(result, statement=last.statement, body=last.body)
+
+
+def _fits(question: Question, outcome: Outcome) -> bool:
+    """Return whether a question can have the verdict and the choices of an outcome."""
+    by_kind = {PROPOSAL: (PASSED, REJECTED, NO_QUORUM), PLEDGE: (MET, NOT_MET)}
+    is_named = outcome.verdict in by_kind.get(question.kind, (CHOSEN, TIE, NOTHING))
+    winners = {MET: 1, CHOSEN: 1, TIE: 2}.get(outcome.verdict, 0)
+    return is_named and min(len(outcome.choices), 2) == winners
 
 
 def _voter(question: Question, electorate: CircleState | None, answer: Answer) -> Hashable:
