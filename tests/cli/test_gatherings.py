@@ -1,5 +1,6 @@
 """``lichen gathering`` on a real data folder."""
 
+import json
 import sys
 import time
 from collections.abc import Callable
@@ -9,6 +10,7 @@ from typing import Any
 import pytest
 
 from lichen.cli.exits import Exit
+from lichen.store.lock import DirectoryLock
 
 
 def test_a_gathering_from_announcement_to_calendar(
@@ -66,3 +68,25 @@ def test_six_in_the_evening_is_four_in_utc(
     start = ended.lines[1]["startDateTime"]
     assert (time.gmtime(start["epoch"] / 1000)[:5], start["tz"]) == ((2031, 5, 17, 16, 0), name)
     assert "May 17, 2031, 6:00" in ended.err
+
+
+def test_a_locked_folder_answers_with_the_public_gatherings(
+    lichen: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def run(*words: str, stdin: bytes = b"") -> Any:
+        return lichen("--home", str(tmp_path / "home"), *words, stdin=stdin)
+
+    (group,) = run("group", "new", "Kin", "--json").lines
+    circle = {"type": "circle", "name": "Kin", "recps": [group["id"]]}
+    run("publish", stdin=json.dumps(circle).encode())
+    new = ("gathering", "new", "--start", "tomorrow 9am")
+    run(*new, "Swap")
+    assert "encrypted for a group" in run(*new, "Supper", "--circle", "kin", "--dry-run").err
+    key = run(*new, "Supper", "--circle", "kin").out.strip()
+    listed = run("gathering", "list", "--circle", "KIN").out
+    assert ("[Private] Supper" in listed, "Swap" in listed) == (True, False)
+    assert "Circle: Kin\n" in run("gathering", "show", key).out
+    monkeypatch.setattr("lichen.api.client.HOLDER_S_MAX", 0)
+    with DirectoryLock(tmp_path / "home"):
+        assert [each["title"] for each in run("gathering", "list", "--json").lines] == ["Swap"]
+        assert "is in use" in run("gathering", "show", key).err
