@@ -178,6 +178,11 @@ class NavItem(msgspec.Struct, frozen=True):
     """Entries are sorted by this."""
     watch: str = ""
     """The name of a ``Watch`` whose answer is shown as a count beside the label, unless it is 0."""
+    within: str = ""
+    """The path of an entry that stands for this one, if an app declares it.
+
+    That entry is current on this one's pages, and shows the sum of both counts.
+    """
 
 
 class Kind(msgspec.Struct, frozen=True):
@@ -197,6 +202,8 @@ class Kind(msgspec.Struct, frozen=True):
     """Returns the path of the page for such a message. None: its thread is the page."""
     on_home: bool = False
     """Such a message starts a card on Home and on profiles, unless it has a ``root``."""
+    in_groups: bool = False
+    """A private one starts a thread in its group or conversation, unless it has a ``root``."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]
@@ -237,9 +244,10 @@ class App(msgspec.Struct, frozen=True):
     newest_posts: Callable[[Peer, str, int], Sequence[Stored]] | None = None
     """Returns up to a number of public posts of a feed, thread or ``#channel``, for Atom."""
     on_sync: Callable[[Peer], Awaitable[object]] | None = None
-    """Requests extra data during ``lichen sync``, which starts no ``work``.
+    """Requests data or publishes what is due during ``lichen sync``, which starts no ``work``.
 
-    It is called first, and again before the sync ends, until its result repeats.
+    It is called first, and again once the feeds are caught up, until its result repeats. What it
+    publishes is delivered. An ``ApiError`` fails the sync.
     """
     ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
     """Returns what would lack messages without a feed, even a blocked one. Called in a thread."""
