@@ -4,9 +4,12 @@ import time
 from collections.abc import Callable, Iterator
 
 import pytest
+from running_peers import author, link_up, open_peer, until
 
 from lichen.apps.circles import app
 from lichen.sdk.testing import RunningPeer, peers
+
+__all__ = ["author", "link_up", "open_peer", "until"]
 
 
 @pytest.fixture

@@ -8,9 +8,9 @@ import click
 import pytest
 from commanding import run_command
 
-from lichen.apps.circles.commands import circle, dialogue, lines, poll
+from lichen.apps.circles.commands import lines
 from lichen.cli.exits import Exit
-from lichen.sdk.cli import short_id
+from lichen.sdk.cli import Output, short_id
 
 HOSTILE = "a\x1b[2J\u202eb\nPassed"
 
@@ -130,8 +130,7 @@ def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch)
     key = ana("poll", "new", "sign-up", "Water", "--slot", "Saturday: 2")
     proposal = ana("poll", "new", "proposal", "A ladder")
     ana("circle", "new", "House", "--private")
-    for module in (circle, dialogue, poll):
-        monkeypatch.setattr(module, "can_ask", lambda _out: True)
+    monkeypatch.setattr(Output, "can_ask", lambda _out: True)
     monkeypatch.setattr(click, "confirm", lambda *_, **__: False)
     before = ana("export")
     for words, warning in {
