@@ -18,6 +18,7 @@ TITLES = {
         "Repositories", "Private repositories", "Issues and pull requests",
         "Private issues and pull requests",
         "Offers and needs", "Public deals", "Private deals", "Accounts", "Mirror",
+        "Circles", "Questions",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
@@ -27,7 +28,7 @@ TITLES = {
         "Schlagwörter", "Bearbeitungen und Löschungen", "Repositorys", "Private Repositorys",
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
         "Angebote und Gesuche", "Öffentliche Abmachungen", "Private Abmachungen", "Konten",
-        "Spiegel",
+        "Spiegel", "Kreise", "Fragen",
     },
 }  # fmt: skip
 
