@@ -6,16 +6,18 @@ import os
 import signal
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import httpx
 import psutil
 
 from lichen.api.client import OfflineClient
+from lichen.apps.circles import api
 from lichen.cli.exits import Exit
 from lichen.cli.main import run
 from lichen.demo import script
-from lichen.demo.neighbourhood import open_neighbourhood
+from lichen.demo.neighbourhood import Peers, open_neighbourhood
 from lichen.demo.player import ScriptPlayer
 from lichen.node.home import network_key_default
 from lichen.node.service import Service
@@ -95,6 +97,56 @@ def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
             await hear("Usnea", "market/handover")
             playing.cancel()
             await asyncio.wait([playing])
+
+    umask = os.umask(0o077)
+    try:
+        asyncio.run(scene())
+    finally:
+        os.umask(umask)
+
+
+def test_the_visitor_completes_the_pledge_with_two_messages(tmp_path: Path) -> None:
+    async def story(peers: Peers) -> None:
+        visitor = peers[script.VISITOR]
+        client, own = OfflineClient(visitor), visitor.keyring.id
+
+        async def see(key: str, is_so: Callable[[api.PollDetails], object]) -> api.PollDetails:
+            while True:
+                grown = visitor.hub.growth()
+                if is_so(poll := await api.GetPoll(key).call(client)):
+                    return poll
+                await grown.wait()
+
+        written = visitor.store.log.received(own)
+        while not has(visitor, peers[script.HOST], "we need you"):
+            await visitor.hub.growth().wait()
+        wall = await api.GetCircle("The wall").call(client)
+        assert has(visitor, peers[script.HOST], f"[The wall]({wall.id})")
+        wider = await api.GetCircle(str(wall.parent)).call(client)
+        assert [each.name for each in wider.seats] == ["The wall", "The wood"]
+        polls = {each.kind: each async for each in api.ListPolls(circle=wall.id).stream(client)}
+        assert (polls["proposal"].state, polls["proposal"].verdict.name) == ("checked", "passed")
+        assert polls["task"].task.status == "needed"
+        key = polls["pledge"].id
+        assert polls["pledge"].outlook.name == "not-met"
+        assert visitor.store.log.received(own) == written
+
+        await api.Join(wall.id).call(client)
+        pledge = await see(key, lambda poll: poll.duty == "answer")
+        assert pledge.if_chosen == [1, 1], "either answer meets the highest step"
+        await api.Answer(key, ["5"]).call(client)
+        pledge = await see(key, lambda poll: sum(each.is_done for each in poll.answers) == 4)
+        assert (pledge.state, pledge.verdict.name, pledge.duty) == ("checked", "met", "act")
+        assert visitor.store.log.received(own) == written + 2
+
+        asked = await api.Ask("proposal", "A rest", circle=wall.id).call(client)
+        await see(asked.id, lambda poll: poll.options[0].total == 4)
+
+    async def scene() -> None:
+        async with open_neighbourhood(tmp_path) as peers, asyncio.TaskGroup() as tasks:
+            playing = tasks.create_task(ScriptPlayer(peers).run(pace_s=1e6, part_s=0))
+            await story(peers)
+            playing.cancel()
 
     umask = os.umask(0o077)
     try:

@@ -1,7 +1,7 @@
 """The peers of the demo. Each has its own folder, key and port; all share a new network key."""
 
 import os
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
@@ -37,7 +37,8 @@ async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
             opened.push_async_callback(service.close)
             service.store.local.set_setting(DEMO_SETTING, True)
             await service.listen()
-        await opened.enter_async_context(run_app_work(peers[script.VISITOR]))
+        for name in (script.VISITOR, *script.CIRCLES):  # a steward's peer closes what is due
+            await opened.enter_async_context(run_app_work(peers[name]))
         for name in peers:
             await _introduce(peers, name)
         for one, other in script.FRIENDS:
@@ -49,6 +50,14 @@ async def connect(one: Service, other: Service) -> None:
     """Let one peer dial another. Raises ApiError."""
     assert other.listeners is not None, "it listens"
     await OfflineClient(one).call("conn.connect", other.listeners.addresses()[0])
+
+
+async def catch_up(reader: Service, authors: Iterable[Service]) -> None:
+    """Wait until a peer has all messages of some others."""
+    for each in authors:
+        feed = each.keyring.id
+        while reader.store.log.received(feed) < each.store.log.received(feed):
+            await reader.hub.growth().wait()
 
 
 async def _introduce(peers: Peers, name: str) -> None:

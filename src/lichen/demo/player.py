@@ -9,7 +9,8 @@ from itertools import count
 from lichen.api.client import OfflineClient
 from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
 from lichen.demo import script
-from lichen.demo.neighbourhood import Peers, connect
+from lichen.demo.circles import CirclesPlayer
+from lichen.demo.neighbourhood import Peers, catch_up, connect
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
@@ -18,6 +19,8 @@ from lichen.store.log import Stored
 
 PACE_S = 20.0
 """The interval between posts: long enough to read one."""
+PART_S = 3.0
+"""How long a neighbour takes to do its part of the pledge."""
 TRIP_STEPS = 6
 """The traveller is offline for the last two of every so many steps."""
 
@@ -29,6 +32,7 @@ class ScriptPlayer:
         self._peers = peers
         self._visitor = peers[script.VISITOR]
         self._threads: dict[str, list[MsgId]] = {}
+        self._circles = CirclesPlayer(peers)
 
     async def start(self) -> None:
         """Publish the opening messages, and wait until the visitor has them."""
@@ -41,16 +45,14 @@ class ScriptPlayer:
         for line in script.OPENING:
             await self._post(line)
             # The home page lists posts in the order of receipt.
-            for each in self._peers.values():
-                feed = each.keyring.id
-                while self._visitor.store.log.received(feed) < each.store.log.received(feed):
-                    await self._visitor.hub.growth().wait()
+            await catch_up(self._visitor, self._peers.values())
 
-    async def run(self, pace_s: float = PACE_S) -> None:
+    async def run(self, pace_s: float = PACE_S, part_s: float = PART_S) -> None:
         """Post, connect and reply until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             for name in script.NEIGHBOURS:
                 tasks.create_task(self._listen(name))
+            tasks.create_task(self._play_circles(part_s))
             for step in count():
                 await asyncio.sleep(pace_s)
                 with suppress(ApiError):  # the visitor may have blocked the traveller
@@ -70,9 +72,18 @@ class ScriptPlayer:
         elif step % TRIP_STEPS == TRIP_STEPS - 1:
             await connect(self._peers[script.TRAVELLER], self._visitor)
 
-    async def _post(self, line: script.Line) -> None:
+    async def _play_circles(self, part_s: float) -> None:
+        """Play the circles. This takes many round trips, so ``start`` does not wait for it."""
+        circle = await self._circles.start()
+        members = [self._peers[name] for name in script.PROMISES]
+        await catch_up(self._visitor, members)  # so that the invitation is first on the home page
+        await self._post(script.INVITATION, circle)
+        await self._circles.keep_promises(part_s)
+
+    async def _post(self, line: script.Line, circle: str = "") -> None:
         thread = self._threads.setdefault(line.topic, []) if line.topic else []
-        text = line.text.format(visitor=f"[@{script.VISITOR}]({self._visitor.keyring.id})")
+        mention = f"[@{script.VISITOR}]({self._visitor.keyring.id})"
+        text = line.text.format(visitor=mention, circle=circle)
         root = thread[0] if thread else None
         post = Post(text, root=root, branch=tuple(thread[-1:]), mentions=tuple(mentions_in(text)))
         (message,) = await self._peers[line.who].publish([encode_post(post)])
@@ -105,6 +116,8 @@ class ScriptPlayer:
         elif content.get("type") == "post" and name == script.HOST:
             await self._call(name, "social.vote", {"id": stored.key})
             await self._call(name, "social.post", {"text": text, "root": stored.key})
+        elif content.get("type") in ("circle-member", "poll"):
+            await self._circles.answer(name, stored.key, content)
         else:
             await self._deal(name, stored.key, content)
 

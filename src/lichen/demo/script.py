@@ -92,6 +92,40 @@ GATHERING = {
     "location": "North side of the wall",
     "description": "Everybody stays where they are. Bring your own alga.",
 }
+CIRCLES = {
+    HOST: ("The wall", ("Parmelia", "Peltigera", "Xanthoria")),
+    "Usnea": ("The wood", ("Graphis", "Lobaria")),
+}
+"""For each steward, the circle's name and other members. The questions are asked in the first."""
+WIDER_CIRCLE = "The valley"
+"""The circle in which both have a seat."""
+PROPOSAL = "Let the moss have the top of the wall"
+VOTES = (
+    (HOST, "agree", ""),
+    ("Parmelia", "agree", "It was there first, by about a century."),
+    ("Peltigera", "agree", ""),
+    ("Xanthoria", "disagree", "I was planning to get there by 2090."),
+)
+TASKS = (("Parmelia", "Show the snail the way out"), ("Peltigera", "Count the raindrops"))
+PLEDGE = (
+    "Clear the ivy",
+    "Nobody can shift it alone. To take part, first join [The wall]({circle}).",
+    "3, 5",
+)
+"""Its title, text and steps."""
+PROMISES = {
+    HOST: ("3", ()),
+    "Parmelia": ("3", ("Peltigera",)),
+    "Peltigera": ("5", ()),
+    "Xanthoria": ("5", ()),
+}
+"""Each neighbour's step and companions. No step is met, and any fifth answer meets the highest."""
+INVITATION = Line(
+    HOST,
+    "welcome",
+    "{visitor}, we need you. Four of us will clear the ivy if enough others do, and one is "
+    "missing. Will you join our circle, [The wall]({circle}), and answer the pledge there?",
+)
 MARKET = (
     ("Usnea", {"title": "A ladder of six twigs", "way": "lend", "kind": "tools", "area": "Oak"}),
     ("Parmelia", {"side": "need", "title": "A dry stone", "text": "The gate will be painted."}),
