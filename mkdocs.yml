@@ -41,6 +41,7 @@ nav:
       - guides/people.md
       - guides/moderation.md
       - guides/private.md
+      - guides/circles.md
       - guides/gatherings.md
       - guides/market.md
       - guides/git.md
@@ -67,6 +68,7 @@ nav:
       - explanation/replication.md
       - explanation/storage.md
       - explanation/privacy.md
+      - explanation/together.md
       - explanation/market.md
       - explanation/lab.md
       - explanation/glossary.md
