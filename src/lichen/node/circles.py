@@ -70,12 +70,13 @@ class Circles:
     async def find(self, circle: str) -> Circle:
         """Return the circle with an id or a name, or the beginning of one. Raises ApiError.
 
-        It waits for the newest messages. Names ignore case, and the owner's circles come first.
+        It waits for the newest messages. Names ignore case. The owner's circles come first, and
+        a circle before the one that it continues.
         """
         await self.folded()
         found = await asyncio.to_thread(self._matches, circle.strip())
         if not found:
-            hint = N_("Ask a member for a link to it.")
+            hint = N_("Ask a member for a link to it, or accept their invitation to its group.")
             raise ApiError("not-found", N_("There is no such circle here."), hint)
         if len(found) > 1:
             hint = N_("Choose one of: {choices}", choices=", ".join(c.id[:9] for c in found[:9]))
@@ -91,7 +92,8 @@ class Circles:
             named = [(each.name.strip().casefold(), each) for each in listing()]
             exact = [each for called, each in named if called == name]
             if found := exact or [each for called, each in named if called.startswith(name)]:
-                return found
+                continued = {each.continues for each in found}
+                return [each for each in found if each.id not in continued]
         return []
 
     def of(self, feed: FeedId) -> list[Circle]:

@@ -60,7 +60,8 @@ async def _keep_up(peer: Peer) -> None:
             pause_s = CHECK_S
             log.warning("circles", reason=str(error))
         with suppress(TimeoutError):
-            await asyncio.wait_for(grown.wait(), pause_s if is_indexed else PAUSE_S)
+            async with asyncio.timeout(pause_s if is_indexed else PAUSE_S):
+                await grown.wait()
 
 
 @asynccontextmanager

@@ -36,6 +36,10 @@ class Task(msgspec.Struct, frozen=True, rename="camel"):
     lapses_ms: dict[FeedId, float]
     """When the claim of each of them ends."""
 
+    def rank(self) -> tuple[bool, float]:
+        """Return the key that sorts the board: the heaviest first, and done tasks last."""
+        return self.status == DONE, -self.weight
+
 
 def time_of(statement: Statement) -> float:
     """Return the claimed time of a message or the time of its receipt, whichever is earlier."""

@@ -75,8 +75,9 @@ def _circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
 def _question_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     question, own = tally.question, peer.id
     asked, deadline_ms = question.statement, question.deadline_ms
-    is_for_owner = own in queries.electors(tally) or bool(asked.readers and not question.circle)
-    if question.asker != own and is_for_owner:
+    if question.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
+        return  # the owner is an observer, or joined after the close
+    if question.asker != own and tally.state == rules.OPEN and (question.circle or asked.readers):
         words = N_("{name} put a task on the board", name=_NAME)
         yield _since(
             "asked", asked, words if question.kind == TASK else N_("{name} asks", name=_NAME)
@@ -122,6 +123,10 @@ def _overfull(tally: Tally, own: str) -> Iterator[News]:
             if any(each.author == own for each in given):
                 words = N_("More people than needed signed up for the same as you")
                 yield _since(f"overfull {slot}", max(given, key=lambda e: e.received_no), words)
+
+
+def _has_answered(tally: Tally, own: str) -> bool:
+    return any(each.author == own for each in tally.latest.answers)
 
 
 def _since(what: str, cause: Statement, sentence: Phrase) -> News:

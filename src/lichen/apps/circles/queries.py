@@ -215,7 +215,7 @@ def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> l
             found = [each for each in asked if is_open(each, now_ms) == (which == "open")]
         case "board":
             found = [each for each in found if each.question.kind == TASK]
-            found.sort(key=lambda each: -board.task_of(each, now_ms).weight)
+            found.sort(key=lambda each: board.task_of(each, now_ms).rank())
     return found
 
 

@@ -255,7 +255,12 @@ class Wording:
             )
         last = self._words.ago(task.last_ms / 1000, now_ms / 1000)
         return self._say(
-            N_many("{n} person, last: {time}", "{n} people, last: {time}", task.people, time=last)
+            N_many(
+                "Wanted by {n} person, last: {time}",
+                "Wanted by {n} people, last: {time}",
+                task.people,
+                time=last,
+            )
         )
 
     def progress(self, poll: api.PollSummary) -> str:

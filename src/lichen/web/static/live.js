@@ -133,9 +133,10 @@ function say(element, answer) {
 // An element is in use if it has the focus or contains an edited field.
 const isInUse = (element) =>
   element.contains(document.activeElement) ||
-  [...element.querySelectorAll("input, textarea")].some(
-    (field) => field.value !== field.defaultValue || field.checked !== field.defaultChecked,
-  );
+  [...element.querySelectorAll("input, textarea")].some(isEdited);
+
+const isEdited = (field) =>
+  ["checkbox", "radio"].includes(field.type) ? field.checked !== field.defaultChecked : field.value !== field.defaultValue;
 
 const newest = new Map(); // the latest version from the peer, by element id
 const fetching = new Set();
