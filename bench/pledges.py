@@ -174,8 +174,8 @@ class Person:
         statements = self.read()
         asked = (each for each in statements if each.type == POLL)
         first = next((each for each in asked if each.content["circle"] == key), None)
-        poll = first and content.read_poll(first.key, statements)
-        return poll and tally(poll, read_circle(key, statements))
+        poll = content.read_poll(first.key, statements) if first else None
+        return tally(poll, read_circle(key, statements)) if poll else None
 
     def imitate(self) -> None:
         """Act if enough of the people whose feeds are here have acted."""

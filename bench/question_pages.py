@@ -83,7 +83,7 @@ class Place:
         """Sign as a member; ``deliver`` gives it to the peer."""
         if group := self._group:
             letter = Letter(encode_for_group(said, group, Tips(())), [group.recipient])
-            previous = member.state and member.state.key
+            previous = member.state.key if member.state else None
             said = json.loads(seal_letter(letter, member.id, previous, os.urandom(KEY_BYTES)))
         message = member.add(said, 1000 * time.time())
         self._waiting.append(message.data)

@@ -75,7 +75,7 @@ def report_pledge(results: Sequence[Result], folder: Path) -> list[Figure]:
         ):
             percents = [0, *(100 * each for each in shares)]
             axes.plot(days, percents, style, color=color, label=f"{label}: {percents[-1]:.1f} %")
-        axes.legend(loc="center", bbox_to_anchor=(0.32, 0.4), frameon=False)
+        axes.legend(loc="center", bbox_to_anchor=(0.42, 0.45), frameon=False)
         axes.set(xlabel="days", ylabel="% of everybody", xlim=(0, days[-1]), ylim=(-3, 103))
         people, offline = worst.setting.people, 100 * worst.setting.offline
         axes.set_title(f"{people:,} simulated people, {offline:.0f} % offline each day")
@@ -105,7 +105,7 @@ def report_bytes(results: Sequence[Result], folder: Path) -> list[Figure]:
             ("a member, 2 hops", [each.stored_kb for each in far], ORANGE, "^-"),
             ("a member, 1 hop", [each.stored_kb for each in near], BLUE, "o-"),
         ):
-            label_with_range = f"{label}: {values[0]:,.0f} to {values[-1]:,.0f} kB"
+            label_with_range = f"{label}: {values[0]:,.1f} to {values[-1]:,.1f} kB"
             axes.plot(sizes, values, style, color=color, label=label_with_range)
         axes.legend(loc="upper left", frameon=False)
         axes.set(xlabel="people", ylabel="kB stored", xticks=sizes, ylim=(0, None))
