@@ -54,6 +54,8 @@ ALIKE = {
     "people-end": "people-called-nobody",
     "private-nobody-chosen": "private-too-many",
     "private-with-one": "private-with-two",
+    "question-choice": "question-proposal",
+    "question-task": "circle",
     "search-found": "search-words",
     "search-japanese": "search-words",
     "settings": "settings-saved",

@@ -8,6 +8,7 @@ there, which is quicker and sees the same elements.
 
 import re
 from collections.abc import Iterator
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -210,6 +211,26 @@ def test_search_and_channels(scene: Scene) -> None:
     scene.read([f"/write?channel={text}" for text in packed])
     channels = [quote(text, safe="") for text in TEXTS if text.strip("./")]
     scene.read([f"/channel/{channel}" for channel in sliced(channels, OWN_PAGE_EVERY)])
+
+
+def test_circles_and_questions(scene: Scene, tmp_path: Path) -> None:
+    author, peer = scene.author, scene.window.peer
+    circle = author.say(type="circle", name=PAYLOADS[0])
+    author.say(type="circle", circle=circle, after=circle, add=[peer.feed], name=PAYLOADS[1])
+    paths = ["/circles", *(f"/circles/{segment_of(circle)}{end}" for end in ("", "/minutes"))]
+    for texts, kind in zip(packs(PAYLOADS, PACKED * 2), cycle(("chooseOne", "signUp", "pledge"))):
+        text, choices = texts[0], [1, 2] if kind == "pledge" else texts
+        details = {"type": kind, "choices": choices, "needed": [2] * len(texts), "unit": text}
+        key = author.say(type="poll", circle=circle, title=text, body=text, details=details)
+        answer = {"type": kind, "choice": 0, "choices": [0], "amount": 1}
+        author.say(type="position", root=key, details=answer, reason=" ".join(texts), guest=text)
+        author.say(type="poll-resolution", root=key, choices=[0], body=text)
+        paths += [f"/questions/{segment_of(key)}", f"/questions/new?again={segment_of(key)}"]
+    bring(peer, tmp_path / "circle.jsonl", author)
+    peer.publish({"type": "circle-member", "circle": circle, "joined": True})
+    scene.read(paths)
+    scene.open(paths[3])
+    assert scene.page.locator("button[name=choice]").count() == PACKED * 2
 
 
 def test_what_one_types_oneself(scene: Scene) -> None:

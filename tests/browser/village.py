@@ -94,6 +94,7 @@ def settle_village(start: Callable[..., WebPeer], folder: Path) -> Village:
             " you like. North side of the common, second gate.",
         }
     )
+    _form_circle(village)
     _talk(village)
     followed = ("joaquin", "wanjiru", "aoi", "lidia", "salma", "petter")
     for name in followed:
@@ -122,6 +123,51 @@ def _people() -> dict[str, Person]:
         "siobhan": "Siobhán Ní Riain",
     }
     return {key: Person(number, name) for number, (key, name) in enumerate(names.items(), 1)}
+
+
+def _form_circle(village: Village) -> None:
+    """Sign a circle whose steward is Maren, with a question of each kind and a request to join."""
+    people, said, peer = village.people, village.messages, village.peer
+    founder, *others = members = [people[name] for name in ("joaquin", "wanjiru", "aoi", "salma")]
+    circle = said["circle"] = founder.say(type="circle", name="The oven on the common")
+    joining = {"type": "circle-member", "circle": circle, "joined": True}
+    peer.publish(joining)
+    for person in (*others, people["lidia"]):
+        person.say(**joining)
+    admitted = [peer.feed, *(each.id for each in others)]
+    last = founder.say(type="circle", circle=circle, after=circle, add=admitted)
+    founder.say(type="circle", circle=circle, after=last, steward=peer.feed)
+    for kind, (title, details, answers) in _questions().items():
+        said[kind] = founder.say(
+            type="poll",
+            circle=circle,
+            title=title,
+            closesAt=_in_days(5),
+            details={"type": kind, **details},
+        )
+        for person, answer in zip(members, answers, strict=False):
+            person.say(type="position", root=said[kind], details={"type": kind, **answer})
+    bring(peer, village.folder / "circle.jsonl", *people.values())
+
+
+def _questions() -> dict[str, tuple[str, dict[str, Any], list[dict[str, Any]]]]:
+    """Return the title, the details and some answers of a question of each kind."""
+    first, second = {"choice": 0}, {"choice": 1}
+    dates = {"choices": [_in_days(8), _in_days(9)]}
+    slots = {"choices": ["Light the fire", "Sweep up"], "needed": [1, 3]}
+    several = [{"choices": [0, 1]}, {"choices": [1]}]
+    return {
+        "proposal": ("Build a roof over the oven", {}, [first, first, second]),
+        "chooseOne": ("Which flour do we order?", {"choices": ["Rye", "Spelt"]}, [second]),
+        "meetingTime": ("The first big bake", dates, [*several, {"choices": [], "maybe": [0]}]),
+        "pledge": ("Split the winter's wood", {"choices": [3, 5]}, [first, first, second]),
+        "signUp": ("Saturday's shifts", slots, several),
+        "task": ("Mend the peel", {}, [first, first]),
+    }
+
+
+def _in_days(days: int) -> str:
+    return time.strftime("%Y-%m-%dT16:00:00.000Z", time.gmtime(time.time() + days * 86_400))
 
 
 def _talk(village: Village) -> None:

@@ -18,7 +18,7 @@ Visit = Callable[[Any], None]
 KEPT = re.compile(
     r"Lichen|SQLite|GiB|[kMG]B|Markdown|announce, listen, off"
     r"|https?://\S+|net:\S+|[@%&]\S+|#\S*|lichen \S.*|127\.0\.0\.1\S*"
-    r"|(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]* \d.*"
+    r"|(?:[A-Z][a-z]+day, )?(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]* \d.*"
 )
 """Names of programs, addresses, ids, commands; dates are Babel's."""
 NOT_OURS = {"code", "pre", "script", "style", "option", "bdi"}
@@ -91,6 +91,7 @@ async def furnish(site: Any, writer: Any) -> list[str]:
         carl.write(type="post", text="Ж3", root=root, branch=reply)
     offer = anna.write(type="market/offer", side="have", way="lend", title="Ж9", expires=4e12)
     listing = anna.write(type="mirror", feeds={bert.id: 0, carl.id: 1, writer(9).id: 0})
+    circles = await found_circle(site, anna, carl)
     await site.receive(anna, bert, carl)
     await site.call("mirror.add", {"ids": [anna.id], "list": True})
     await site.call("social.follow", {"id": anna.id})
@@ -122,7 +123,7 @@ async def furnish(site: Any, writer: Any) -> list[str]:
         *(f"/people/{segment_of(feed)}" for feed in people),
         "/channels", "/moderation", "/?show=nearby", "/?show=channels", "/?hidden",
         *(f"/moderation/{segment_of(anna.id)}{end}" for end in ("", "/list", "/remove")),
-        "/storage",
+        "/storage", *circles,
         *(f"/people/{segment_of(feed)}/edit" for feed in people),
         *(f"/thread/{segment_of(key)}" for key in threads),
         *(f"/message/{segment_of(own)}{page}" for page in ("", "/edit", "/delete", "/history")),
@@ -130,6 +131,29 @@ async def furnish(site: Any, writer: Any) -> list[str]:
         *(f"/thread/{segment_of(key)}?hidden&side&after=1" for key in threads),
         *(f"/message/{segment_of(key)}" for key in threads),
     ]  # fmt: skip
+
+
+async def found_circle(site: Any, member: Any, applicant: Any) -> list[str]:
+    """Found a circle with a question of each kind and a result, and return their paths."""
+    circle = (await site.call("circles.create", {"name": "Ж1"}))["id"]
+    await site.call(
+        "publish", {"type": "circle", "circle": circle, "after": circle, "add": [member.id]}
+    )
+    for each in (member, applicant):
+        each.write(type="circle-member", circle=circle, joined=True)
+    options = {"choice": ["Ж2", "Ж3"], "date": ["2099-05-17", "2099-05-18"], "pledge": ["2", "3"]}
+    options |= {"sign-up": ["Ж2 = 2"], "task": [], "proposal": []}
+    paths = ["/circles", "/circles/new", "/questions", "/questions/new"]
+    for kind, listed in options.items():
+        question = {"kind": kind, "title": "Ж4", "options": listed, "circle": circle}
+        key = (await site.call("polls.ask", question))["id"]
+        await site.call("polls.answer", {"id": key, "choices": [0]})
+        paths += [f"/questions/{segment_of(key)}", f"/questions/new?kind={kind}"]
+        if kind == "choice":
+            await site.call("polls.close", {"id": key, "anyway": True})
+    pages = ("", "/minutes", "/settings", "/invite", f"/members/{segment_of(member.id)}")
+    paths += [f"/circles/{segment_of(circle)}{page}" for page in pages]
+    return [*paths, f"/questions/{segment_of(key)}/close"]
 
 
 FAULTY_FORMS = (
@@ -143,6 +167,8 @@ FAULTY_FORMS = (
     ("/network/forget", {"address": "ʒ"}),
     ("/network/lan", {"lan": "ʒ"}),
     ("/settings", {"hops": "ʒ"}),
+    ("/circles/new", {"act": "create", "name": " "}),
+    ("/questions/new", {"act": "ask", "kind": "date", "title": "Ж", "options": "ʒ"}),
     ("/mirror", {"act": "add", "who": "ʒ"}),
 )
 

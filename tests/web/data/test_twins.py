@@ -86,6 +86,21 @@ def test_no_token_gets_drafts_links_or_keys(visit: Any, writer: Any) -> None:
     visit(scene)
 
 
+def test_only_a_private_token_reads_a_private_circle(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        key = (await site.call("circles.create", {"name": "unsaid", "private": True}))["id"]
+        asked = await site.call("polls.ask", {"kind": "proposal", "title": "unsaid", "circle": key})
+        public = bearing(await make_token(site))
+        private = bearing(await make_token(site, name="other", private="1"))
+        circle, question = f"/circles/{segment_of(key)}", f"/questions/{segment_of(asked['id'])}"
+        pages = [f"{circle}/{page}" for page in ("minutes", "questions", "settings", "invite")]
+        for path in ("/circles", "/questions", circle, question, f"{question}/close", *pages):
+            assert "unsaid" in (await site.get(f"{path}.json", private)).text, path
+            assert (await site.get(f"{path}.json", public)).status_code == 403, path
+
+    visit(scene)
+
+
 def test_any_data_becomes_json() -> None:
     @dataclasses.dataclass
     class Day:
