@@ -148,13 +148,13 @@ def decide(ana: Window, ben: Window) -> None:
     page.get_by_role("heading", level=1).click()
     deliver(ana.peer, ben.peer)
     ben.go("/circles")
-    click(ben.page, "A bench", "Agree")  # an answer takes two clicks
-    expect(answer_of(ben.page, "Ben")).to_contain_text("Agree")
-    expect(answer_of(page, "Ben")).to_contain_text("Agree")
+    click(ben.page, "A bench", "I agree")  # an answer takes two clicks
+    expect(answer_of(ben.page, "Ben")).to_contain_text("I agree")
+    expect(answer_of(page, "Ben")).to_contain_text("I agree")
     expect(page.locator("#option-0 .num")).to_have_text("1")
     expect(page.get_by_label(REASON)).to_have_value("My kne")
     page.get_by_label(REASON).fill(HOSTILE)
-    click(page, "Agree")
+    click(page, "I agree")
     expect(answer_of(page, "Ana")).to_contain_text(HOSTILE)
     click(page, "Close the question", "Close anyway")
     expect(page.locator("#question-state")).to_contain_text("Passed")

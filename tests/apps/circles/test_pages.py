@@ -95,3 +95,15 @@ def test_any_message_leads_to_its_question_or_circle(trio: Trio) -> None:
     assert "Mill Lane" in text_of(ana.get(f"/circles/{segment_of(entry)}"))
     assert ana.get(f"/questions/{segment_of(circle)}").status == 404
     assert ana.get("/circles/nonsense").status in (400, 404)
+
+
+def test_a_visitor_asks_to_join_from_a_question_on_home(trio: Trio) -> None:
+    ana, ben, cy = trio
+    key = ask(ana, found_circle(ana, ben), "pledge", "2", title="Stream")
+    answer(ben, key, "2")
+    home = text_of(cy.get("/"))
+    assert ("Circle: Mill Lane" in home, "Pledge: Stream" in home) == (True, True)
+    assert [each for each in ("A change in", "Asks to join", "An answer to") if each in home] == []
+    page = f"/questions/{segment_of(key)}"
+    assert "Ask to join" in text_of(cy.get(page))
+    assert "You have asked to join" in text_of(cy.post(page, {"act": "join"}))

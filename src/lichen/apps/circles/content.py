@@ -35,6 +35,7 @@ OPTIONS_MAX: Final = 30
 STEPS_MAX: Final = 12
 LINE_CHARACTERS_MAX: Final = 200
 """The length of a title, an option or a guest's name."""
+UNIT_CHARACTERS_MAX: Final = 30
 NUMBER_MAX: Final = 10**13
 """The largest step, amount or reported total; a sum of 200 is still exact in JavaScript."""
 PARTS: Final = 100
@@ -372,7 +373,8 @@ def _parse_options(
 
 def _parse_unit(value: JsonValue) -> str:
     """Return a unit. Its presence decides the totals, but what is printable depends on Python."""
-    return (_line(value) or "?") if isinstance(value, str) and value else ""
+    is_given = isinstance(value, str) and value != ""
+    return (clean_line(str(value), UNIT_CHARACTERS_MAX) or "?") if is_given else ""
 
 
 def _parse_vote(

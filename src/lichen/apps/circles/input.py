@@ -25,6 +25,7 @@ from lichen.apps.circles.content import (
     SIGN_UP,
     STEPS_MAX,
     TASK,
+    UNIT_CHARACTERS_MAX,
     Question,
     encode_time,
 )
@@ -68,7 +69,7 @@ def parse_question(request: api.Ask, now_ms: float) -> Question:
     if not title:
         raise ApiError("usage", N_("A question needs a title."))
     zone = parse_zone(request.zone) if request.zone.strip() else local_zone(is_needed=True)
-    unit = parse_line(request.unit) if kind == PLEDGE else ""
+    unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind == PLEDGE else ""
     typed = [line for each in request.options if (line := parse_line(each))]
     options, numbers = _parse_options(kind, typed, unit, zone, now_ms)
     question = Question(
@@ -214,7 +215,7 @@ def _without_unit(text: str, unit: str) -> str:
 
 def _steps(line: str, unit: str) -> list[str]:
     """Split a list of steps. A comma or space that may be part of a number is not guessed at."""
-    parts = [_without_unit(each, unit) for each in re.split(r"[;/]|, ", line)]
+    parts = [_without_unit(each, unit) for each in re.split(r"[;/\u061b]|, ", line)]
     if len(parts) == 1 and not re.search(r"[, ]0\d", parts[0]):
         words = " ".join(split_commas(parts[0])).split()
         parts = [_without_unit(each, unit) for each in words]

@@ -21,7 +21,7 @@ KIND_NAMES = {
     TASK: N_("Task"),
 }
 FIXED_LABELS = {
-    PROPOSAL: (N_("Agree"), N_("Disagree"), N_("Abstain"), N_("Veto")),
+    PROPOSAL: (N_("I agree"), N_("I disagree"), N_("I abstain"), N_("Veto")),
     TASK: (N_("Still needed"), N_("I will do it"), N_("Done")),
 }
 RULE_NAMES = {
@@ -41,12 +41,6 @@ DUTIES = {
     "close": N_("Waits for you to close it"),
     "pass-down": N_("Waits for you to pass it down"),
     "act": N_("You have promised to act"),
-}
-TASK_STATUSES = {
-    board.NEEDED: N_("Needed"),
-    board.TAKEN: N_("In progress"),
-    board.DONE: N_("Done"),
-    board.FADED: N_("Faded"),
 }
 CANNOT_ANSWER = {
     "no-circle": N_("The circle of this question is not here, so nothing can be counted."),
@@ -235,7 +229,7 @@ class Wording:
         if poll.state != rules.OPEN:
             return self._say(N_("Waiting for the result of the wider circle"))
         if poll.deadline_ms is None:
-            return self._say(N_("Open"))
+            return self._say(N_("Open, without a deadline"))
         when = self._words.moment(poll.deadline_ms / 1000)
         is_over = poll.deadline_ms < now_ms
         return self._say(

@@ -168,8 +168,8 @@ async def new_command(
 ) -> None:
     """Found a circle and print its id. You are its steward.
 
-    It is public unless you give --private or --group, or continue a private circle: everybody can
-    then read its members, questions and answers.
+    It is public unless you give --private or --group, or continue a private circle. Everybody can
+    read the members, questions and answers of a public circle.
     """
     async with session.client() as client:
         place, feeds = await resolve_group(client, group), await resolve_people(client, people)

@@ -44,6 +44,8 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "companions": _companions(peer, tally) if question.kind == PLEDGE else [],
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
         "can_ask": tally.circle.has_joined(peer.id) if tally.circle else question.circle is None,
+        "can_join": tally.circle is not None and not tally.circle.has_joined(peer.id),
+        "can_contest": _can_contest(tally, peer.id),
         "above": above.question.key if above else None,
         "copy": await asyncio.to_thread(_own_copy, peer, tally),
         "discussion": await asyncio.to_thread(_discussion, peer, tally),
@@ -67,6 +69,8 @@ async def act(visit: Visit) -> Answer:
     try:
         if action == "close":
             await questions.close(peer, api.ClosePoll(key, anyway=True))
+        elif action == "join" and tally.circle is not None:
+            await peer.circles.join(tally.circle.id)
         elif action == "pass-down":
             key = (await questions.pass_down(peer, api.PassDown(key))).id
         elif action == "outcome":
@@ -135,10 +139,17 @@ def _companions(peer: Peer, tally: Tally) -> list[FeedId]:
 
 
 def _own_copy(peer: Peer, tally: Tally) -> str | None:
-    """Return the copy of a question in the circle for which the owner is a delegate."""
-    seat = tally.circle.seats.get(peer.id) if tally.circle else None
-    copies = queries.copies_of(peer, tally.question) if seat else []
-    return next((each.question.key for each in copies if each.question.circle == seat), None)
+    """Return a copy of a question that was passed down to one of the owner's circles."""
+    copies = queries.copies_of(peer, tally.question) if tally.question.counts_people else []
+    lowest = (each for each in copies if each.circle and not each.question.counts_people)
+    return next((e.question.key for e in lowest if peer.id in queries.electors(e)), None)
+
+
+def _can_contest(tally: Tally, own: FeedId) -> bool:
+    """Return whether the other delegate of the owner's seat has a report that still counts."""
+    seats = tally.circle.seats if tally.circle and tally.state == rules.OPEN else {}
+    reporters = [each.author for each in tally.latest.answers if each.vote and each.vote.report]
+    return own in seats and any(f != own and seats.get(f) == seats[own] for f in reporters)
 
 
 def _discussion(peer: Peer, tally: Tally) -> str:
