@@ -132,7 +132,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", help=f"some of {', '.join(PARTS)}; all by default")
     parser.add_argument("--seeds", type=int, nargs="+", default=[1], help="of the pledge")
-    parser.add_argument("--small", action="store_true", help="try it out at a small size")
+    parser.add_argument("--small", action="store_true", help="a quick trial; it may miss bounds")
     parser.add_argument("--pictures", type=Path, default=PICTURES, help="the folder for them")
     options = parser.parse_args()
     parts, figures = options.parts or PARTS, []
