@@ -9,6 +9,7 @@ Content is untrusted: a member of the wrong type is treated as absent.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
 from operator import attrgetter
 from typing import Final
 
@@ -30,6 +31,17 @@ INVITED_MAX: Final = 10
 NAME_CHARACTERS_MAX: Final = 100
 MAJORITY, TWO_THIRDS, CONSENT = RULES = ("majority", "two-thirds", "consent")
 """How a proposal passes."""
+
+
+class _Members(tuple[FeedId, ...]):  # noqa: SLOT001 (a tuple subclass cannot have slots)
+    """A tuple that is searched as fast as a set: a count does so for every answer."""
+
+    @cached_property
+    def _set(self) -> frozenset[FeedId]:
+        return frozenset(self)
+
+    def __contains__(self, feed: object) -> bool:
+        return isinstance(feed, str) and feed in self._set
 
 
 class CircleState(Hidden, frozen=True, kw_only=True):
@@ -209,10 +221,10 @@ def _with_members(state: CircleState, content: Mapping[str, JsonValue]) -> Circl
     added = feeds_in(content.get("add"))
     members = [*dict.fromkeys(feed for feed in (*state.members, *added) if feed not in removed)]
     if is_feed_id(heir) and heir in members[:MEMBERS_MAX]:
-        return replace(state, steward=heir, members=tuple(members[:MEMBERS_MAX]))
+        return replace(state, steward=heir, members=_Members(members[:MEMBERS_MAX]))
     if state.steward in removed:
         members.insert(0, state.steward)
-    return replace(state, members=tuple(members[:MEMBERS_MAX]))
+    return replace(state, members=_Members(members[:MEMBERS_MAX]))
 
 
 def _with_settings(
@@ -231,10 +243,9 @@ def _with_settings(
 
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:
     """Seat delegates, and unseat those whose value is null or who are no longer members."""
-    members = set(state.members)
-    seats = {feed: child for feed, child in state.seats.items() if feed in members}
+    seats = {feed: child for feed, child in state.seats.items() if feed in state.members}
     for feed, child in changes.items() if isinstance(changes, dict) else ():
-        if is_feed_id(feed) and feed in members and seats.get(feed) != child:
+        if is_feed_id(feed) and feed in state.members and seats.get(feed) != child:
             seats.pop(feed, None)
             if is_msg_id(child) and child != circle:
                 is_free = sum(each == child for each in seats.values()) < DELEGATES_MAX

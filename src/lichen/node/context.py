@@ -69,7 +69,12 @@ class Context:
     async def folded(self, *views: str) -> None:
         """Wait briefly until these views, or all public ones, have the newest messages."""
         views = (*views, RevisionsView.name) if views else ()
-        await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(self.store.wait_newest(*views)))
+        newest = self.store.wait_newest(*views)
+        if newest.done():  # the usual case, and a page asks dozens of times
+            newest.result()
+            await asyncio.sleep(0)
+        else:
+            await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(newest))
 
     async def ingest(
         self, batch: Sequence[Candidate], *, verifies_all: bool = False

@@ -30,6 +30,7 @@ from lichen.node.statements import StatementIndex, Statements
 from lichen.node.storage import Storage
 from lichen.node.tasks import wait_at_most
 from lichen.people.faces import Face, faces
+from lichen.people.network import network_of
 from lichen.people.view import NamesView
 from lichen.store.current_log import CurrentLog
 from lichen.store.disk import make_folder
@@ -77,7 +78,16 @@ class Status(msgspec.Struct, frozen=True):
 class Peer:
     """The running peer, as one app sees it. Reading is allowed from any thread."""
 
-    __slots__ = ("__weakref__", "_app", "_log", "_private", "_service", "_shared", "_views")
+    __slots__ = (
+        "__weakref__",
+        "_app",
+        "_last_faces",
+        "_log",
+        "_private",
+        "_service",
+        "_shared",
+        "_views",
+    )
 
     def __init__(
         self,
@@ -89,6 +99,7 @@ class Peer:
         """Take the names of the app's own views."""
         self._service = service
         self._app = app
+        self._last_faces: tuple[object, Mapping[FeedId, Face]] = None, {}
         self._shared: dict[object, object] = {}
         self._log = CurrentLog(service.store.log, service.store.views)
         self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
@@ -262,12 +273,23 @@ class Peer:
         A picture that is not stored here is left out. It is requested if its feed is replicated, so
         a stranger or a blocked person cannot make this peer fetch anything.
         """
-        found = await asyncio.to_thread(faces, self, self.id, {self.id, *feeds})
+        found = dict(await asyncio.to_thread(self._faces, {self.id, *feeds}))
         for feed, face in found.items():
             if face.image is not None and self.blobs.size(face.image) is None:
                 if self.replicates(feed):
                     self.blobs.want(face.image)
                 found[feed] = msgspec.structs.replace(face, image=None)
+        return found
+
+    def _faces(self, feeds: set[FeedId]) -> Mapping[FeedId, Face]:
+        """Return faces, or the last result if it holds: a live page asks for the same ones."""
+        changes = self.views.changes(NamesView.name), self.views.changes("contacts")
+        network = network_of(self, self.id)
+        basis = feeds, changes, network, self.private_names(), self.introductions()
+        known, found = self._last_faces
+        if known != basis:
+            found = faces(self, self.id, feeds, network=network)
+            self._last_faces = basis, found
         return found
 
     # Files, notes, programs

@@ -95,6 +95,8 @@ def ranked_names(
     private = {} if is_public else private_names(store, network.viewer)
 
     def rank(subject: str, *, is_whole: bool) -> list[Name]:
+        if not claims[subject] and subject not in private:
+            return []
         owner, viewer, hidden = _owner(store, subject), network.viewer, network.hidden
         users: dict[str, list[FeedId]] = {}
         for author, value in claims[subject].items():

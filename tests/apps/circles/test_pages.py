@@ -3,9 +3,11 @@
 import csv
 import io
 
+import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of
 
 from lichen.apps.circles import api
+from lichen.apps.circles.pages import question
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import message_of, segment_of
 
@@ -107,3 +109,15 @@ def test_a_visitor_asks_to_join_from_a_question_on_home(trio: Trio) -> None:
     page = f"/questions/{segment_of(key)}"
     assert "Ask to join" in text_of(cy.get(page))
     assert "You have asked to join" in text_of(cy.post(page, {"act": "join"}))
+
+
+def test_a_long_list_of_companions_is_behind_a_link(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, ben, cy = trio
+    monkeypatch.setattr(question, "COMPANIONS_SHOWN_MAX", 1)
+    page = f"/questions/{segment_of(ask(ana, found_circle(ana, ben, cy), 'pledge', '3'))}"
+    field = f"to-{segment_of(ben.id)}"
+    assert (field in ana.get(page).text, f"{page}?with" in ana.get(page).text) == (False, True)
+    assert field in ana.get(f"{page}?with").text
+    assert f'{field}" checked' in ana.post(page, {"choice": "0", field: "on"}).text

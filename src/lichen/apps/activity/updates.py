@@ -7,7 +7,8 @@ keyed hash of the update's id.
 
 import asyncio
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache
 from operator import attrgetter
 from typing import cast
 
@@ -98,7 +99,12 @@ async def _ask_apps(peer: Peer, failing: set[str]) -> dict[str, ActivityItem]:
 
 def _mark_of(peer: Peer, app: str, item: ActivityItem) -> str:
     name = f"update {app} {item.id}".encode(errors="surrogatepass")
-    return peer.private.mark_of(name)[1 : 1 + MARK_CHARACTERS]
+    return peer.shared(_marker)(name)[1 : 1 + MARK_CHARACTERS]
+
+
+def _marker(peer: Peer) -> Callable[[bytes], str]:
+    """Return ``mark_of`` with a cache, since every page counts all items."""
+    return lru_cache(maxsize=4 * LISTED_MAX)(peer.private.mark_of)
 
 
 def _places_of(peer: Peer, times: Iterable[float]) -> dict[float, tuple[int, float]]:

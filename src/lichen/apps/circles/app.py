@@ -1,12 +1,12 @@
 """The circles app. Its other modules are not loaded until the owner has a circle or a question."""
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 
 from lichen.apps.circles.content import POLL, POSITION, RESOLUTION, title_of
 from lichen.apps.circles.paths import circle_path, question_path
-from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.view import POLLS, folded, is_involved, recent
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId
 from lichen.sdk import (
@@ -17,7 +17,6 @@ from lichen.sdk import (
     Kind,
     NavItem,
     Peer,
-    Statement,
     StoreError,
     Tie,
     clean_line,
@@ -32,18 +31,7 @@ CHECK_S = 60.0
 """The longest pause, since deadlines pass without a message."""
 
 _perform_duties = later("lichen.apps.circles.duties:perform")
-_news = later("lichen.apps.circles.news:items")
-
-
-async def is_involved(peer: Peer) -> bool:
-    """Return whether the owner has a circle, or any question concerns the owner."""
-
-    def look() -> bool:
-        subjects = [peer.id, *(info.id for info in peer.groups.all())]
-        has_question = any(peer.statements(POLLS).read(each, _exist) for each in subjects)
-        return has_question or bool(peer.circles.of(peer.id))
-
-    return await asyncio.to_thread(look)
+_news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circles.news:items")
 
 
 async def _keep_up(peer: Peer) -> None:
@@ -74,8 +62,7 @@ async def _work(peer: Peer) -> AsyncIterator[None]:
 
 async def _on_sync(peer: Peer) -> int | None:
     """Do what is due, and return the length of the own feed; None if there can be nothing."""
-    await peer.statements(POLLS).folded()
-    await peer.circles.folded()
+    await folded(peer)
     if not await is_involved(peer):
         return None
     await _perform_duties(peer)
@@ -83,8 +70,7 @@ async def _on_sync(peer: Peer) -> int | None:
 
 
 async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
-    found: Sequence[ActivityItem] = await _news(peer, now_ms) if await is_involved(peer) else ()
-    return found
+    return [each for each in await recent(peer, _news, now_ms) or () if each.at_ms <= now_ms]
 
 
 def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
@@ -95,10 +81,6 @@ def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
         for each in peer.circles.joined()
         if feed in each.feeds
     ]
-
-
-def _exist(_subject: str, statements: Sequence[Statement]) -> bool:
-    return bool(statements)
 
 
 def _name(content: Mapping[str, JsonValue]) -> str:

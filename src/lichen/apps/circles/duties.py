@@ -13,6 +13,7 @@ from lichen.apps.circles import api, membership, queries, questions, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import Answer, Report, Vote
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, Tally
+from lichen.apps.circles.view import folded
 from lichen.feed.circles import MEMBERS_MAX
 from lichen.feed.message import MsgId
 from lichen.sdk import ApiError, Peer, log
@@ -28,7 +29,7 @@ async def perform(peer: Peer) -> None:
     """Do everything that is due."""
     if peer.status().is_guarded:
         return
-    await queries.folded(peer)
+    await folded(peer)
     taken = peer.shared(_no_steps)
     for name, step in await asyncio.to_thread(lambda: list(_steps(peer, questions.now_ms()))):
         try:

@@ -1,6 +1,5 @@
 """The app's items in Activity: questions, reminders, results and requests to join."""
 
-import asyncio
 from collections.abc import Iterator
 
 from lichen.apps.circles import board, queries, results, rules
@@ -21,13 +20,8 @@ News = tuple[str, Statement, Phrase, float]
 """A word for what has happened, the message that caused it, its sentence, and its time."""
 
 
-async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
-    """Return the news of the last 30 days."""
-    await queries.folded(peer)
-    return await asyncio.to_thread(_items, peer, now_ms)
-
-
-def _items(peer: Peer, now_ms: float) -> list[ActivityItem]:
+def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    """Return the news of the last 30 days, and the reminders to come. Thread-safe."""
     found = [
         (each, results.name_of(circle), circle_path(circle.id))
         for circle in peer.circles.joined()
@@ -51,7 +45,7 @@ def _items(peer: Peer, now_ms: float) -> list[ActivityItem]:
             is_private=bool(cause.readers),
         )
         for (what, cause, sentence, at_ms), text, path in found
-        if now_ms - STALE_MS < at_ms <= now_ms and cause.author not in hidden
+        if now_ms - STALE_MS < at_ms and cause.author not in hidden
     ]
 
 

@@ -16,7 +16,7 @@ from lichen.apps.circles.content import (
     read_poll,
 )
 from lichen.apps.circles.rules import MET, OPEN, Tally
-from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.view import POLLS, folded, reused
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.sdk import ApiError, Circle, Peer, Statement, check_message_id
@@ -30,12 +30,6 @@ TALLIES_CACHED_MAX = 20_000
 ANSWER, CLOSE, PASS_DOWN, ACT = "answer", "close", "pass-down", "act"
 """What a question can ask of the owner."""
 LISTS = ("all", "waiting", "promises", "open", "closed", "board")
-
-
-async def folded(peer: Peer) -> None:
-    """Wait briefly until circles and questions reflect the newest messages."""
-    await peer.circles.folded()
-    await peer.statements(POLLS).folded()
 
 
 async def open_tally(peer: Peer, key: str) -> Tally:
@@ -74,6 +68,10 @@ def in_circle(peer: Peer, circle: Circle) -> list[Tally]:
 
 def concerning_owner(peer: Peer) -> list[Tally]:
     """Return the questions of the owner's circles, groups and conversations, and answered ones."""
+    return reused(peer, _concerning_owner)
+
+
+def _concerning_owner(peer: Peer) -> list[Tally]:
     groups = [info.id for info in peer.groups.all() if not info.is_left]
     places = [*(each.id for each in peer.circles.joined()), *groups, peer.id]
     return [each for each in _filed_under(peer, places) if is_in_order(each)]

@@ -209,12 +209,14 @@ def _if_chosen(tally: Tally, own: FeedId) -> list[int | None]:
     if question.kind != PLEDGE or question.unit:
         return []
     others = [each for each in tally.latest.answers if each.author != own]
-    draft = Statement(question.key, own, 0, {})
-    verdicts = (
-        rules.count_of(question, tally.circle, [*others, Answer(draft, Vote((step,)))]).verdict
-        for step in range(len(question.options))
-    )
-    return [each.choices[0] if each and each.choices else None for each in verdicts]
+    lowest = Answer(Statement(question.key, own, 0, {}), Vote((0,)))
+    without, within = (rules.add_up(question, each) for each in (others, [*others, lowest]))
+    met = []
+    for step in range(len(question.options)):
+        totals = without[:step] + within[step:]
+        verdict = rules.verdict_of(question, tally.circle, totals, len(others) + 1)
+        met.append(verdict.choices[0] if verdict and verdict.choices else None)
+    return met
 
 
 def _said(answer: Answer) -> object:
@@ -232,14 +234,14 @@ def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
     replaced = {
         place: each
         for each in tally.count.answers
-        if _said(last[place := (each.author, each.guest.casefold())]) != _said(each)
+        if last[place := (each.author, each.guest.casefold())].vote != each.vote
     }
     latest = [each for place, each in last.items() if each.vote or place in replaced]
     hidden = network_of(peer, peer.id).hidden
     copies = queries.copies_of(peer, question) if question.counts_people else []
     rows = []
     for each in sorted([*replaced.values(), *latest], key=lambda e: shown_ms(e.statement)):
-        vote = each.vote or Vote()
+        vote, said = each.vote or Vote(), _said(each)
         seat = rules.voter_of(question, tally.electorate, each.author)
         rows.append(
             api.AnswerRow(
@@ -252,10 +254,10 @@ def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
                 amount=vote.amount if question.unit and vote.choices else None,
                 companions=[*vote.companions],
                 reason="" if each.author in hidden else each.reason,
-                is_counted=_said(each) in counted,
+                is_counted=said in counted,
                 is_latest=last[each.author, each.guest.casefold()] is each,
                 is_withdrawn=each.vote is None,
-                is_acting=_said(each) in acting,
+                is_acting=said in acting,
                 is_done=each.is_done,
                 seat=seat_name(peer, circle, MsgId(seat))
                 if circle and seat not in (None, each.author) and seat
@@ -299,7 +301,7 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
 
 def _late_notes(tally: Tally) -> Iterator[Note]:
     """Report the answers that the count lacks, and whether they matter."""
-    if tally.state == INVALID:
+    if tally.state == INVALID or tally.latest is tally.count:
         return
     counted, verdict = {*map(_said, tally.count.answers)}, tally.verdict
     late = [each for each in tally.latest.answers if _said(each) not in counted]

@@ -7,6 +7,7 @@ listed answers. So a state only advances, and readers with the same messages agr
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Sequence
+from itertools import accumulate
 from typing import Final
 
 import msgspec
@@ -19,6 +20,7 @@ from lichen.apps.circles.content import (
     PLEDGE,
     PROPOSAL,
     SIGN_UP,
+    STEPS_MAX,
     TASK,
     Answer,
     Close,
@@ -46,6 +48,8 @@ MALFORMED, NOT_AN_ANSWER, NOT_A_MEMBER, TWICE, WRONG_TOTALS = (
 """Why a close is invalid."""
 COUNTED_MAX: Final = MEMBERS_MAX
 """The answers that one close lists."""
+_NEVER: Final = STEPS_MAX
+"""The step of somebody who has not pledged: above all others."""
 
 
 class Verdict(msgspec.Struct, frozen=True):
@@ -148,24 +152,41 @@ def add_up(question: Question, answers: Sequence[Answer]) -> tuple[int, ...]:
         elif question.kind != PLEDGE:
             for index in (*vote.choices, *(options + each for each in vote.maybe)):
                 totals[index] += 1
-    for step in range(options) if question.kind == PLEDGE else ():
-        totals[step] += sum(_vote(each).amount for each in pledgers(answers, step))
+    if question.kind == PLEDGE:
+        steps, joining = acting_steps(answers), [0] * options
+        for each in answers:
+            if each.author in steps:
+                joining[steps[each.author]] += _vote(each).amount
+        totals = [sum(pair) for pair in zip(totals, accumulate(joining), strict=True)]
     return tuple(min(each, NUMBER_MAX - 1) for each in totals)  # a report holds no more
 
 
-def pledgers(answers: Iterable[Answer], step: int) -> list[Answer]:
-    """Return those who act at a step: they accept it, and so do all their companions, in turn."""
-    willing = {
-        each.author: each for each in answers if any(own <= step for own in _vote(each).choices)
-    }
+def acting_steps(answers: Iterable[Answer]) -> dict[FeedId, int]:
+    """Return the lowest step at which each person acts, without those who never do.
+
+    Somebody acts at a step if they accept it, and so do all their companions, in turn. So the
+    highest steps are passed on first, to everybody who depends on them.
+    """
+    votes = {each.author: vote for each in answers if (vote := _vote(each)).choices}
     needed_by = defaultdict(list)
-    for feed, answer in willing.items():
-        for companion in _vote(answer).companions:
+    for feed, vote in votes.items():
+        for companion in vote.companions:
             needed_by[companion].append(feed)
-    missing = [feed for feed in needed_by if feed not in willing]
-    while missing:
-        missing += [feed for feed in needed_by.pop(missing.pop(), ()) if willing.pop(feed, None)]
-    return list(willing.values())
+    own = {feed: vote.choices[0] for feed, vote in votes.items()}
+    steps: dict[FeedId, int] = {}
+    for first in sorted(needed_by, key=lambda feed: -own.get(feed, _NEVER)):
+        waiting, step = [first], own.get(first, _NEVER)
+        while waiting:
+            if (feed := waiting.pop()) not in steps and own.get(feed, _NEVER) <= step:
+                steps[feed] = step
+                waiting += needed_by.get(feed, ())
+    return {feed: step for feed, step in (own | steps).items() if step != _NEVER}
+
+
+def pledgers(answers: Sequence[Answer], step: int) -> list[Answer]:
+    """Return the answers of those who act at a step."""
+    steps = acting_steps(answers)
+    return [each for each in answers if steps.get(each.author, _NEVER) <= step]
 
 
 # Verdicts
@@ -237,11 +258,14 @@ def tally(poll: Poll, circle: Circle | None) -> Tally:
     electorate: CircleState | None = circle
     if close is None:
         deadline_ms = None if question.kind == SIGN_UP else question.deadline_ms
-        state = OPEN
-        count = count_of(question, circle, latest_answers(poll.answers, deadline_ms))
+        state, timely = OPEN, latest_answers(poll.answers, deadline_ms)
+        count = count_of(question, circle, timely)
     else:
         electorate = circle and circle.state_at(close.statement.content.get("after"))
         state, problem, count = _check(poll, electorate, close)
+    # Anybody who is a member now can still join a pledge.
+    members = circle if question.kind == PLEDGE else electorate
+    is_all_timely = close is None and timely == latest
     verdict = count.verdict if state in (REPORTED, CHECKED) else None
     if outcome is not None and outcome.verdict:
         verdict = Verdict(outcome.verdict, outcome.choices)
@@ -252,8 +276,7 @@ def tally(poll: Poll, circle: Circle | None) -> Tally:
         closer=close.statement.author if close else _closer(question, circle),
         electorate=electorate,
         count=count,
-        # Anybody who is a member now can still join a pledge.
-        latest=count_of(question, circle if question.kind == PLEDGE else electorate, latest),
+        latest=count if is_all_timely else count_of(question, members, latest),
         verdict=verdict,
         close=close,
         problem=problem,

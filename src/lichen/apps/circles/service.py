@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 
 from lichen.apps.circles import api, membership, minutes, queries, questions, results
 from lichen.apps.circles.input import one_of
+from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, check_limit, method_table
 
 
@@ -23,7 +24,7 @@ async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
 
 async def _minutes(peer: Peer, request: api.Minutes) -> AsyncIterator[api.MinutesRow]:
     circle = await peer.circles.find(request.circle)
-    await queries.folded(peer)
+    await folded(peer)
     for each in await asyncio.to_thread(minutes.rows_of, peer, circle, questions.now_ms()):
         yield each
 
@@ -33,7 +34,7 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
     start = check_limit(request.offset, 2**31, 0)
     page = slice(start, start + check_limit(request.limit, api.PAGE_MAX))
     circle = None if request.circle is None else await peer.circles.find(request.circle)
-    await queries.folded(peer)
+    await folded(peer)
 
     def read() -> list[api.PollSummary]:
         found = queries.in_circle(peer, circle) if circle else queries.concerning_owner(peer)

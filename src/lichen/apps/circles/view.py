@@ -1,8 +1,79 @@
 """The views of questions. Circles are in the peer's own views, since several apps need them."""
 
+import asyncio
+from collections.abc import Callable, Sequence
+from typing import TypeVar, cast
+
 from lichen.apps.circles.content import POLL, POSITION, RESOLUTION, subjects_of
 from lichen.feed.circles import CLOSE
-from lichen.sdk import StatementIndex
+from lichen.sdk import Peer, Statement, StatementIndex, network_of
 from lichen.words import N_
 
 POLLS = StatementIndex("polls", N_("Questions"), (POLL, POSITION, CLOSE, RESOLUTION), subjects_of)
+RECENT_MS = 30_000
+"""How long a result that depends on the time is reused."""
+
+Found = TypeVar("Found")
+
+
+async def folded(peer: Peer) -> None:
+    """Wait briefly until circles and questions reflect the newest messages."""
+    await peer.circles.folded()
+    await peer.statements(POLLS).folded()
+
+
+def version_of(peer: Peer) -> object:
+    """Return a value that changes with any circle or question."""
+    return peer.circles.version(), peer.statements(POLLS).version()
+
+
+async def is_involved(peer: Peer) -> bool:
+    """Return whether the owner has a circle, or any question concerns the owner."""
+    return await _awaited(peer, _is_involved, None)
+
+
+async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float) -> Found | None:
+    """Return ``read(peer, now_ms)`` or a recent result; None if the owner is not involved.
+
+    This is for the numbers in the menu: they are on every page, and take a pass over all questions.
+    """
+    await folded(peer)
+    if not await is_involved(peer):
+        return None
+    basis = network_of(peer, peer.id).hidden, now_ms // RECENT_MS
+    return await _awaited(peer, read, basis, now_ms)
+
+
+def reused(peer: Peer, read: Callable[..., Found], more: object = None, *args: float) -> Found:
+    """Return ``read(peer, *args)``; it runs again only after a change, or for a new ``more``."""
+    basis, results = _basis(peer, more), peer.shared(_results)
+    known = results.get(read)
+    if known is None or known[0] != basis:
+        known = results[read] = basis, read(peer, *args)
+    return cast("Found", known[1])
+
+
+async def _awaited(peer: Peer, read: Callable[..., Found], more: object, *args: float) -> Found:
+    """Return the same as ``reused``, from a thread unless the result is known."""
+    known = peer.shared(_results).get(read)
+    if known is not None and known[0] == _basis(peer, more):
+        return cast("Found", known[1])
+    return await asyncio.to_thread(reused, peer, read, more, *args)
+
+
+def _basis(peer: Peer, more: object) -> object:
+    return version_of(peer), peer.private.views.changes("groups"), more
+
+
+def _is_involved(peer: Peer) -> bool:
+    subjects = [peer.id, *(info.id for info in peer.groups.all())]
+    has_question = any(peer.statements(POLLS).read(each, _exist) for each in subjects)
+    return has_question or bool(peer.circles.of(peer.id))
+
+
+def _exist(_subject: str, statements: Sequence[Statement]) -> bool:
+    return bool(statements)
+
+
+def _results(_peer: Peer) -> dict[object, tuple[object, object]]:
+    return {}

@@ -72,6 +72,7 @@ class Memberships:
         self.fetched: tuple[FeedId, ...] = ()
         """The feeds that are replicated because they share a group with the owner."""
         self._waited_for: set[GroupId] = set()
+        self._waited_at = -1
         self._due: set[str] = set()
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
@@ -213,11 +214,15 @@ class Memberships:
 
     async def wait_for_keys(self) -> None:
         """Wait briefly, once, for the messages of groups found after a crash or restore."""
+        changes = self.private.views.changes("groups")
+        if changes == self._waited_at:
+            return
         groups = await asyncio.to_thread(self._unread)
         if not groups <= self._waited_for:
             self.refresh()
             await self.caught_up()
             self._waited_for |= groups
+        self._waited_at = changes
 
     async def caught_up(self) -> None:
         """Wait briefly until old messages are folded with all keys."""

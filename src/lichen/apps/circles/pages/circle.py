@@ -13,6 +13,7 @@ from lichen.apps.circles.pages.frame import (
     wording_of,
 )
 from lichen.apps.circles.pages.overview import summaries
+from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
 from lichen.sdk import Circle, Peer
 from lichen.sdk.web import Answer, Download, Visit, circle_parts, query_number
@@ -59,7 +60,7 @@ async def show_minutes(visit: Visit) -> Answer:
 async def download_minutes(visit: Visit) -> Answer:
     """Send the minutes as CSV. A file is passed on, so it has no private names."""
     peer, now_ms, circle = visit.peer, visit.now * 1000, await circle_at(visit)
-    await queries.folded(peer)
+    await folded(peer)
     rows = await asyncio.to_thread(minutes.rows_of, peer, circle, now_ms)
     wording = wording_of(visit, await peer.faces(_authors(rows)), is_public=True)
     lines = minutes.encode_csv(rows, visit.words, wording, now_ms)

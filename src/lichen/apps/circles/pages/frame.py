@@ -3,9 +3,9 @@
 import asyncio
 from collections.abc import Iterable, Iterator, Mapping
 
-from lichen.apps.circles import api, queries
+from lichen.apps.circles import api
 from lichen.apps.circles.input import check_quorum
-from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, network_of
@@ -14,8 +14,8 @@ from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
 async def begin(visit: Visit) -> str:
     """Wait for the newest messages, and return the version of what is then read."""
-    await queries.folded(visit.peer)
-    return digest_of([visit.peer.circles.version(), visit.peer.statements(POLLS).version()])
+    await folded(visit.peer)
+    return digest_of(version_of(visit.peer))
 
 
 async def watch_version(visit: Visit) -> JsonValue:

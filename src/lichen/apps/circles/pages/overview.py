@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Iterable
 
 from lichen.apps.circles import api, queries, results
-from lichen.apps.circles.app import is_involved
 from lichen.apps.circles.nesting import nest
 from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_in, shown
 from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.view import recent
 from lichen.sdk import Circle, JsonValue, Peer, network_of
 from lichen.sdk.web import Answer, Visit, circle_parts, query_number
 
@@ -77,14 +77,12 @@ async def show_questions(visit: Visit) -> Answer:
 
 async def watch_waiting(visit: Visit) -> JsonValue:
     """Return how many questions and requests to join wait for the owner."""
-    peer = visit.peer
+    return await recent(visit.peer, _count_waiting, visit.now * 1000) or 0
 
-    def count() -> int:
-        waiting = queries.select(peer, _visible(peer), "waiting", visit.now * 1000)
-        return len(waiting) + sum(_request_count(peer, each) for each in peer.circles.joined())
 
-    await queries.folded(peer)
-    return await asyncio.to_thread(count) if await is_involved(peer) else 0
+def _count_waiting(peer: Peer, now_ms: float) -> int:
+    waiting = queries.select(peer, _visible(peer), "waiting", now_ms)
+    return len(waiting) + sum(_request_count(peer, each) for each in peer.circles.joined())
 
 
 def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.PollSummary]:

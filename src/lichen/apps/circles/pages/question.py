@@ -5,7 +5,7 @@ import datetime as dt
 from collections.abc import Mapping
 
 from lichen.apps.circles import api, queries, questions, results, rules
-from lichen.apps.circles.content import DATE, OPTIONS_MAX, PLEDGE, TASK
+from lichen.apps.circles.content import DATE, PLEDGE, TASK
 from lichen.apps.circles.input import zone_of
 from lichen.apps.circles.pages.frame import begin, shown, subject_of
 from lichen.apps.circles.paths import circle_path, question_path
@@ -19,6 +19,8 @@ from lichen.words import N_
 
 ROWS_MAX = 400
 """The answers that are listed: twice the largest circle. Outside circles there can be more."""
+COMPANIONS_SHOWN_MAX = 30
+"""With more people to choose from, a link opens that list."""
 
 
 async def tally_at(visit: Visit) -> Tally:
@@ -35,13 +37,17 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     mine = [each for each in poll.answers if each.author == peer.id and each.is_latest]
     above = await asyncio.to_thread(queries.above, peer, tally)
     cause = network_of(peer, peer.id).cause_of(question.asker)
+    companions = _companions(peer, tally) if question.kind == PLEDGE else []
+    is_wanted = "with" in visit.query or chosen_in(visit.form) or any(e.companions for e in mine)
     data = {
         "version": version,
         "poll": poll,
         "rows": rows,
         "own": next((each for each in mine if not each.guest and not each.is_withdrawn), None),
         "guests": [each for each in mine if each.guest],
-        "companions": _companions(peer, tally) if question.kind == PLEDGE else [],
+        "companions": companions,
+        "is_choosing": bool(is_wanted),
+        "shows_companions": bool(is_wanted) or len(companions) <= COMPANIONS_SHOWN_MAX,
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
         "can_ask": tally.circle.has_joined(peer.id) if tally.circle else question.circle is None,
         "can_join": tally.circle is not None and not tally.circle.has_joined(peer.id),
@@ -132,7 +138,7 @@ def _numbers(form: Mapping[str, str], name: str) -> list[int | str]:
 
 def _companions(peer: Peer, tally: Tally) -> list[FeedId]:
     """Return whom the owner can make a condition."""
-    answered = [each.author for each in tally.latest.answers[-OPTIONS_MAX:]]
+    answered = [each.author for each in tally.latest.answers[-COMPANIONS_SHOWN_MAX:]]
     people = tally.circle.members if tally.circle else queries.electors(tally) or answered
     question = tally.question
     return [f for f in people if f != peer.id and rules.voter_of(question, tally.circle, f) == f]
