@@ -10,12 +10,14 @@ from msgspec.structs import replace
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api, content, queries
+from lichen.feed.message import RawMessage
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.gossip import events
 from lichen.node.offline import sync
 from lichen.node.service import Service
 from lichen.sdk import ApiError, Views
 from lichen.sdk.testing import RunningPeer
+from lichen.sdk.web import segment_of
 
 Trio = list[RunningPeer]
 
@@ -150,3 +152,23 @@ def test_an_empty_place_is_not_the_public(trio: Trio, place: str) -> None:
     with pytest.raises(ApiError):
         trio[0].call("polls.ask", {"kind": "proposal", "title": "Secret", place: ""})
     assert trio[0].call(api.ListPolls()) == []
+
+
+def test_the_result_of_a_closer_who_forks_is_kept_and_marked(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        one, other = writer(1), writer(1)
+        details = {"type": "chooseOne", "choices": ["Red", "Blue"]}
+        for choice, branch in enumerate((one, other)):
+            key = branch.write(type="poll", title="Paint", details=details)
+            mark = branch.write(type="position", root=key, details=details | {"choice": choice})
+            totals = [1 - choice, choice]
+            branch.write(type="poll-close", root=key, counted=mark[1:21], totals=totals)
+        await site.receive(one)
+        proof = other.messages[1]
+        await site.service.context.ingest([RawMessage(proof.author, proof.sequence, proof.data)])
+        found = await site.call("polls.get", key)
+        assert (found["state"], found["verdict"]["choices"]) == ("checked", [0])
+        assert "forked" in [each["code"] for each in found["notes"]]
+        assert "has split in two" in (await site.get(f"/questions/{segment_of(key)}")).text
+
+    visit(scene)

@@ -71,7 +71,8 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
         yield f"result {key}", partial(questions.write_outcome, peer, api.WriteOutcome(key))
     elif copy.state == CHECKED and above.state == OPEN:
         is_delegate = above.circle.seats.get(peer.id) == copy.question.circle
-        if is_delegate and queries.own_answer(above, peer.id) is None:
+        reporters = {e.author for e in above.poll.answers if e.vote and e.vote.report}
+        if is_delegate and peer.id not in reporters:
             yield f"report {key}", partial(_report, peer, copy, above.question.key)
 
 
