@@ -40,6 +40,7 @@ class FakeClient:
         self.answers: dict[str, Any] = {
             "social.names": {},
             "social.byName": [],
+            "social.sharedCircles": [],
             "lichen.resolve": [],
             "lichen.folding": None,
         }
