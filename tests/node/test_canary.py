@@ -59,7 +59,7 @@ QUERIES = {"query.read", "backlinks.read", "links2.read"}
 and no fact, group key, deal, private block or private name."""
 LETTER = "zither-letter"
 """The text of the one private message that they may return."""
-PRIVATE_PAGES = ("/private", "/groups")
+PRIVATE_PAGES = ("/private", "/groups", "/circles")
 ENDLESS = {"lichen.hear", "lichen.stepAside"}
 """Methods that never end, or that stop the peer."""
 ENDLESS |= {"blobs.changes", "gossip.changes", "replicate.changes"}
@@ -327,6 +327,41 @@ def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -
     assert [each for each in hidden if each.encode() in data] == []
     with closing(apsw.Connection(str(file))) as db:
         assert db.execute("SELECT type FROM messages ORDER BY 1").get == ["contact", "post"]
+
+
+def test_a_private_circle_is_revealed_to_nobody_else(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        service, call = site.service, site.call
+        circle = (await call("circles.create", {"name": CANARY, "private": True}))["id"]
+        asked = {"kind": "choice", "title": CANARY, "body": CANARY, "options": [CANARY, "No"]}
+        key = (await call("polls.ask", asked | {"circle": circle}))["id"]
+        await call("polls.answer", {"id": key, "choices": [0], "reason": CANARY})
+        await call("polls.close", {"id": key, "anyway": True})
+        await call("polls.outcome", {"id": key, "body": CANARY})
+        await call(
+            "gatherings.create", {"title": CANARY, "start": "tomorrow 6pm", "circle": circle}
+        )
+        assert CANARY in (await site.get(f"/questions/{segment_of(key)}")).text
+
+        answers = await ask_everything(service, key)
+        telling = {name.split(".")[0] for name, output in answers.items() if CANARY in output}
+        assert telling == {"circles", "polls", "gatherings"}
+        assert not any(circle in json.dumps(each) for each in site.own_messages())
+
+        token, _ = await create_token(service.store.local, "public", 0, ["read"])
+        site.browser.cookies.clear()
+        routes = site.server.application.starlette.routes
+        refs = [*map(segment_of, (site.own, circle, key))]
+        paths = {re.sub(r"\{.*?\}", ref, route.path) for route in routes for ref in refs}
+        paths |= {f"/api/v1/{name}" for name in ("circles.list", "polls.list", "gatherings.list")}
+        for path in paths - {"/live"}:
+            page = await site.get(f"{path}?token={token}", {"authorization": f"Bearer {token}"})
+            assert CANARY not in page.text, path
+        assert holding(service.home.directory) <= {PRIVATE_FILE, f"{PRIVATE_FILE}-wal"}
+
+    with capture_logs() as output:
+        visit(scene)
+    assert CANARY not in str(output)
 
 
 def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:

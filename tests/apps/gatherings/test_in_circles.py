@@ -83,11 +83,11 @@ def test_a_circle_is_found_by_name_or_id(visit: Play) -> None:
         lane, _ = await found(site, "Mühlstraße")
         await found(site, "Choir")
         await found(site, "choir", is_private=True)
-        for typed in (lane, lane[:9], " MÜHLSTRASSE "):
+        for typed in (lane, lane[:9], " MÜHLSTRASSE ", "mühl"):
             key = await create(site, circle=typed)
             assert (await site.call("gatherings.get", {"id": key}))["circle"] == lane
         before = site.own_messages()
-        for typed, said in (("Choir", "Several"), ("Mühl", "no circle"), ("", "no circle")):
+        for typed, said in (("Choir", "Several"), ("Mill", "no such"), ("", "no such")):
             with pytest.raises(ApiError, match=said):
                 await create(site, circle=typed)
         assert site.own_messages() == before

@@ -28,7 +28,7 @@ def test_a_private_circle_shows_only_its_own_accounts_with_the_balance() -> None
         bo.call("groups.accept", {"group": group["id"]})
         founding: Any = {"type": "circle", "name": "Mill <Lane>", "add": [bo.id]}
         lane = ada.publish(founding | {"recps": [group["id"]]}).key
-        town = ada.publish(founding).key
+        town = ada.publish(founding | {"name": "Town"}).key
         ada.call("market.accounts.propose", {"group": group["id"], "limit": "1 h", "name": "Shed"})
         assert section(lane) == section(town) == ada.get("/section").text == "none"
 
