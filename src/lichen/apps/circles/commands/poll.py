@@ -419,7 +419,7 @@ def _answer(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
     if row.guest:
         who = _("{guest}, guest of {person}").format(guest=row.guest, person=who)
     marks = {
-        _("takes part"): row.is_acting,
+        _("takes part"): row.is_acting and poll.verdict is not None,
         _("done"): row.is_done,
         _("not counted"): not (row.is_counted or row.is_withdrawn),
         _("changed since"): not row.is_latest,
