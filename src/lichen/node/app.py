@@ -203,7 +203,10 @@ class Kind(msgspec.Struct, frozen=True):
     on_home: bool = False
     """Such a message starts a card on Home and on profiles, unless it has a ``root``."""
     in_groups: bool = False
-    """A private one starts a thread in its group or conversation, unless it has a ``root``."""
+    """A private one starts a thread in its group or conversation, unless it has a ``root``.
+
+    In a group it is unread until its own page marks ``peer.private.mark_of(key.encode())`` as read.
+    """
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]

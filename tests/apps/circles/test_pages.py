@@ -2,6 +2,7 @@
 
 import csv
 import io
+from typing import Any
 
 import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of
@@ -121,3 +122,18 @@ def test_a_long_list_of_companions_is_behind_a_link(
     assert (field in ana.get(page).text, f"{page}?with" in ana.get(page).text) == (False, True)
     assert field in ana.get(f"{page}?with").text
     assert f'{field}" checked' in ana.post(page, {"choice": "0", field: "on"}).text
+
+
+def test_a_private_question_is_read_on_its_own_page(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    circle = found_circle(ana, ben, is_private=True)
+    key = ask(ana, circle, "proposal")
+
+    def unread() -> object:
+        groups: Any = ben.call("groups.list")
+        return groups[0]["unread"]
+
+    assert unread() == 2
+    ben.get(f"/circles/{segment_of(circle)}")
+    ben.get(f"/questions/{segment_of(key)}")
+    assert unread() == 0

@@ -309,8 +309,8 @@ def mark_group_read(peer: Peer, group: Group, newest_no: int) -> None:
 
 
 def _read_to(peer: Peer, group: Group, thread: MsgId) -> int:
-    """Return the later of the read marks of a thread and of its group."""
-    marks = (_read_mark(group, thread), _read_mark(group))
+    """Return the latest read mark of a thread, of its group, and of its root's own page."""
+    marks = (_read_mark(group, thread), _read_mark(group), peer.private.mark_of(thread.encode()))
     return max(map(peer.read_to, marks))
 
 

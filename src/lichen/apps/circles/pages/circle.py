@@ -8,6 +8,7 @@ from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,
     faces_in,
+    mark_read,
     people_in,
     shown,
     wording_of,
@@ -29,6 +30,7 @@ async def show(visit: Visit) -> Answer:
     peer, version, circle = visit.peer, await begin(visit), await circle_at(visit)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
+    mark_read(peer, circle.minutes[0].statement)
     parts = await circle_parts(visit, circle)
     data = {
         "version": version,

@@ -8,7 +8,7 @@ from lichen.apps.circles.input import check_quorum
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, network_of
+from lichen.sdk import Circle, Face, JsonValue, Peer, Statement, content_of, is_msg_id, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
 
@@ -63,6 +63,13 @@ def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = 
         return known or f"{feed[:9]}…"
 
     return Wording(visit.words, name)
+
+
+def mark_read(peer: Peer, statement: Statement) -> None:
+    """Note that a private circle or question was seen, so that its group does not count it."""
+    mark = peer.private.mark_of(statement.key.encode())
+    if statement.readers and peer.read_to(mark) < statement.received_no:
+        peer.mark_read(mark, statement.received_no)
 
 
 def percent_in(form: Mapping[str, str]) -> int:

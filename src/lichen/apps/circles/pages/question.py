@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from lichen.apps.circles import api, queries, questions, results, rules
 from lichen.apps.circles.content import DATE, PLEDGE, TASK
 from lichen.apps.circles.input import zone_of
-from lichen.apps.circles.pages.frame import begin, shown, subject_of
+from lichen.apps.circles.pages.frame import begin, mark_read, shown, subject_of
 from lichen.apps.circles.paths import circle_path, question_path
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import caution
@@ -34,6 +34,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     peer, version, tally = visit.peer, await begin(visit), await tally_at(visit)
     poll = await asyncio.to_thread(results.poll_details, peer, tally, visit.now * 1000)
     question, rows = tally.question, poll.answers[-ROWS_MAX:]
+    mark_read(peer, question.statement)
     mine = [each for each in poll.answers if each.author == peer.id and each.is_latest]
     above = await asyncio.to_thread(queries.above, peer, tally)
     cause = network_of(peer, peer.id).cause_of(question.asker)
