@@ -71,6 +71,7 @@ def test_a_blocked_voter_makes_a_result_unchecked_and_not_wrong(trio: Trio) -> N
     page = text_of(ben.get(f"/questions/{segment_of(key)}"))
     assert "Passed (not checked yet)" in page
     assert "You block Cy" in page
+    assert (poll(ben, key).unanswered, poll(ana, key).unanswered) == ([], [ana.id, ben.id])
 
 
 def test_a_closer_who_blocks_a_member_is_asked(trio: Trio) -> None:

@@ -171,6 +171,8 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     applied, quorum = rules.rules_of(question, electorate)
     given = (*tally.count.answers, *tally.latest.answers)
     answered = {rules.voter_of(question, electorate, each.author) for each in given}
+    # A counted answer that is missing here could be anybody's.
+    knows_unanswered = question.kind != TASK and tally.state != REPORTED
     child = queries.passes_to(peer, tally, now_ms)
     return api.PollDetails(
         **asdict(poll_summary(peer, tally, now_ms)),
@@ -183,8 +185,8 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         answers=_answer_rows(peer, tally),
         unanswered=[
             feed
-            for feed in queries.electors(tally)
-            if rules.voter_of(question, electorate, feed) not in answered and question.kind != TASK
+            for feed in (queries.electors(tally) if knows_unanswered else ())
+            if rules.voter_of(question, electorate, feed) not in answered
         ],
         outcome=_outcome_row(tally.outcome) if tally.outcome else None,
         notes=[
