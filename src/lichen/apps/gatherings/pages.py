@@ -28,7 +28,7 @@ from lichen.sdk.web import (
     Visit,
     Watch,
     digest_of,
-    message_of,
+    message_in,
     segment_of,
 )
 from lichen.words import Words
@@ -45,17 +45,9 @@ MEDIA_TYPE = "text/calendar; charset=utf-8"
 _DOWNLOAD = {"content-disposition": "attachment", "cache-control": "no-store"}
 
 
-def key_in(segment: str) -> MsgId | None:
-    """Return the message id in a URL segment, or None."""
-    try:
-        return message_of(segment)
-    except ValueError:
-        return None
-
-
 async def gathering_at(visit: Visit) -> Gathering:
     """Return the gathering that the path names. Raises ApiError."""
-    return await queries.open_gathering(visit.peer, key_in(visit.path["gathering"]))
+    return await queries.open_gathering(visit.peer, message_in(visit.path["gathering"]))
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
@@ -73,8 +65,12 @@ async def show_list(visit: Visit) -> Answer:
     peer, query, now_ms = visit.peer, visit.query, visit.now * 1000
     which = query["list"] if query.get("list") in queries.LISTS else "upcoming"
     await queries.folded(peer)
-    after = await queries.open_gathering(peer, key_in(query["after"])) if "after" in query else None
-    circle = await peer.circles.find(key_in(query["circle"]) or "") if "circle" in query else None
+    after = (
+        await queries.open_gathering(peer, message_in(query["after"])) if "after" in query else None
+    )
+    circle = (
+        await peer.circles.find(message_in(query["circle"]) or "") if "circle" in query else None
+    )
     page = queries.ListPage(which, now_ms, PAGE_ROWS + 1, after, circle.id if circle else None)
     found = await asyncio.to_thread(queries.list_gatherings, peer, page)
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
@@ -155,7 +151,7 @@ async def watch_lines(visit: Visit) -> JsonValue:
 
 
 async def _requested(visit: Visit) -> list[Gathering]:
-    keys = set(filter(None, map(key_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
+    keys = set(filter(None, map(message_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
     return list((await asyncio.to_thread(queries.read_gatherings, visit.peer, keys)).values())
 
 
@@ -228,7 +224,7 @@ async def attend(visit: Visit) -> Answer:
     answer = visit.form.get("answer")
     if answer not in {"yes", "no"}:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    request = Attend(key_in(visit.path["gathering"]) or "", answer == "yes")
+    request = Attend(message_in(visit.path["gathering"]) or "", answer == "yes")
     return Moved(path_of((await actions.attend(visit.peer, request)).id))
 
 

@@ -3,7 +3,7 @@
 import asyncio
 
 from lichen.apps.circles import api, board, minutes, queries, results
-from lichen.apps.circles.nesting import nest
+from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Iterable
 
 from lichen.apps.circles import api, queries, results
-from lichen.apps.circles.nesting import nest
+from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_in, shown
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
