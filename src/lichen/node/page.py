@@ -6,7 +6,7 @@ Before that it checks host, origin, and the owner's session or a read-only token
 
 import hashlib
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
@@ -45,6 +45,8 @@ class Visit(msgspec.Struct, frozen=True):
     """The start of this peer's URLs, such as ``http://127.0.0.1:8990``."""
     feed_url: Callable[[str], str] = str
     """Returns the URL of a page with ``is_feed``, with a token for that path but any query."""
+    device: str = ""
+    """The name of the paired device that asks. Empty on the peer's own computer."""
 
 
 class OwnVisit(Visit, frozen=True, kw_only=True):
@@ -109,6 +111,8 @@ class Page(msgspec.Struct, frozen=True):
     """Renders the page again when an invite that was entered on it has failed."""
     is_fetch: bool = False
     """For plain git: it takes a token, not a session. The body is ``visit.uploads["body"]``."""
+    is_everyday: bool = False
+    """Paired devices, such as a phone, may use it too; see ``everyday``."""
 
 
 class Watch(msgspec.Struct, frozen=True):
@@ -119,6 +123,19 @@ class Watch(msgspec.Struct, frozen=True):
     """Takes a ``Visit`` and returns JSON."""
     is_polled: bool = False
     """The result can change without a message, so the query also runs every second."""
+    is_everyday: bool = False
+    """Paired devices may use it too."""
+
+
+Route = TypeVar("Route", Page, Watch)
+
+
+def everyday(*routes: Route) -> tuple[Route, ...]:
+    """Open pages or watches to paired devices. All others work only on the peer's computer.
+
+    Leave out whatever shows a secret or a token, touches files of the computer, or runs a program.
+    """
+    return tuple(msgspec.structs.replace(route, is_everyday=True) for route in routes)
 
 
 def digest_of(shown: object) -> str:

@@ -7,6 +7,7 @@ from lichen.node.page import Visit as Visit
 from lichen.node.page import Upload as Upload
 from lichen.node.page import Watch as Watch
 from lichen.node.page import digest_of as digest_of
+from lichen.node.page import everyday as everyday
 from lichen.sdk.parts import circle_parts as circle_parts
 
 # Answers

@@ -3,7 +3,7 @@
 from lichen.api.client import OfflineClient
 from lichen.node.app import App, NavItem
 from lichen.node.apps import METHOD, PAGE
-from lichen.node.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch
+from lichen.node.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, everyday
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
@@ -23,7 +23,7 @@ def _button(path: str, method: str, field: str) -> Page:
 
 _WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
 
-PAGES = (
+_EVERYDAY_PAGES = everyday(
     Page("/network", network.show_network),
     Page("/network/connect", invites.show_join),
     Page("/network/connect", invites.add_peer, "POST"),
@@ -37,12 +37,19 @@ PAGES = (
     Page("/network/room/{room}", invites.act_in_room, "POST"),
     _button("/network/disconnect", "conn.disconnect", "peer"),
     _button("/network/forget", "conn.forget", "address"),
-    Page("/network/lan", network.allow_lan, "POST"),
-    Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/guide", status.show_guide),
     Page("/publishing", status.show_publishing),
-    Page("/publishing", status.allow_publishing, "POST"),
     Page("/settings", settings.show_settings),
+    Page("/status", status.show_status),
+    Page("/face/{feed}.svg", files.show_face),
+    Page("/blob/{blob}", files.show_blob),
+    Page("/files", files.add_files, "POST"),
+)
+PAGES = (
+    *_EVERYDAY_PAGES,
+    Page("/network/lan", network.allow_lan, "POST"),
+    Page("/network/neighbours", network.set_neighbours, "POST"),
+    Page("/publishing", status.allow_publishing, "POST"),
     Page("/settings", settings.save_settings, "POST"),
     Page("/settings/data", data.show_data),
     Page("/settings/data", data.act_on_data, "POST"),
@@ -51,13 +58,9 @@ PAGES = (
     *(Page(f"/subscribe{path}", show_subscription) for path in _WITH_ATOM),
     *(Page(f"/atom{path}", send_atom, is_feed=True) for path in _WITH_ATOM),
     Page("/atom/blob/{blob}", data.send_feed_blob, is_feed=True),
-    Page("/status", status.show_status),
     _button("/status/trust", "lichen.trust", "peer"),
-    Page("/face/{feed}.svg", files.show_face),
-    Page("/blob/{blob}", files.show_blob),
-    Page("/files", files.add_files, "POST"),
 )
-WATCHES = (
+WATCHES = everyday(
     Watch("web.network", network.watch_network, is_polled=True),
     Watch("web.invite", invites.watch_link),
     Watch("web.room", invites.watch_room),

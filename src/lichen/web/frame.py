@@ -11,7 +11,7 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.page import OwnVisit, Shown, Upload, Visit, Watch
+from lichen.node.page import OwnVisit, Shown, Upload, Visit, Watch, everyday
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
@@ -107,6 +107,7 @@ class FrameBuilder:
             waiting=waiting_state(self._service, visit.words),
             files=self._files,
             has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
+            device=visit.device,
         )
 
     def _own_face(self, known: object) -> Face:
@@ -219,7 +220,7 @@ async def watch_publishing(visit: OwnVisit) -> JsonValue:
     return waiting_state(visit.service, visit.words)
 
 
-FRAME_WATCHES = (
+FRAME_WATCHES = everyday(
     Watch("web.state", watch_state),
     Watch("web.folding", watch_folding),
     Watch("web.publishing", watch_publishing),

@@ -42,7 +42,7 @@ class Places:
         for names in map(_watches_of, self._places):
             if len(names) > 1:
                 is_polled = any(w.is_polled for app in apps for w in app.watches if w.name in names)
-                live.add(Watch(",".join(names), partial(self._sum, names), is_polled))
+                live.add(Watch(",".join(names), partial(self._sum, names), is_polled, True))
 
     async def tabs(self, visit: OwnVisit, path: str) -> list[Tab]:
         """Return the tabs for the page at a path."""

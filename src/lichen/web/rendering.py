@@ -73,6 +73,8 @@ class Frame(msgspec.Struct, frozen=True):
     """Returns what apps add to the page of a message."""
     find_message: Callable[[MsgId], Stored | None] = lambda _key: None
     """Returns a message of the log, so that a card can name what it links to."""
+    device: str = ""
+    """The name of the paired device that gets the page, or empty."""
 
 
 class _Compiled(jinja2.BytecodeCache):

@@ -22,6 +22,7 @@ from lichen.sdk.web import (
     Shown,
     Visit,
     Watch,
+    everyday,
     message_at,
     number_in,
     query_number,
@@ -188,7 +189,7 @@ async def _count(visit: Visit, kinds: Sequence[str], after: Cursor) -> int:
     return len(list(islice(events, COUNTED_MAX)))
 
 
-PAGES = (
+PAGES = everyday(
     Page("/activity", show_activity),
     Page("/activity/read", mark_read, "POST"),
     Page("/activity/settings", show_settings),
@@ -198,7 +199,7 @@ PAGES = (
 )
 PRIVATE_PAGES = ("/activity", "/activity/settings", "/activity/thread/{message}")
 """These pages show private facts or private updates."""
-WATCHES = (
+WATCHES = everyday(
     Watch("activity.unread", watch_unread),
     Watch("activity.fresh", watch_fresh),
     Watch("activity.thread", watch_thread),

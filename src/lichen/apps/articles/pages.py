@@ -22,6 +22,7 @@ from lichen.sdk.web import (
     TextForm,
     Visit,
     Watch,
+    everyday,
     message_at,
     query_number,
     segment_of,
@@ -106,11 +107,11 @@ async def _show_form(visit: Visit, typed: FormState) -> Shown:
     return Shown("articles/write.html", data, 400 if typed.error else 200)
 
 
-PAGES = (
+PAGES = everyday(
     Page("/articles", show_articles),
     Page(WRITE, show_writing),
     Page(WRITE, send_article, "POST"),
     Page(f"{WRITE}/draft", save_draft, "POST"),
     Page("/articles/{message}", show_article),
 )
-WATCHES = (Watch("articles.text", watch_text),)
+WATCHES = everyday(Watch("articles.text", watch_text))

@@ -7,7 +7,17 @@ from lichen.apps.bookmarks.api import REASONS, Line
 from lichen.apps.bookmarks.service import bookmarks_of, is_bookmarked, set_bookmark
 from lichen.apps.bookmarks.tags import PAGE_LINES, lines_of
 from lichen.sdk import Peer, Stored
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, message_at, query_number, segment_of
+from lichen.sdk.web import (
+    Answer,
+    Moved,
+    Page,
+    Shown,
+    Visit,
+    everyday,
+    message_at,
+    query_number,
+    segment_of,
+)
 
 
 def message_part(peer: Peer, stored: Stored) -> Shown:
@@ -70,7 +80,7 @@ async def _show_lines(visit: Visit, lines: list[Line], tag: str | None, older: s
     return Shown("bookmarks/lines.html", data)
 
 
-PAGES = (
+PAGES = everyday(
     Page("/bookmarks", show_bookmarks),
     Page("/message/{message}/bookmark", send_bookmark, "POST"),
     Page("/tags", show_tags),

@@ -28,6 +28,7 @@ from lichen.sdk.web import (
     Visit,
     Watch,
     digest_of,
+    everyday,
     message_in,
     segment_of,
 )
@@ -298,7 +299,7 @@ async def send_file(visit: Visit) -> Answer:
     return Sent(text.encode(), MEDIA_TYPE, _DOWNLOAD)
 
 
-PAGES = (
+PAGES = everyday(
     Page("/gatherings", show_list),
     Page("/gatherings/new", show_form),
     Page("/gatherings/new", save, "POST"),
@@ -314,7 +315,7 @@ PAGES = (
     Page("/gatherings/{gathering}/gathering.ics", send_file),
 )
 PRIVATE_PAGES = tuple(page.path for page in PAGES)
-WATCHES = (
+WATCHES = everyday(
     Watch("gatherings.due", watch_due),
     Watch("gatherings.one", watch_one),
     Watch("gatherings.lines", watch_lines),

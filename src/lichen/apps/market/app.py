@@ -60,7 +60,7 @@ _WATCHES = later(
     lambda: tuple(chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts"))))
 )
 _OFFER_CARD = "market/offers/kind.html"
-_WAITING = Watch("market.waiting", _count_waiting)
+_WAITING = Watch("market.waiting", _count_waiting, is_everyday=True)
 
 APP = App(
     name="market",

@@ -8,7 +8,7 @@ from lichen.apps.moderation import api, queries, service
 from lichen.people.mutes import threshold
 from lichen.sdk import ApiError, Peer, finish
 from lichen.sdk.mutes import terms_of
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at, query_number
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, everyday, feed_at, query_number
 from lichen.words import N_
 
 PAGE_PEOPLE = 40
@@ -169,6 +169,6 @@ PAGES = tuple(
         ("/moderation/{feed}/remove", show_removal),
         ("/storage", show_storage),
     )
-    for page in (Page(path, show), Page(path, partial(decide, path, show), "POST"))
+    for page in everyday(Page(path, show), Page(path, partial(decide, path, show), "POST"))
 )
 PATHS = tuple(page.path for page in PAGES)

@@ -2,9 +2,9 @@
 
 from lichen.apps.circles.pages import ask, circle, members, overview, question
 from lichen.apps.circles.pages.frame import watch_version
-from lichen.sdk.web import Page, Watch
+from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = (
+PAGES = everyday(
     Page("/circles", overview.show),
     Page("/circles/new", members.create),
     Page("/circles/new", members.create, "POST"),
@@ -23,7 +23,7 @@ PAGES = (
     Page("/questions/{question}", question.act, "POST"),
     Page("/questions/{question}/close", question.show_close),
 )
-WATCHES = (
+WATCHES = everyday(
     Watch("circles.waiting", overview.watch_waiting),
     Watch("circles.version", watch_version),
 )

@@ -33,6 +33,7 @@ from lichen.sdk.web import (
     Visit,
     Watch,
     digest_of,
+    everyday,
     message_at,
     query_number,
     segment_of,
@@ -330,7 +331,7 @@ async def merge(visit: Visit) -> Answer:
     return Moved(issue_path(issue.id) + "?proposed" * ((await issue_at(visit)).state == "open"))
 
 
-PAGES = (
+PAGES = everyday(
     Page("/git/{repo}/issues", partial(show_list, ISSUE)),
     Page("/git/{repo}/pulls", partial(show_list, PULL)),
     *pages_of("/git/{repo}/issues/new", partial(new_form, False)),
@@ -343,6 +344,6 @@ PAGES = (
     Page("/issues/{message}/react", react, "POST"),
     Page("/issues/{message}/merge", merge, "POST"),
 )
-WATCHES = (Watch("git.issue", watch_issue), Watch("git.revision", watch_revision))
+WATCHES = everyday(Watch("git.issue", watch_issue), Watch("git.revision", watch_revision))
 
 __path__: list[str] = []  # released as a package; see lichen.moved

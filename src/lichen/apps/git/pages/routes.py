@@ -3,9 +3,9 @@
 from lichen.apps.git.issues import pages as issues
 from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
-from lichen.sdk.web import Page, Watch
+from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = (
+PAGES = everyday(
     *issues.PAGES,
     Page("/git", repos.show_repos),
     Page("/git", repos.create, "POST"),
@@ -31,7 +31,7 @@ PAGES = (
     Page("/git/{repo}/copies", in_repo(repos.ask_for_copies), "POST"),
     Page("/git/{repo}/keep", in_repo(repos.keep_repo), "POST"),
 )
-WATCHES = (
+WATCHES = everyday(
     *issues.WATCHES,
     Watch("git.changed", repos.watch_repo),
     Watch("git.names", repos.watch_names),

@@ -1,9 +1,9 @@
 """The routes and watches of private groups."""
 
 from lichen.apps.groups.pages import members, threads
-from lichen.sdk.web import Page, Watch
+from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = (
+PAGES = everyday(
     Page("/groups", threads.show_all),
     Page("/groups/new", members.create),
     Page("/groups/new", members.create, "POST"),
@@ -22,4 +22,6 @@ PAGES = (
     Page("/groups/{group}/leave", members.show_leave),
     Page("/groups/{group}/leave", members.leave, "POST"),
 )
-WATCHES = (Watch("groups.unread", threads.watch_unread), Watch("groups.fresh", threads.watch_new))
+WATCHES = everyday(
+    Watch("groups.unread", threads.watch_unread), Watch("groups.fresh", threads.watch_new)
+)

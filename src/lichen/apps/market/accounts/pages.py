@@ -15,7 +15,7 @@ from lichen.feed.refs import is_msg_id
 from lichen.people.suggestions import people_called
 from lichen.sdk import ApiError, Circle, Opened, Peer
 from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, everyday
 from lichen.words import N_
 
 NAMED_MAX = 3
@@ -217,7 +217,7 @@ async def _render(
     return Shown(f"market/accounts/{template}.html", data, 400 if error else 200)
 
 
-PAGES = (
+PAGES = everyday(
     Page("/market/accounts", show_list),
     Page("/market/accounts/new", show_new),
     Page("/market/accounts/new", propose, "POST"),
@@ -226,7 +226,7 @@ PAGES = (
     Page("/market/entries/{entry}", show_entry),
     Page("/market/entries/{entry}", answer_entry, "POST"),
 )
-WATCHES = (
+WATCHES = everyday(
     Watch("market.accounts.waiting", watch_waiting),
     Watch("market.accounts.books", watch_version),
 )

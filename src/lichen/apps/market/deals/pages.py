@@ -19,7 +19,17 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Opened, Peer, network_of
 from lichen.sdk.forms import chosen_in
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, query_number
+from lichen.sdk.web import (
+    Answer,
+    Moved,
+    Page,
+    Shown,
+    Visit,
+    Watch,
+    digest_of,
+    everyday,
+    query_number,
+)
 
 PAGE_DEALS = 30
 """Past deals per page of Mine; open ones are all shown."""
@@ -188,7 +198,7 @@ async def _render(
     return Shown(f"market/deals/{name}.html", {**data, **shared}, 400 if data.get("fault") else 200)
 
 
-PAGES = (
+PAGES = everyday(
     Page("/market/mine", show_mine),
     Page("/market/deals/new/{message}", show_request),
     Page("/market/deals/new/{message}", send_request, "POST"),
@@ -196,7 +206,7 @@ PAGES = (
     Page("/market/deals/{message}", take_step, "POST"),
     Page("/market/things/{message}", show_thing),
 )
-WATCHES = (
+WATCHES = everyday(
     Watch("market.deals.waiting", watch_waiting),
     Watch("market.deals.mine", watch_mine),
     Watch("market.deals.one", watch_deal),

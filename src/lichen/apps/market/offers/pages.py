@@ -18,7 +18,7 @@ from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.files import prepare_picture
 from lichen.sdk import BLOCKS, ApiError, network_of
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, segment_of
+from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, everyday, segment_of
 
 PAGE_ROWS = 24
 """Offers per page: full rows of two or three."""
@@ -214,7 +214,7 @@ def _redirect(visit: Visit, written: OfferChange) -> Answer:
     return Moved("/market" if visit.form.get("back") else offer_path(written.id))
 
 
-PAGES = (
+PAGES = everyday(
     Page("/market", show_nearby),
     Page("/market/add", show_form),
     Page("/market/add", save, "POST"),
@@ -223,7 +223,7 @@ PAGES = (
     Page("/market/offers/{offer}/renew", renew, "POST"),
     Page("/market/offers/{offer}/withdraw", withdraw, "POST"),
 )
-WATCHES = (
+WATCHES = everyday(
     Watch("market.offers.waiting", watch_due),
     Watch("market.offers.list", watch_list),
     Watch("market.offers.one", watch_one),

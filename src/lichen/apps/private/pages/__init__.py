@@ -11,9 +11,9 @@ from lichen.apps.private.pages.conversation import (
     write,
 )
 from lichen.apps.private.pages.inbox import choose, mark_all_read, show_all, watch_unread
-from lichen.sdk.web import Page, Watch
+from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = (
+PAGES = everyday(
     Page("/private", show_all),
     Page("/private/read", mark_all_read, "POST"),
     Page("/private/new", choose),
@@ -22,4 +22,6 @@ PAGES = (
     Page("/private/{people}", write, "POST"),
     Page("/private/{people}/draft", save_draft, "POST"),
 )
-WATCHES = (Watch("private.unread", watch_unread), Watch("private.fresh", watch_conversation))
+WATCHES = everyday(
+    Watch("private.unread", watch_unread), Watch("private.fresh", watch_conversation)
+)

@@ -12,9 +12,9 @@ from lichen.apps.social.pages import (
     undo,
     welcome,
 )
-from lichen.sdk.web import Page, Watch
+from lichen.sdk.web import Page, Watch, everyday
 
-PAGES: tuple[Page, ...] = (
+PAGES = everyday(
     Page("/", threads.show_home),
     Page("/thread/{message}", threads.show_thread),
     Page("/channels", threads.show_channels),
@@ -43,7 +43,7 @@ PAGES: tuple[Page, ...] = (
     Page("/welcome", welcome.leave_welcome, "POST"),
     Page("/welcome/name", welcome.save_own_name, "POST"),
 )
-WATCHES: tuple[Watch, ...] = (
+WATCHES = everyday(
     Watch("social.fresh", threads.watch_fresh),
     Watch("social.near", threads.watch_near),
     Watch("social.replies", threads.watch_replies),
