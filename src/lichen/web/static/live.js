@@ -15,6 +15,14 @@
 // an id is null if it is settled (the element is removed, or shows its data-settled); {text, title}
 // for its outcome; {type} if a file has arrived, which replaces the element; or absent if nothing
 // has changed. After {text, mayChange} the element stays subscribed.
+//
+// Events for other modules:
+//   "answer"    bubbles from a subscribed element, with its result as `detail`, before the element
+//               is changed. An element with data-own only gets the event. A stream that opens sends
+//               every result, so the same one may come again
+//   "peer"      on the document, with {isAway} as `detail`, when the peer goes away or is back
+//   "inserted"  is for a module to dispatch on the document after it has added subscribed elements
+//               or changed their arguments
 
 const watched = () => document.querySelectorAll("[data-watch]");
 
@@ -48,9 +56,11 @@ async function lose() {
 }
 
 function tellPeer(isAway) {
-  const notice = document.querySelector("[data-peer]");
-  if (isAway === isGone || !notice) return;
+  if (isAway === isGone) return;
   isGone = isAway;
+  document.dispatchEvent(new CustomEvent("peer", { detail: { isAway } }));
+  const notice = document.querySelector("[data-peer]");
+  if (!notice) return;
   notice.textContent = isGone ? notice.dataset.gone : notice.dataset.back;
   notice.classList.toggle("back", !isGone);
   const state = document.querySelector(".bar-state");
@@ -68,10 +78,20 @@ function closeLine() {
 document.addEventListener("visibilitychange", () => (document.hidden ? closeLine() : openLine()));
 addEventListener("pagehide", closeLine);
 addEventListener("pageshow", openLine);
+document.addEventListener("inserted", () => {
+  closeLine();
+  openLine();
+});
+
+// Dispatches an element's result, and returns whether this module is to show it.
+function announce(element, answer) {
+  element.dispatchEvent(new CustomEvent("answer", { bubbles: true, detail: answer }));
+  return !("own" in element.dataset);
+}
 
 function hear({ watch, answer }) {
   for (const element of watched()) {
-    if (element.dataset.watch !== watch) continue;
+    if (element.dataset.watch !== watch || !announce(element, answer)) continue;
     if ("refresh" in element.dataset) refresh(element, answer.version);
     else say(element, answer);
   }
@@ -81,7 +101,7 @@ function hear({ watch, answer }) {
 }
 
 function settle(element, told) {
-  if (told === undefined) return;
+  if (told === undefined || !announce(element, told)) return;
   if (told?.type) return element.replaceWith(fileFrom(element.dataset, told));
   if (told === null && !element.dataset.settled) return element.remove();
   element.textContent = told?.text ?? element.dataset.settled;
