@@ -14,6 +14,7 @@ from urllib.parse import parse_qs
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, MsgId
+from lichen.node.attachments.fields import split_text
 from lichen.node.attachments.files import FileInfo, file_info, file_links
 from lichen.node.attachments.kinds import RARELY_PLAYED, is_shown
 from lichen.node.page import OwnVisit
@@ -28,6 +29,8 @@ from lichen.words import Words
 
 class PageFiles:
     """The peer's files as its pages see them. Thread-safe."""
+
+    split = staticmethod(split_text)
 
     def __init__(self, service: Service) -> None:
         self._service = service
