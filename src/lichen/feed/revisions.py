@@ -2,7 +2,8 @@
 
 ``{type: "edit", original, text}`` replaces only the text. ``{type: "drop-content-request",
 sequence, hash}`` leaves only the thread position and the mentioned people. A deletion is final;
-otherwise the last edit in the feed counts.
+otherwise the last edit in the feed counts. A private post is revised only by a message for the same
+readers.
 """
 
 from collections.abc import Mapping

@@ -120,3 +120,7 @@ from lichen.words import N_many as N_many
 from lichen.words import Phrase as Phrase
 from lichen.words import Words as Words
 from lichen.words import words_for as words_for
+from lichen.sdk.private_changes import check_expression as check_expression
+from lichen.sdk.private_changes import delete_private as delete_private
+from lichen.sdk.private_changes import edit_private as edit_private
+from lichen.sdk.private_changes import react_privately as react_privately

@@ -26,6 +26,12 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     """Absent for a post. Of another type, ``text`` is the title."""
     label: str = ""
     """With ``type``: what such a message is called, in English."""
+    edited: bool = False
+    """Its author has edited it; ``text`` is the last version."""
+    deleted: bool = False
+    """Its author has deleted it; ``text`` is empty."""
+    reactions: dict[str, list[FeedId]] | None = None
+    """Who reacted, by expression; an empty one is a plain like. Absent in previews."""
 
 
 class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):

@@ -1,4 +1,4 @@
-"""Parsing and encoding of posts and votes.
+"""Parsing and encoding of posts.
 
 The formats are those of ssb-typescript and of the JavaScript clients. Parsing is tolerant: a member
 of the wrong type counts as absent, and unknown members are ignored. A parser returns None for a
@@ -23,6 +23,9 @@ from lichen.feed.threads import NOWHERE as NOWHERE  # noqa: PLC0414 (released he
 from lichen.feed.threads import Mention as Mention  # noqa: PLC0414 (released here)
 from lichen.feed.threads import parse_mentions as parse_mentions  # noqa: PLC0414 (released here)
 from lichen.feed.threads import parse_place as parse_place  # noqa: PLC0414 (released here)
+from lichen.feed.votes import Vote as Vote  # noqa: PLC0414 (released here)
+from lichen.feed.votes import encode_vote as encode_vote  # noqa: PLC0414 (released here)
+from lichen.feed.votes import parse_vote as parse_vote  # noqa: PLC0414 (released here)
 from lichen.people.abouts import (  # noqa: F401 (most were released in this module)
     ABOUT_FIELDS,
     About,
@@ -51,14 +54,6 @@ class Post(msgspec.Struct, frozen=True):
     channel: str | None = None
     mentions: tuple[Mention, ...] = ()
     reply: tuple[tuple[MsgId, FeedId], ...] = ()
-
-
-class Vote(msgspec.Struct, frozen=True):
-    """A vote on a message: a value above 0 is a like, and any other withdraws it."""
-
-    link: str
-    value: int
-    expression: str = ""
 
 
 def parse_post(content: JsonValue) -> Post | None:
@@ -121,34 +116,6 @@ def channels_of(post: Post) -> tuple[str, ...]:
     """Return the channels a post is in, each once: its own, and those it mentions."""
     tags = (each.link for each in post.mentions if each.link.startswith("#"))
     return tuple(channels_meant(post.channel, tags))
-
-
-def parse_vote(content: JsonValue) -> Vote | None:
-    """Parse a vote."""
-    if not isinstance(content, dict) or content.get("type") != "vote":
-        return None
-    vote = content.get("vote")
-    if not isinstance(vote, dict):
-        return None
-    link = link_of(vote.get("link"))
-    if link is None:
-        return None
-    value = vote.get("value")
-    number = value if isinstance(value, int | float) else 0
-    expression = vote.get("expression")
-    return Vote(
-        link=link,
-        value=1 if number > 0 else -1 if number < 0 else 0,
-        expression=expression if isinstance(expression, str) else "",
-    )
-
-
-def encode_vote(vote: Vote) -> dict[str, JsonValue]:
-    """Return the content of a vote."""
-    body: dict[str, JsonValue] = {"link": vote.link, "value": vote.value}
-    if vote.expression:
-        body["expression"] = vote.expression
-    return {"type": "vote", "vote": body}
 
 
 def post_size(content: Mapping[str, JsonValue], sequence: int = 9_999_999) -> tuple[int, int]:

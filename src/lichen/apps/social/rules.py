@@ -1,4 +1,4 @@
-"""Pure rules for the order and heads of a thread, and for the expressions of votes.
+"""Pure rules for the order and heads of a thread.
 
 Order and heads are those of ssb-sort: a message comes after every message of the thread that it
 links to, directly or indirectly. Ties are broken by time of receipt, then by claimed time, then by
@@ -6,7 +6,6 @@ descending key.
 """
 
 import heapq
-import re
 from collections.abc import Collection, Container, Iterable, Sequence
 
 from lichen.feed.message import MsgId
@@ -14,16 +13,7 @@ from lichen.feed.threads import ThreadMessage as ThreadMessage  # noqa: PLC0414 
 from lichen.feed.threads import message_links as message_links  # noqa: PLC0414 (released here)
 from lichen.people.rules import Claim, believable_ms, choose_value, name_skeleton  # noqa: F401 (released here)
 from lichen.text.excerpts import TITLE_CHARACTERS_MAX, TITLE_SOURCE_CHARACTERS, TITLES_KEPT  # noqa: F401 (released here)
-from lichen.text.lines import clean_line
-
-EXPRESSION_CHARACTERS_MAX = 32
-"""The maximum length of a vote's expression; real ones are a word or an emoji."""
-
-_PICTOGRAPH = "[\u2190-\u2bff\U0001f000-\U0001faff]\ufe0f?"
-_is_emoji = re.compile(
-    f"{_PICTOGRAPH}(?:\u200d?{_PICTOGRAPH}){{0,9}}|\U0001f3f4[\U000e0030-\U000e007a]{{3,7}}\U000e007f"
-).fullmatch
-_PLAIN_LIKES = frozenset({"like", "yup", "dig", "dug", "upvote"})
+from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, clean_expression, plain_expression  # noqa: F401 (released here)
 
 
 def sort_thread(messages: Iterable[ThreadMessage]) -> list[ThreadMessage]:
@@ -70,17 +60,3 @@ def heads(messages: Collection[ThreadMessage]) -> list[MsgId]:
     """Return the messages that no other of the thread links to, sorted by key."""
     linked = {link for message in messages for link in message.links if link != message.key}
     return sorted({message.key for message in messages} - linked)
-
-
-def clean_expression(text: str) -> str:
-    """Return a vote's expression as one short line.
-
-    Emoji are not cleaned, because Python considers regional flags and newer emoji unprintable.
-    """
-    return text if _is_emoji(text) else clean_line(text, EXPRESSION_CHARACTERS_MAX)
-
-
-def plain_expression(expression: str) -> str:
-    """Return a vote's expression; empty for the words that clients use for a plain like."""
-    cleaned = clean_expression(expression)
-    return "" if cleaned.casefold() in _PLAIN_LIKES else cleaned

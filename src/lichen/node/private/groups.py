@@ -39,6 +39,7 @@ from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.private.memberships import Membership, Memberships, Offer
+from lichen.node.private.messages import Opened
 from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
 from lichen.store.views.groups import note_read, tips_of
@@ -302,6 +303,20 @@ class Groups:
         """
         (stored,) = await self._context.publish([{**content, "recps": [group]}])
         return stored
+
+    async def addressed_like(
+        self, original: Opened, content: dict[str, JsonValue]
+    ) -> dict[str, JsonValue]:
+        """Return a content with the ``recps`` that give it the readers of ``original``.
+
+        Raises ApiError if that is for a group which the owner is not in.
+        """
+        named = original.group or group_of(original.content)
+        if named is None:
+            return {**content, "recps": [*sorted(original.recps)]}
+        if original.group is None:  # it only names a group, and was encrypted to the owner
+            raise ApiError("refused", N_("You are not in this group."))
+        return {**content, "recps": [(await self._own_group(named)).id]}
 
     async def publish_after_leaving(self, content: dict[str, JsonValue], group: str) -> Stored:
         """Publish content to a group that the owner has left, to settle an open matter.

@@ -3,13 +3,20 @@
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
+from typing import cast
+
+import orjson
+from msgspec.structs import replace
 
 from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import TYPE as POST
 from lichen.feed.refs import is_feed_id, msg_id_from_bytes
+from lichen.feed.revisions import DELETION, EDIT, revise
+from lichen.gossip.exchange.replication import BLOCK
 from lichen.node import limits
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
@@ -18,13 +25,27 @@ from lichen.node.private.drafts import PrivateDrafts, derive_key
 from lichen.node.private.facts import Facts
 from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
-from lichen.store.log import Stored, feed_mark
-from lichen.store.views.private import PRIVATE_FILE, private_base_views
+from lichen.store.log import Stored, feed_mark, message_mark
+from lichen.store.views.private import (
+    PRIVATE_FILE,
+    PrivateRevisionsView,
+    PrivateVotesView,
+    private_base_views,
+    readers_mark,
+    readers_of,
+)
 from lichen.store.views.queries import LimitedViews, LogPage, Views
 from lichen.store.views.rows import decode_value
 from lichen.words import N_
 
 BASE_VIEWS = frozenset(view.name for view in private_base_views())
+_CHANGES = (PrivateRevisionsView.name, PrivateVotesView.name)
+# An edit is looked up by its original, because deleting that deletes its text too.
+_LAST_REVISION = """
+SELECT received_no FROM private_revisions
+WHERE original = ifnull((SELECT original FROM private_revisions WHERE received_no = ?1), ?1)
+ORDER BY is_deletion DESC, received_no DESC LIMIT 1
+"""
 
 
 class Opened(Hidden, frozen=True):
@@ -32,12 +53,15 @@ class Opened(Hidden, frozen=True):
 
     ``recps``: the recipients that it claims, plus its author and the owner. ``group``: the group
     whose key decrypted it, or None for a direct message. Trust this, not a group in ``content``.
+    ``content`` has the text of the last edit if ``is_edited``, and none if ``is_deleted``.
     """
 
     stored: Stored
     content: dict[str, JsonValue]
     recps: tuple[FeedId, ...]
     group: GroupId | None = None
+    is_edited: bool = False
+    is_deleted: bool = False
 
 
 PathOf = Callable[[Opened], str | None]
@@ -75,7 +99,7 @@ class PrivateMessages:
     async def folded(self, *views: str) -> None:
         """Wait briefly until these private views, or all, have the newest messages."""
         tables = self._tables()
-        names = views or [each.name for each in tables.progress()]
+        names = (*views, *_CHANGES) if views else [each.name for each in tables.progress()]
         await self._context.folded(*names)
 
     def numbers(self, page: LogPage) -> list[int]:
@@ -87,8 +111,69 @@ class PrivateMessages:
         return [number for (number,) in rows if isinstance(number, int)]
 
     def get(self, key: MsgId) -> Opened | None:
-        """Decrypt a message; return None if it is missing, public or for others. Thread-safe."""
-        stored = self._context.store.log.get(key)
+        """Decrypt a message and apply its author's edits or deletion. Thread-safe.
+
+        Returns None if it is missing, public or for others.
+        """
+        opened = self._open(self._context.store.log.get(key))
+        if opened is None or opened.content.get("type") not in (POST, EDIT):
+            return opened
+        revision = self._last_revision(opened)
+        if revision is None or opened.content["type"] == revision.content["type"] == EDIT:
+            return opened
+        content = {**revise(opened.content, revision.content), "recps": opened.content.get("recps")}
+        is_deleted = revision.content["type"] == DELETION
+        return replace(opened, content=content, is_edited=not is_deleted, is_deleted=is_deleted)
+
+    def reactions(self, keys: Iterable[MsgId]) -> dict[MsgId, dict[str, list[FeedId]]]:
+        """Return who reacted to private messages, by expression, the most frequent first.
+
+        An empty expression is a plain like. Only each person's latest vote for the message's
+        readers counts. Blocked people, deleted messages and those without reactions are left out.
+        """
+        marks = {message_mark(key).hex(): key for key in keys}
+        votes: dict[MsgId, list[tuple[bytes, int, str | None]]] = {}
+        for mark, *vote in self._tables().read(
+            "SELECT t.value, readers, author, expression FROM json_each(?) t"
+            " CROSS JOIN private_votes ON target = unhex(t.value) ORDER BY author, sequence",
+            (orjson.dumps([*marks]).decode(),),
+        ):
+            votes.setdefault(marks[str(mark)], []).append(
+                cast("tuple[bytes, int, str | None]", vote)
+            )
+        return {key: found for key, rows in votes.items() if (found := self._counted(key, rows))}
+
+    def changes(self) -> int:
+        """Return a number that grows when an edit, deletion or reaction may have arrived."""
+        return sum(map(self._tables().changes, _CHANGES))
+
+    def _counted(
+        self, key: MsgId, votes: Iterable[tuple[bytes, int, str | None]]
+    ) -> dict[str, list[FeedId]]:
+        opened, context = self.get(key), self._context
+        if opened is None or opened.is_deleted:
+            return {}
+        readers, own = (
+            readers_of(opened.stored.author, opened.content, opened.group),
+            {context.keyring.id},
+        )
+        # Some programs omit the reader from ``recps``.
+        same = {*map(readers_mark, [readers] if opened.group else [readers | own, readers - own])}
+        found: dict[str, list[FeedId]] = {}
+        for author, expression in {by: said for to, by, said in votes if to in same}.items():
+            feed = context.store.log.feed_of(author)
+            if expression is not None and feed is not None and context.relation(feed) != BLOCK:
+                found.setdefault(expression, []).append(feed)
+        return dict(sorted(found.items(), key=lambda item: (-len(item[1]), item[0])))
+
+    def _last_revision(self, opened: Opened) -> Opened | None:
+        if PRIVATE_FILE not in self._context.store.extra_views:
+            return None
+        rows = self._tables().read(_LAST_REVISION, (opened.stored.received_no,))
+        found = self._context.store.log.at_numbers([int(str(number)) for (number,) in rows])
+        return self._open(found[0]) if found else None
+
+    def _open(self, stored: Stored | None) -> Opened | None:
         unsealed = None if stored is None else unseal(self._context.keyring, stored)
         if stored is None or unsealed is None:
             return None

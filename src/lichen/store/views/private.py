@@ -5,9 +5,10 @@ keys: their holder supplies the decrypting function after the store is opened, a
 for rows wait for it.
 """
 
+import hashlib
 import re
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Final
 
@@ -16,14 +17,20 @@ import msgspec
 import orjson
 
 from lichen.feed.boxes.opener import Unsealed
-from lichen.feed.message import BlobId
+from lichen.feed.boxes.texts import read_recps
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId, FeedId
+from lichen.feed.posts import TYPE as POST
 from lichen.feed.refs import KEY_PATTERN
+from lichen.feed.revisions import DELETION, EDIT, REVISES, original_of
+from lichen.feed.votes import VOTE, parse_vote
 from lichen.store.errors import StoreClosed
-from lichen.store.log import Log, Stored, feed_mark, link_mark
+from lichen.store.log import Log, Stored, feed_mark, link_mark, message_mark
 from lichen.store.views.groups import GroupsView
 from lichen.store.views.intervals import Interval
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, View, decode_row, decode_value, delete_rows
+from lichen.text.expressions import plain_expression
 from lichen.words import N_
 
 PRIVATE_FILE: Final = "private.db"
@@ -77,6 +84,87 @@ class PrivateView:
         delete_rows(db, numbers, "private_messages", "private_contacts")
 
 
+class PrivateRevisionsView:
+    """Each valid edit and deletion of a private post, as in ``RevisionsView``."""
+
+    name = "private_revisions"
+    title = N_("Private messages")
+    version = 1
+    types = frozenset({EDIT, DELETION})
+    schema = """
+        CREATE TABLE private_revisions(
+            received_no INTEGER PRIMARY KEY, original INTEGER NOT NULL,
+            is_deletion INTEGER NOT NULL) STRICT;
+        CREATE INDEX private_revisions_by_original
+            ON private_revisions(original, is_deletion, received_no);
+        """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add revisions."""
+        db.executemany(
+            "INSERT OR IGNORE INTO private_revisions VALUES(?,?,?)",
+            [
+                (row.received_no, row.original.received_no, row.type == DELETION)
+                for row in rows
+                if row.original is not None
+            ],
+        )
+
+    def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
+        """Forget revisions. An original never leaves the log without them."""
+        delete_rows(db, numbers, "private_revisions")
+
+
+class PrivateVotesView:
+    """Each author's latest private vote on a message, for each set of readers.
+
+    A vote can arrive before its message, so queries compare the readers. A withdrawal has no
+    expression.
+    """
+
+    name = "private_votes"
+    title = N_("Private messages")
+    version = 1
+    types = frozenset({VOTE})
+    schema = """
+        CREATE TABLE private_votes(
+            target BLOB NOT NULL, readers BLOB NOT NULL, author INTEGER NOT NULL,
+            sequence INTEGER NOT NULL, expression TEXT,
+            PRIMARY KEY(target, readers, author)) STRICT, WITHOUT ROWID;
+        """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Store each vote unless a later one is already stored."""
+        db.executemany(
+            "INSERT INTO private_votes VALUES(?,?,?,?,?) ON CONFLICT DO UPDATE"
+            " SET sequence = excluded.sequence, expression = excluded.expression"
+            " WHERE excluded.sequence > sequence",
+            [
+                (
+                    *(message_mark(vote.link), readers_mark(_readers(row))),
+                    *(feed_mark(row.author), row.sequence),
+                    plain_expression(vote.expression) if vote.value > 0 else None,
+                )
+                for row in rows
+                if (vote := parse_vote(row.content)) is not None
+            ],
+        )
+
+
+def readers_of(author: FeedId, content: Mapping[str, JsonValue], group: str | None) -> set[str]:
+    """Return whom a message is for: the group that decrypted it, or its author and recipients."""
+    return {group} if group else {author, *read_recps(content.get("recps"))}
+
+
+def readers_mark(readers: Iterable[str]) -> bytes:
+    """Return the stored form of ``readers_of``."""
+    return hashlib.sha256("\n".join(sorted(readers)).encode()).digest()
+
+
+def _readers(row: FoldRow) -> set[str]:
+    return readers_of(row.author, row.content if isinstance(row.content, dict) else {}, row.group)
+
+
 class PrivateRows:
     """Decrypts messages for the views of private.db, in its own threads.
 
@@ -113,6 +201,12 @@ class PrivateRows:
     def _rows(self, log: Log, interval: Interval) -> list[FoldRow]:
         open_message = self._open.result()
         boxed = [each for each in log.between(*interval) if BOXED_MARK in each.data]
+        return [
+            _with_original(log, open_message, row) if row.type in REVISES else row
+            for row in self._open_shared(boxed, open_message)
+        ]
+
+    def _open_shared(self, boxed: Sequence[Stored], open_message: Open) -> list[FoldRow]:
         if len(boxed) < SHARED_FROM or self._is_busy():
             return self._open_all(boxed, open_message)
         envelopes = [each for each in boxed if ENVELOPE_MARK in each.data]
@@ -134,9 +228,21 @@ class PrivateRows:
         return rows
 
 
+def _with_original(log: Log, open_message: Open, row: FoldRow) -> FoldRow:
+    """Attach its original to a revision, if that is the same author's post for the same readers."""
+    key = original_of(row.content) if isinstance(row.content, dict) else None
+    stored = None if key is None else log.get(key)
+    opened = open_message(stored) if stored and stored.feed == row.feed else None
+    if stored is None or opened is None:
+        return row
+    original = opened_row(stored, opened)
+    is_valid = original.type == POST and _readers(original) == _readers(row)
+    return msgspec.structs.replace(row, original=original) if is_valid else row
+
+
 def private_base_views() -> list[View]:
     """Return the views of private.db that every peer has."""
-    return [PrivateView(), GroupsView()]
+    return [PrivateView(), GroupsView(), PrivateRevisionsView(), PrivateVotesView()]
 
 
 def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
