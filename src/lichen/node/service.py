@@ -22,6 +22,7 @@ from lichen.feed.message import FeedId, Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.app import App, Method, private_views_of, views_of
+from lichen.node.autostart import Autostart
 from lichen.node.circle_feeds import CircleFeeds
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error, store_errors
@@ -108,6 +109,7 @@ class Service:
         self.groups = Groups(self)
         self.blob_quota = BlobQuota(context, self.groups.memberships)
         self.listeners: Listeners | None = None
+        self.autostart: Autostart | None = None  # set by ``lichen start``
         self.started_at = time.time()
         self.is_clean_start = True
         self.is_new_identity = False

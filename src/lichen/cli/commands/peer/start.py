@@ -5,6 +5,7 @@ import importlib
 import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext, redirect_stderr, suppress
+from functools import partial
 from typing import TYPE_CHECKING, cast
 
 import click
@@ -21,6 +22,7 @@ from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.node.autostart import Autostart
 from lichen.node.values import pause_json
 
 if TYPE_CHECKING:
@@ -56,12 +58,13 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
 
     folder = None
+    autostart = Autostart(session.home.directory, as_ssb_server, partial(_save_flags, session))
     if as_ssb_server or has_javascript_log(session.home.directory):
         from lichen.cli.commands.migration import migrate_before_start  # noqa: PLC0415
 
         session, folder = asyncio.run(migrate_before_start(session, as_ssb_server))
     given = session.given()
-    run = _Run(session, cast("int | None", given.get("web_port")), is_opened=is_opened)
+    run = _Run(session, cast("int | None", given.get("web_port")), autostart, is_opened=is_opened)
     apps = all_apps()
     for missing in apps.left_out:
         session.out.warning(f"{WORDS.translate(missing.words)}\n{WORDS.translate(missing.remedy)}")
@@ -83,20 +86,38 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         )
 
 
+def _save_flags(session: Session) -> None:
+    """Write a run's flags and variables to the config file, except those that the peer saves."""
+    from lichen.api.saved_settings import SAVED  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.cli.config import change_config  # noqa: PLC0415
+
+    configured = session.configured(session.home)  # as at the start; the file may be newer
+    flags = {
+        name: settings.plain(value)
+        for name, value in session.given().items()
+        if name not in {"home", *SAVED} and value != configured.get(name)
+    }
+    change_config(session.home.directory, flags)
+
+
 class _Run:
     """One run of ``start``. A repair replaces the service in the course of a run."""
 
-    def __init__(self, session: Session, web_port: int | None, *, is_opened: bool) -> None:
+    def __init__(
+        self, session: Session, web_port: int | None, autostart: Autostart, *, is_opened: bool
+    ) -> None:
         self.printer = EventPrinter(session.out)
         self._out = session.out
         self._save_to_config = session.save_to_config
         self._web_port = web_port
+        self._autostart = autostart
         self._is_opened = is_opened
         self._printing: list[asyncio.Task[None]] = []
 
     def ready(self, service: "Service") -> None:
         """Start printing events, and keep the config file in step with saved settings."""
         service.store.local.on_setting = self._save_to_config
+        service.autostart = self._autostart
         for task in self._printing:
             task.cancel()
         self._printing = [asyncio.get_running_loop().create_task(self._print_events(service))]
