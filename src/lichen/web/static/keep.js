@@ -13,12 +13,13 @@ const PREFIX = "draft ";
 const DRAFTS = document.querySelector("[data-drafts]")?.dataset.drafts ?? "/draft";
 const DRAFT_BYTES_MAX = 65536;
 
-const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [data-describes])"));
+const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [data-describes], .files-list *)"));
 const textOf = (form) => JSON.stringify(wordsOf(form).map(({ value }) => value));
 const isTouched = (form) => wordsOf(form).some(({ value, defaultValue }) => value !== defaultValue);
 const isInUse = (form) => isTouched(form) || [...form.elements].some((field) => field.files?.length || field.checked !== field.defaultChecked);
 const purposeOf = (place) => place.split(" ")[0];
 const keyOf = (form) => `${PREFIX}${form.dataset.keep} ${form.elements.draft.value}`;
+const tellRenewed = (form) => form.dispatchEvent(new Event("renewed", { bubbles: true }));
 
 function bodyOf(form) {
   const fields = [...new FormData(form)].filter(([, value]) => typeof value === "string");
@@ -84,7 +85,7 @@ async function catchUp(form, isOld) {
 function replace(form, renewed) {
   const old = form.contains(document.activeElement) ? document.activeElement : null;
   form.replaceWith(document.adoptNode(renewed));
-  renewed.elements.text?.dispatchEvent(new Event("renewed", { bubbles: true }));
+  tellRenewed(renewed);
   const isAlike = ({ name, type }) => name === old?.name && type === old.type;
   const field = [...renewed.elements].find((each) => isAlike(each) && each.value === old.value) ?? wordsOf(renewed).find(isAlike);
   field?.focus({ preventScroll: true });
@@ -96,6 +97,7 @@ function replace(form, renewed) {
 function fill(form, left) {
   for (const field of wordsOf(form)) field.value = left.get(field.name);
   form.elements.draft.value = left.get("draft");
+  tellRenewed(form);
 }
 
 // Takes the lock of a place until this page is closed. Returns whether it was free.
@@ -162,6 +164,7 @@ function keep(form) {
     // The text stays where empty would mean "no name", and in a duplicated tab.
     const isNew = form.elements.text && !form.dataset.drafts && !isOwn && !isTouched(form);
     if (isNew) for (const field of wordsOf(form)) field.value = field.defaultValue = "";
+    tellRenewed(form);
     kept = isTouched(form) ? null : textOf(form);
     isSettled = true;
     moveAway(form);

@@ -14,7 +14,8 @@
 // Elements with data-each="NAME" and data-id="ID" share one watch for all their ids. The result for
 // an id is null if it is settled (the element is removed, or shows its data-settled); {text, title}
 // for its outcome; {type} if a file has arrived, which replaces the element; or absent if nothing
-// has changed. After {text, mayChange} the element stays subscribed.
+// has changed. After {text, mayChange} the element stays subscribed. Parts [data-text] and
+// [data-title] take the two texts; of parts [data-state], the one named by {state} is shown.
 //
 // Events for other modules:
 //   "answer"    bubbles from a subscribed element, with its result as `detail`, before the element
@@ -104,8 +105,11 @@ function settle(element, told) {
   if (told === undefined || !announce(element, told)) return;
   if (told?.type) return element.replaceWith(fileFrom(element.dataset, told));
   if (told === null && !element.dataset.settled) return element.remove();
-  element.textContent = told?.text ?? element.dataset.settled;
-  element.title = told?.title ?? "";
+  (element.querySelector("[data-text]") ?? element).textContent = told?.text ?? element.dataset.settled;
+  const more = element.querySelector("[data-title]");
+  if (more) more.textContent = told?.title ?? "";
+  else element.title = told?.title ?? "";
+  for (const part of element.querySelectorAll("[data-state]")) part.hidden = part.dataset.state !== told?.state;
   if (!told?.mayChange) delete element.dataset.each;
 }
 
