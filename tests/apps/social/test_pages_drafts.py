@@ -27,6 +27,12 @@ def restart(site: Any) -> None:
     site.server.application._sending = FormDeduplicator()
 
 
+def kept(site: Any) -> list[str]:
+    """Return what is stored of all typed fields."""
+    drafts = site.service.store.local.drafts.all()
+    return sorted(each.text for key, each in drafts.items() if not key.endswith(" writer"))
+
+
 def test_two_forms_keep_two_drafts_and_both_are_found(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         one, two = [form_of((await site.get("/write")).text) for _ in range(2)]
@@ -78,8 +84,7 @@ def test_a_stale_form_does_not_overwrite_the_draft(visit: Visit) -> None:
         assert here["draft"] == there["draft"]
         await site.post("/write", {**here, "text": "one, here", "act": "preview"})
         await site.post("/write", {**there, "text": "one, there", "act": "preview"})
-        kept = {draft.text for draft in site.service.store.local.drafts.all().values()}
-        assert kept == {"one, here", "one, there"}
+        assert kept(site) == ["one, here", "one, there"]
 
     visit(scene)
 

@@ -5,6 +5,10 @@ person) and a random token, its ``word``, so that two windows never overwrite ea
 is stored at the place itself, and every other field at ``PLACE FIELD``. A program that needs only
 one draft for each purpose omits the token.
 
+Two devices may show the same draft. A form says which version it was rendered with (``was``), and a
+draft remembers the form that saved it last (``PLACE writer``). A form whose draft another one has
+changed continues at a new place.
+
 A form that is submitted twice is detected by its post being in the log already, or being held.
 """
 
@@ -30,6 +34,7 @@ WARNING = "warning"
 HELD = "held"
 """Marks the draft of a held post. Its value is the owner's latest sequence at that time."""
 FIELDS = (TEXT, "description", "name", "channel", WARNING, ANSWERS, HELD)
+WRITER = "writer"
 TYPED = frozenset(FIELDS) - {ANSWERS, HELD}
 
 _match_key = re.compile(
@@ -84,16 +89,38 @@ def new_place(purpose: str) -> str:
 def place_in(visit: Visit, purpose: str) -> str:
     """Return the place that a form names if it has this purpose, else the one without a token.
 
-    If the stored text has changed since the page was rendered, the form gets a new place.
+    If another form has changed that draft since the page was rendered, the form gets a new place,
+    and keeps it from then on.
     """
     place = visit.form.get("draft", "")
     found = _match_key(place)
     if found is None or found[2] != purpose or found[3]:
         return purpose
-    saved, shown = visit.peer.drafts.get(place), visit.form.get("was")
-    if saved is None or shown is None or saved.text == visit.form.get(TEXT):
+    if not (writer := _writer_of(visit.form)):
         return place
-    return place if digest_of(saved.text) == shown else new_place(purpose)
+    for key, saved in visit.peer.drafts.all().items():
+        if saved.text == writer and key.startswith(f"{purpose} ") and key.endswith(f" {WRITER}"):
+            return key.removesuffix(f" {WRITER}")
+    harmless = {visit.form["was"], _version_of(visit.form), _version_of({})}
+    return place if version_at(visit, place) in harmless else new_place(purpose)
+
+
+def version_at(visit: Visit, place: str) -> str:
+    """Return the version of a stored draft, for the field ``was`` of the form that shows it."""
+    saved = {name: visit.peer.drafts.get(_key(place, name)) for name in TYPED}
+    return _version_of({name: each.text for name, each in saved.items() if each})
+
+
+def _version_of(fields: Mapping[str, str]) -> str:
+    others = {name: fields[name] for name in sorted(TYPED - {TEXT}) if fields.get(name)}
+    text = fields.get(TEXT, "")
+    return digest_of((text, others) if others else text)
+
+
+def _writer_of(form: Mapping[str, str]) -> str:
+    """Return what identifies a rendered form, or "" for a program's or a held post's fields."""
+    is_open = "was" in form and not form.get(HELD)
+    return digest_of((form.get("once"), form.get("draft"))) if is_open else ""
 
 
 def purpose_in(form: Mapping[str, str]) -> str:
@@ -140,7 +167,8 @@ def save(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
         drop(visit, place)
         return
     drafts = visit.peer.drafts
-    for name in FIELDS:
+    fields = {**fields, WRITER: _writer_of(fields)}
+    for name in (*FIELDS, WRITER):
         key = _key(place, name)
         if value := fields.get(name, ""):
             drafts.save(key, value, visit.now * 1000)
@@ -150,7 +178,7 @@ def save(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
 
 def drop(visit: Visit, place: str) -> None:
     """Delete a draft. Raises StoreError."""
-    for name in FIELDS:
+    for name in (*FIELDS, WRITER):
         visit.peer.drafts.drop(_key(place, name))
 
 

@@ -175,12 +175,14 @@ async def _show_form(
     draft: drafts.Draft | None,
     error: ApiError | None = None,
 ) -> Answer:
+    place = draft.place if draft else drafts.new_place(profile.feed)
     return Shown(
         "social/edit.html",
         {
             "profile": profile,
             "typed": {**published, **(draft.fields if draft else {})},
-            "place": draft.place if draft else drafts.new_place(profile.feed),
+            "place": place,
+            "was": drafts.version_at(visit, place),
             "is_kept": draft is not None and error is None,
             "fault": error,
             "faces": await visit.peer.faces([profile.feed]),
