@@ -22,7 +22,8 @@ from lichen.node.service import Service
 from lichen.store.errors import StoreError
 from lichen.web import limits
 
-PING = b": so far\n\n"
+PING = b"event: ping\ndata:\n\n"
+"""An event, not a comment, so that a page can notice a connection that has gone silent."""
 FLOOD = "messages"
 """The topic of the notice for a large batch of messages."""
 
