@@ -371,7 +371,7 @@ _ROWS = {
     "rooms.book.database": "rooms.database.sqlite",
     "rooms.book.notices": "rooms.database.settings",
     "rooms.running": "rooms.runner",
-    "rooms.website.listening": "rooms.website.listeners",
+    "rooms.website.listening": "web.listeners",
     "rooms.website.monitoring": "rooms.website.public",
     "rooms.website.signing_in": "rooms.website.login",
     "store.audit": "store.auditor",

@@ -22,7 +22,7 @@ from lichen.rooms.policy import Role
 from lichen.rooms.relay.room import Room
 from lichen.rooms.site import Site
 from lichen.rooms.website.application import Website
-from lichen.rooms.website.listeners import WebListener, listen
+from lichen.web.listeners import WebListener, listen
 
 
 class Place:

@@ -9,6 +9,7 @@ from callers import Caller
 
 from lichen.feed.rooms import sign_in_claim
 from lichen.rooms import limits
+from lichen.web import limits as web_limits
 
 
 async def claim(browser: Any, code: str, feed: str = "") -> Any:
@@ -110,8 +111,8 @@ async def test_notice_is_in_the_language_of_the_browser(at: Any) -> None:
 
 
 async def test_silent_connections_give_way(at: Any, monkeypatch: Any) -> None:
-    monkeypatch.setattr(limits, "WEB_CONNECTIONS_MAX", 3)
-    monkeypatch.setattr(limits, "WEB_CROWDED_S_MAX", 1.0)
+    monkeypatch.setattr(web_limits, "CONNECTIONS_MAX", 3)
+    monkeypatch.setattr(web_limits, "CROWDED_S_MAX", 1.0)
     silent = [await asyncio.open_connection(*at.web) for _ in range(5)]
     assert (await at.browser().get("/health")).json() == {"status": "ok"}
     assert await silent[0][0].read() == b""

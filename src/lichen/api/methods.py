@@ -204,11 +204,12 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     A table is imported when a name is looked up that no earlier table has.
     """
     before_apps = ("status", "connections", "ssb_server.methods", "blobs", "maintenance", "pause")
+    after_apps = ("invites", "offline", "tokens", "devices")
     return ChainMap(
         dict(METHODS),
         *(later(f"lichen.api.{module}:METHODS") for module in before_apps),
         *(later(partial(_methods_for, app)) for app in apps),
-        *(later(f"lichen.api.{module}:METHODS") for module in ("invites", "offline", "tokens")),
+        *(later(f"lichen.api.{module}:METHODS") for module in after_apps),
     )
 
 

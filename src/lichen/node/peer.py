@@ -73,6 +73,8 @@ class Status(msgspec.Struct, frozen=True):
     """Publishing waits for the owner: the data folder is a copy, or the own feed is forked."""
     rooms: tuple[tuple[FeedId, str], ...] = ()
     """The joined rooms, each with its name."""
+    device_count: int = 0
+    """The number of paired devices."""
 
 
 class Peer:
@@ -363,6 +365,7 @@ class Peer:
             has_proxy=service.route.proxy is not None,
             has_met=service.store.local.has_clocks(),
             rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),
+            device_count=len(service.devices.all()),
         )
 
     async def ids_with_prefix(self, prefix: str, kind: str = "any") -> list[str]:

@@ -25,6 +25,7 @@ from lichen.node.app import App, Method, private_views_of, views_of
 from lichen.node.autostart import Autostart
 from lichen.node.circle_feeds import CircleFeeds
 from lichen.node.context import Context
+from lichen.node.devices import Devices
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.feed_limit import FeedLimit, Tie
 from lichen.node.home import (
@@ -104,6 +105,7 @@ class Service:
     def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
         context = self.context = Context(home, settings, self)
         self.home, self.settings, self.apps = home, settings, apps
+        self.devices = Devices(home.directory / "devices")
         self.hub, self.route, self.lock = context.hub, context.route, context.lock
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
         self.groups = Groups(self)

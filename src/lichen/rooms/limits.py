@@ -48,8 +48,6 @@ CHALLENGES_MAX = 4096  # open at once; the oldest is evicted
 SESSION_S_MAX = 7 * DAY_S  # then a browser signs in again
 SESSIONS_MAX = 16  # browsers of one member; the oldest is evicted
 
-WEB_CONNECTIONS_MAX = 192  # each takes 300 KB with TLS; more wait in the system's backlog
-WEB_CROWDED_S_MAX = 3.0  # while others wait, an older connection is closed
 BODY_BYTES_MAX = 128 << 10  # a notice in any script, percent-encoded
 PAGES_PER_S = 2.0  # pages and new invites for one IP address: a QR code takes 20 ms
 PAGES_BURST = 200.0  # a whole class behind one router opens its invites

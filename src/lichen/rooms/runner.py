@@ -21,9 +21,9 @@ from lichen.rooms.relay.room import Room
 from lichen.rooms.server import Server
 from lichen.rooms.site import ROOM, Site, parse_place, parse_url
 from lichen.rooms.website.application import Website
-from lichen.rooms.website.listeners import Certificate, WebListener, listen
 from lichen.store.errors import opening
 from lichen.store.lock import DirectoryLock
+from lichen.web.listeners import Certificate, WebListener, listen
 from lichen.words import N_
 
 WEB_PORT_DEFAULT = 8991

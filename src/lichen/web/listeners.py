@@ -1,4 +1,4 @@
-"""Listening sockets, and HTTP or HTTPS on one of them.
+"""HTTP or HTTPS for the network: the listener of paired devices, and the websites of servers.
 
 uvicorn handles HTTP, but connections are accepted here, because uvicorn would accept any number of
 them and wait forever for a request.
@@ -19,8 +19,10 @@ from uvicorn.server import ServerState
 
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
-from lichen.rooms import limits
+from lichen.web import limits
 from lichen.words import N_
+
+TICK_S = 0.5
 
 
 def listen(host: str, port: int, flag: str) -> socket.socket:
@@ -29,7 +31,7 @@ def listen(host: str, port: int, flag: str) -> socket.socket:
     family = socket.AF_INET6 if is_dual or ":" in host else socket.AF_INET
     try:
         made = socket.create_server(
-            (host, port), family=family, backlog=limits.HANDSHAKES_MAX, dualstack_ipv6=is_dual
+            (host, port), family=family, backlog=limits.BACKLOG_MAX, dualstack_ipv6=is_dual
         )
     except OSError as error:
         raise ApiError(
@@ -98,14 +100,25 @@ class WebListener:
     """Serves an application on a limited number of connections."""
 
     def __init__(
-        self, listener: socket.socket, app: ASGIApp, certificate: Certificate | None
+        self,
+        listener: socket.socket,
+        app: ASGIApp,
+        certificate: Certificate | None,
+        *,
+        trusts_proxy: bool = True,
     ) -> None:
+        """With ``trusts_proxy``, the forwarded headers of requests from loopback count."""
         host, port = listener.getsockname()[:2]
         name = f"[{host}]" if ":" in host else host
         self.origin = f"{'https' if certificate else 'http'}://{name}:{port}"
         self._certificate = certificate
         self._config = uvicorn.Config(
-            app, ws="none", access_log=False, log_config=None, log_level=logging.ERROR
+            app,
+            ws="none",
+            access_log=False,
+            log_config=None,
+            log_level=logging.ERROR,
+            proxy_headers=trusts_proxy,
         )
         self._state = ServerState()
         self._open: dict[asyncio.Task[None], float] = {}
@@ -117,18 +130,16 @@ class WebListener:
                 accepted, _ = await asyncio.get_running_loop().sock_accept(listener)
             except OSError as error:
                 log.warning("web-accept-failed", words=str(error))
-                await asyncio.sleep(limits.TICK_S)
+                await asyncio.sleep(TICK_S)
                 continue
             task = asyncio.create_task(self._serve(accepted))
             self._open[task] = monotonic()
             task.add_done_callback(self._open.pop)
-            while len(self._open) >= limits.WEB_CONNECTIONS_MAX:
+            while len(self._open) >= limits.CONNECTIONS_MAX:
                 oldest, since = next(iter(self._open.items()))
-                if monotonic() - since > limits.WEB_CROWDED_S_MAX:
+                if monotonic() - since > limits.CROWDED_S_MAX:
                     oldest.cancel()
-                await asyncio.wait(
-                    self._open, timeout=limits.TICK_S, return_when=asyncio.FIRST_COMPLETED
-                )
+                await asyncio.wait(self._open, timeout=TICK_S, return_when=asyncio.FIRST_COMPLETED)
 
     async def _serve(self, accepted: socket.socket) -> None:
         context = self._certificate.context() if self._certificate else None
@@ -150,4 +161,4 @@ class WebListener:
         tasks = [self._accepting, *self._open]
         for task in tasks:
             task.cancel()
-        await asyncio.wait([*tasks, *self._state.tasks], timeout=limits.WEB_CROWDED_S_MAX)
+        await asyncio.wait([*tasks, *self._state.tasks], timeout=limits.CROWDED_S_MAX)

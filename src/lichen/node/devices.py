@@ -1,0 +1,116 @@
+"""The paired devices: browsers elsewhere that may use the web app.
+
+Each is a file named after the digest of its secret, and the file's time is that of its last use.
+They are not in local.db, so restoring a backup cannot bring back a revoked device, and revoking one
+works on a full disk.
+"""
+
+import hashlib
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+
+from lichen.node.errors import ApiError, cannot_write
+from lichen.store.disk import flush_folder, make_folder, new_file
+from lichen.words import N_
+
+SUFFIX = ".device"
+ID_CHARACTERS = 8
+USE_S = 60.0
+"""The resolution of the time of last use, so that most requests write nothing."""
+
+
+class Device(msgspec.Struct, frozen=True, rename="camel"):
+    """A paired device. The times are in seconds since 1970."""
+
+    id: str
+    name: str
+    paired_at: float
+    used_at: float
+
+
+class _Stored(msgspec.Struct, frozen=True):
+    name: str
+    paired_s: float
+
+
+class Devices:
+    """The folder with the paired devices, and with the files of their listener."""
+
+    __slots__ = ("folder", "on_change")
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.on_change: Callable[[], None] = lambda: None
+
+    def all(self) -> list[Device]:
+        """Return the devices in the order of pairing."""
+        found = filter(None, map(_read, self.folder.glob(f"*{SUFFIX}")))
+        return sorted(found, key=lambda each: each.paired_at)
+
+    def find(self, secret: str, now_s: float) -> Device | None:
+        """Return the device that has a secret, and note that it is in use."""
+        file = self._file_of(secret)
+        device = _read(file)
+        if device is not None and abs(now_s - device.used_at) >= USE_S:
+            with suppress(OSError):
+                os.utime(file, (now_s, now_s))
+        return device
+
+    def add(self, secret: str, name: str, now_s: float) -> Device:
+        """Pair a device, durably. Raises ApiError."""
+        file = self._file_of(secret)
+        self.save(file, msgspec.json.encode(_Stored(name, now_s)))
+        self.on_change()
+        return Device(file.name[:ID_CHARACTERS], name, now_s, now_s)
+
+    def revoke(self, device: Device) -> None:
+        """Revoke a device, durably. Raises ApiError."""
+        try:
+            for file in self.folder.glob(f"{device.id}*{SUFFIX}"):
+                file.unlink(missing_ok=True)
+            flush_folder(self.folder)
+        except OSError as error:
+            raise cannot_write(self.folder, error) from error
+        finally:
+            self.on_change()
+
+    def named(self, text: str) -> Device:
+        """Return the device with an id or a name. Raises ApiError."""
+        devices, wanted = self.all(), text.strip().casefold()
+        found = [each for each in devices if each.id == wanted]
+        found = found or [each for each in devices if each.name.casefold() == wanted]
+        hint = N_("See: lichen devices list")
+        if not found:
+            raise ApiError("not-found", N_("No such device is paired."), hint)
+        if len(found) > 1:
+            raise ApiError("usage", N_("Several devices have this name. Give the id."), hint)
+        return found[0]
+
+    def save(self, file: Path, data: bytes) -> None:
+        """Replace a file of the folder in one step. Only its owner can read it. Raises ApiError."""
+        scratch = file.with_suffix(".new")
+        try:
+            make_folder(self.folder)
+            scratch.unlink(missing_ok=True)
+            with new_file(scratch) as opened:
+                opened.write(data)
+            scratch.replace(file)
+            flush_folder(self.folder)
+        except OSError as error:
+            raise cannot_write(self.folder, error) from error
+
+    def _file_of(self, secret: str) -> Path:
+        digest = hashlib.sha256(secret.encode("utf-8", "replace")).hexdigest()
+        return self.folder / f"{digest}{SUFFIX}"
+
+
+def _read(file: Path) -> Device | None:
+    try:
+        stored = msgspec.json.decode(file.read_bytes(), type=_Stored)
+        return Device(file.name[:ID_CHARACTERS], stored.name, stored.paired_s, file.stat().st_mtime)
+    except (OSError, ValueError):
+        return None
