@@ -26,6 +26,8 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     """Absent for a post. Of another type, ``text`` is the title."""
     label: str = ""
     """With ``type``: what such a message is called, in English."""
+    quote: MsgId | None = None
+    """The message that it quotes; absent if none."""
     edited: bool = False
     """Its author has edited it; ``text`` is the last version."""
     deleted: bool = False
@@ -58,6 +60,8 @@ class PrivatePostRequest(Request[PublishedPrivately], kw_only=True):
     text: str = ""
     root: str | None = None
     """The message to reply to."""
+    quote: str | None = None
+    """A message with the same readers, which is shown above the text."""
     content_warning: str = ""
     mentions: dict[str, Json] = msgspec.field(default_factory=dict)
     """Who is meant by each ``@Name`` in the text: a feed id, or null for nobody."""

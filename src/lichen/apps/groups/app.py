@@ -14,7 +14,7 @@ APP = App(
     watches=later("lichen.apps.groups.pages:WATCHES"),
     ties=later("lichen.apps.groups.pages.paths:ties_with"),
     places=(
-        NavItem("/groups", N_("Groups"), "groups:groups", 16, "groups.unread", within="/circles"),
+        NavItem("/groups", N_("Groups"), "groups:groups", 96, "groups.unread", within="/circles"),
     ),
     circle_part=later("lichen.apps.groups.pages.circles:show_part"),
 )

@@ -15,5 +15,5 @@ APP = App(
     watches=later("lichen.apps.private.pages:WATCHES"),
     work=record_first_use,
     ties=later("lichen.apps.private.pages.paths:ties_with"),
-    places=(NavItem("/private", N_("Private"), "private", 15, watch="private.unread"),),
+    places=(NavItem("/private", N_("Chats"), "private", 15, watch="private.unread"),),
 )
