@@ -17,8 +17,9 @@ import msgspec
 from starlette.datastructures import UploadFile
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.types import Message, Receive
+from starlette.types import Message
 
+from lichen.node.attachments.fields import join_fields
 from lichen.node.key_guard import KeyRefused
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, Upload
 from lichen.web import limits
@@ -83,6 +84,7 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
     """Return a form's fields and files. If a field is repeated, the last value wins.
 
     If a field has several files, the second is at ``NAME 2``, the third at ``NAME 3``, and so on.
+    A composer's attachments are joined to its text.
     Raises Starlette's HTTPException if the body is not a form or is too large, or if the disk is
     full, since uploads are spooled to it.
     """
@@ -93,7 +95,7 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
     length = request.headers.get("content-length", "")
     if length.isdecimal() and int(length) > bytes_max:
         raise HTTPException(TOO_LARGE)  # before reading any of it
-    body = Request(request.scope, _limited(request.receive, bytes_max))
+    body = limit_body(request, bytes_max)
     try:
         async with body.form(
             max_fields=limits.FORM_FIELDS_MAX,
@@ -119,7 +121,7 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
         raise HTTPException(TOO_LARGE) from error
     if sum(map(len, fields.values())) > limits.FORM_BYTES_MAX:
         raise HTTPException(TOO_LARGE)
-    return fields, uploads
+    return join_fields(fields), uploads
 
 
 async def _read_upload(file: UploadFile, size: int) -> Upload:
@@ -138,20 +140,20 @@ def _digest(path: str, fields: Mapping[str, str], uploads: Mapping[str, Upload])
     return form.digest()
 
 
-def _limited(receive: Receive, bytes_max: int) -> Receive:
-    """Wrap ``receive`` so that it raises HTTPException when the body is too large."""
+def limit_body(request: Request, bytes_max: int) -> Request:
+    """Return the request with a body that raises HTTPException when it is too large."""
     size = 0
 
     async def receive_some() -> Message:
         nonlocal size
-        message = await receive()
+        message = await request.receive()
         size += len(message.get("body", b""))
         if size > bytes_max:
             # uvicorn discards the rest, so that the browser gets to see the response.
             raise HTTPException(TOO_LARGE)
         return message
 
-    return receive_some
+    return Request(request.scope, receive_some)
 
 
 async def answer_form(
