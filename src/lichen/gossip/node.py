@@ -200,6 +200,10 @@ class Node:
         """Return whether a feed is replicated as a member of a private group."""
         return self._state.replication.is_member(feed)
 
+    def is_fellow(self, feed: FeedId) -> bool:
+        """Return whether somebody is in one of the owner's circles. Safe from any thread."""
+        return feed in self._state.replication.fellows
+
     def is_paused(self, feed: FeedId) -> bool:
         """Return whether a quota or limit stops a feed. Safe from any thread."""
         return feed in self._pauses.feeds

@@ -17,7 +17,9 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node import limits
+from lichen.node.autostart import Autostart
 from lichen.node.circles import CIRCLES, Circles
+from lichen.node.delivery import Deliveries, Delivery, Obstacle
 from lichen.node.hooks import Composer
 from lichen.node.key_guard import KeyGuard
 from lichen.node.net.blobs import PeerBlobs
@@ -83,6 +85,7 @@ class Peer:
     __slots__ = (
         "__weakref__",
         "_app",
+        "_deliveries",
         "_last_faces",
         "_log",
         "_private",
@@ -105,6 +108,7 @@ class Peer:
         self._shared: dict[object, object] = {}
         self._log = CurrentLog(service.store.log, service.store.views)
         self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
+        self._deliveries = Deliveries(service.context)
         self._private = self._open_private([*private_views, CIRCLES.private.name])
 
     def _open_private(self, views: Collection[str]) -> PrivateMessages:
@@ -182,6 +186,21 @@ class Peer:
     def copies(self, sequence: int) -> int:
         """Return how many peers have confirmed that they have an own message."""
         return self._service.shell.copies.count(sequence)
+
+    def delivery(self, key: MsgId) -> Delivery | None:
+        """Return how far one of the owner's private messages has come, and who has it.
+
+        Returns None for any other message, and for a note to oneself. It asks nobody.
+        """
+        opened = self.private.get(key)
+        return opened and self._deliveries.of(opened, self.groups)
+
+    def unreachable(self, feeds: Iterable[FeedId]) -> dict[FeedId, Obstacle]:
+        """Return those people whom the owner's messages are not known to reach. It asks nobody.
+
+        The reason for each is ``no-route``, ``blocks-you`` or ``you-block``.
+        """
+        return self._deliveries.obstacles(feeds, self.groups)
 
     async def has_copy(self, feed: FeedId, blobs: Sequence[str], sequence: int) -> bool:
         """Ask a connected peer whether it has these blobs, and the own feed up to a message."""
@@ -351,6 +370,11 @@ class Peer:
         return path
 
     # The peer itself
+
+    @property
+    def autostart(self) -> Autostart | None:
+        """The service that starts the peer at login; None unless ``lichen start`` runs it."""
+        return self._service.autostart
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""

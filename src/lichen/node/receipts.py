@@ -3,6 +3,8 @@
 from collections.abc import Callable, Sequence
 
 from lichen.feed.message import FeedId
+from lichen.gossip.exchange.replication import FOLLOW
+from lichen.gossip.node import Node
 from lichen.node.net.relays import RefusalError, Relays
 from lichen.store.store import Store
 
@@ -10,7 +12,7 @@ SETTING = "receipts"
 COMPARED = "receipts-compared"
 """The peers whose receipts compared messages. Earlier versions went by sequence alone."""
 PEERS_MAX = 256
-"""Twice as many as can be connected. Beyond that, the peer with the lowest receipt is dropped."""
+"""Twice as many as can be connected. The receipts of friends are kept in addition."""
 
 
 BLOBS_ASKED_MAX = 100
@@ -20,13 +22,18 @@ BLOBS_ASKED_MAX = 100
 class Copies:
     """The receipts of one peer. Reading is thread-safe."""
 
-    __slots__ = ("_compared", "_held", "_store", "on_change")
+    __slots__ = ("_compared", "_core", "_held", "_own", "_store", "on_change")
 
-    def __init__(self, store: Store) -> None:
-        self._store = store
+    def __init__(self, store: Store, core: Node, own: FeedId) -> None:
+        self._store, self._core, self._own = store, core, own
         saved = store.local.setting(SETTING)
         pairs = saved.items() if isinstance(saved, dict) else ()
-        self._held = {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
+        held = {FeedId(peer): sequence for peer, sequence in pairs if isinstance(sequence, int)}
+        # After a repair or restore the own feed may be shorter, and its sequences be used again.
+        last = store.log.received(own)
+        self._held = {peer: min(sequence, last) for peer, sequence in held.items()}
+        if self._held != held:
+            store.local.set_setting(SETTING, {**self._held})
         compared = store.local.setting(COMPARED)
         self._compared = {str(peer) for peer in compared} if isinstance(compared, list) else set()
         self.on_change: Callable[[], None] = lambda: None
@@ -49,13 +56,28 @@ class Copies:
         """Save a peer's receipt."""
         held = {**self._held, peer: sequence}
         if len(held) > PEERS_MAX:
-            del held[min(held, key=held.__getitem__)]
+            self._drop_one(held)
         self._held = held
         self._store.local.set_setting(SETTING, {**held})
         if peer not in self._compared:
             self._compared = {*self._compared, peer} & held.keys()
             self._store.local.set_setting(COMPARED, [*sorted(self._compared)])
         self.on_change()
+
+    def _drop_one(self, held: dict[FeedId, int]) -> None:
+        """Drop the lowest receipt of a stranger or, if there is none, of a friend of a friend.
+
+        Who receives private messages must not matter here: a saved receipt changes what is asked.
+        """
+        core, hops = self._core, self._core.hops()
+        others = [
+            peer
+            for peer in held
+            if core.graph.value(self._own, peer) != FOLLOW
+            and not (core.is_member(peer) or core.is_fellow(peer))
+        ]
+        if len(others) > PEERS_MAX:
+            del held[min(others, key=lambda peer: (hops.get(peer, -1) >= 0, held[peer]))]
 
     async def confirm(
         self, relays: Relays, peer: FeedId, blobs: Sequence[str], sequence: int

@@ -79,7 +79,7 @@ class Shell:
         self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self._deliver_of_blob)
         self.blob_listeners: list[Callable[[events.BlobStored], None]] = []
-        self.copies = Copies(store)
+        self.copies = Copies(store, self.core, keyring.id)
         self.on_own_messages: Callable[[int, int], None] = lambda _first, _last: None
         self.on_own_contacts: Callable[[], None] = lambda: None
 

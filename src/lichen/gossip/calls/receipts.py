@@ -121,7 +121,8 @@ class Receipts(CallPart):
         state, receipt = self._state, self._receipts[connection]
         session, newest = state.sessions[connection], state.log.received(state.own)
         claim = self._claim(session)
-        if claim is not None and claim <= receipt.saved:
+        # A peer that declines the feed (-1) says nothing about what it has.
+        if claim is not None and 0 <= claim <= receipt.saved:
             self._confirm(session, claim)
         if receipt.saved >= newest and (_has_begun(session) or not newest):
             return

@@ -1,0 +1,150 @@
+"""References to own messages, as evidence that their authors have the own feed.
+
+Feeds are replicated in order, so whoever has one message has all earlier ones. Only references that
+a program takes from a stored message count. A ``root`` does not, because it is copied from other
+replies, and neither does a mention, because an id can be pasted.
+"""
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
+
+import apsw
+import orjson
+
+from lichen.feed.message import FeedId
+from lichen.store.errors import StoreError
+from lichen.store.log import feed_mark, link_mark
+from lichen.store.store import Store
+from lichen.store.views.base import IndexView, kept_path, links_in
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views.queries import EVERYTHING, Views
+from lichen.store.views.rows import FoldRow, delete_rows
+from lichen.words import N_
+
+PROOFS = ("branch", "vote.link", "quote", "tangles.group.previous", "tangles.members.previous")
+"""The key paths of a reply, a reaction, a quote, and the newest messages known in a group."""
+BATCH = 200
+"""Own messages whose references are read at once."""
+_PUBLIC_PROOFS = orjson.dumps([*map(kept_path, PROOFS)]).decode()
+
+
+class ReferencesView:
+    """Which messages the authors of private messages had, and who has written in which group."""
+
+    name = "private_references"
+    title = N_("Delivery of private messages")
+    version = 1
+    schema = """
+        CREATE TABLE private_references(
+            target INTEGER NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
+            PRIMARY KEY(target, received_no)) STRICT, WITHOUT ROWID;
+        CREATE TABLE group_authors(
+            feed INTEGER NOT NULL, group_id INTEGER NOT NULL, received_no INTEGER NOT NULL,
+            PRIMARY KEY(feed, group_id, received_no)) STRICT, WITHOUT ROWID;
+        """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Index the references and the group of each message."""
+        db.executemany(
+            "INSERT OR IGNORE INTO private_references VALUES(?,?,?)",
+            [
+                (link_mark(target), row.received_no, feed_mark(row.author))
+                for row in rows
+                for target in _proved_by(row)
+            ],
+        )
+        db.executemany(
+            "INSERT OR IGNORE INTO group_authors VALUES(?,?,?)",
+            [
+                (feed_mark(row.author), link_mark(row.group), row.received_no)
+                for row in rows
+                if row.group is not None
+            ],
+        )
+
+    def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
+        """Remove messages, by a full scan."""
+        delete_rows(db, numbers, "private_references", "group_authors")
+
+
+def _proved_by(row: FoldRow) -> set[str]:
+    """Return the ids that a message proves. A group's root is known from the invitation."""
+    links = [] if isinstance(row.content, str) else [*links_in(row.content)]
+    roots = {target for target, path in links if path == "tangles.group.root"}
+    return {target for target, path in links if path in PROOFS} - roots
+
+
+def has_written_in(views: Views, feed: FeedId, group: str) -> bool:
+    """Return whether somebody has written in a group, which shows that they have joined it."""
+    ask = "SELECT 1 FROM group_authors WHERE feed = ? AND group_id = ? LIMIT 1"
+    return bool(views.read(ask, (feed_mark(feed), link_mark(group))))
+
+
+class References:
+    """Finds the newest own message that somebody has referred to. Thread-safe.
+
+    A public reference counts only if ``replicates_own`` holds for its author, because ssb-ooo
+    fetches single public messages of feeds that are not replicated.
+    """
+
+    __slots__ = ("_known", "_own", "_replicates_own", "_store")
+
+    def __init__(self, store: Store, own: FeedId, replicates_own: Callable[[FeedId], bool]) -> None:
+        self._store, self._own, self._replicates_own = store, own, replicates_own
+        self._known: dict[FeedId, tuple[int, int, tuple[int, int]]] = {}
+        """By author: the sequence found, the lowest one searched, and both feeds' lengths then."""
+
+    def authors(self, feeds: Collection[FeedId], sequence: int) -> set[FeedId]:
+        """Return those feeds that refer to the own message with this sequence, or a later one."""
+        log, found, sought = self._store.log, set(), {}
+        for feed in feeds:
+            lengths = log.received(feed), log.received(self._own)
+            referred, searched, then = self._known.get(feed, (0, 0, None))
+            if referred >= sequence:
+                found.add(feed)
+            elif lengths[0] and (then != lengths or searched > sequence):
+                sought[feed] = referred, lengths
+        if sought:
+            with suppress(StoreError):  # a view is being rebuilt
+                is_complete = not self._store.views.behind(IndexView.name, ReferencesView.name)
+                newest = self._search({*sought}, sequence)
+                found |= newest.keys()
+                for feed, (referred, lengths) in sought.items():
+                    searched = sequence if is_complete else EVERYTHING
+                    self._known[feed] = newest.get(feed, referred), searched, lengths
+        return found
+
+    def _search(self, feeds: set[FeedId], first: int) -> dict[FeedId, int]:
+        """Read the own feed backwards, until each feed's newest reference is found."""
+        log, newest = self._store.log, dict[FeedId, int]()
+        in_public = {*filter(self._replicates_own, feeds)}
+        for last in range(log.received(self._own), first - 1, -BATCH):
+            run = log.run(self._own, max(first, last - BATCH + 1), last, EVERYTHING)
+            sequences = {link_mark(each.key): each.sequence for each in run}
+            for target, feed in self._references([*sequences], in_public):
+                if feed is not None and feed in feeds:
+                    newest[feed] = max(newest.get(feed, 0), sequences[target])
+            if len(newest) == len(feeds):
+                break
+        return newest
+
+    def _references(
+        self, targets: list[int], in_public: set[FeedId]
+    ) -> Iterator[tuple[int, FeedId | None]]:
+        log, asked = self._store.log, orjson.dumps(targets).decode()
+        if in_public:
+            links = self._store.views.read(
+                "SELECT target, received_no FROM json_each(?) asked CROSS JOIN links"
+                " ON target = asked.value WHERE +rel IN (SELECT value FROM json_each(?))",
+                (asked, _PUBLIC_PROOFS),
+            )
+            sources = log.at_numbers([*{int(number or 0) for _, number in links}])
+            authors = {each.received_no: each.feed for each in sources if each.feed in in_public}
+            yield from ((int(mark or 0), authors.get(int(no or 0))) for mark, no in links)
+        if private := self._store.extra_views.get(PRIVATE_FILE):
+            rows = private.read(
+                "SELECT target, feed FROM json_each(?) asked"
+                " CROSS JOIN private_references ON target = asked.value",
+                (asked,),
+            )
+            yield from ((int(mark or 0), log.feed_of(int(feed or 0))) for mark, feed in rows)
