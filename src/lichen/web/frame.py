@@ -11,13 +11,15 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.page import OwnVisit, Shown, Upload, Visit, Watch, everyday
+from lichen.node.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.web import limits
 from lichen.web.access import feed_url
+from lichen.web.delivery import DeliveryTexts, watch_route
+from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (released here)
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
 from lichen.web.rendering import Frame
@@ -39,9 +41,6 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
 """The choices for each appearance setting. The first is the default."""
 PEERS_ASKED_MIN = 2
 """The peers that are asked for the owner's feed before publishing, as in the core."""
-COPIES_WATCHED_MAX = 500
-"""The most messages that one page can watch: more than any page shows."""
-_DIGITS_MAX = 16
 
 
 class FrameBuilder:
@@ -88,6 +87,7 @@ class FrameBuilder:
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
         }
+        delivery = DeliveryTexts(visit)
         return Frame(
             words=visit.words,
             own=self._service.keyring.id,
@@ -102,7 +102,9 @@ class FrameBuilder:
             message_parts=partial(message_parts, self._service),
             find_message=self._service.store.log.get,
             is_checked=self._service.store.log.is_checked,
-            copies=partial(copies_words, visit),
+            copies=delivery.copies,
+            delivery=delivery.state,
+            route_warning=delivery.route_warning,
             folding=partial(folding_state, self._service, visit.words),
             waiting=waiting_state(self._service, visit.words),
             files=self._files,
@@ -154,7 +156,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
     if count == 0:
         text = words.gettext("In a room") if status.peers else words.gettext("Not connected")
         return {"text": text, "mood": "off"}
-    near = words.ngettext("{n} peer connected", "{n} peers connected", count).format(n=count)
+    near = words.ngettext("{n} connection", "{n} connections", count).format(n=count)
     if status.feeds_behind:
         return {"text": words.gettext("{near}, catching up").format(near=near), "mood": "wait"}
     return {"text": words.gettext("{near}, up to date").format(near=near), "mood": "on"}
@@ -211,7 +213,7 @@ def waiting_state(service: Service, words: Words) -> JsonValue:
     elif status.peers:
         text = words.gettext("The first one is being asked.")
     else:
-        text = words.gettext("No connected peer can be asked yet.")
+        text = words.gettext("No other computer can be asked yet.")
     return {"text": text}
 
 
@@ -224,21 +226,5 @@ FRAME_WATCHES = everyday(
     Watch("web.state", watch_state),
     Watch("web.folding", watch_folding),
     Watch("web.publishing", watch_publishing),
+    Watch("web.route", watch_route),
 )
-
-
-def copies_words(visit: Visit, sequence: int) -> str:
-    """Return a text on how many peers have the owner's message with this sequence."""
-    count, words = visit.peer.copies(sequence), visit.words
-    if not count:
-        return words.gettext("No peer has confirmed it yet")
-    return words.ngettext("{n} peer has it", "{n} peers have it", count).format(n=count)
-
-
-async def watch_copies(visit: Visit) -> JsonValue:
-    """Return the text on copies for each sequence that a page lists."""
-    return {
-        asked: {"text": copies_words(visit, int(asked)), "mayChange": True}
-        for asked in visit.query.get("of", "").split(",")[:COPIES_WATCHED_MAX]
-        if asked.isdecimal() and len(asked) <= _DIGITS_MAX
-    }

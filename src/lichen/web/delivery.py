@@ -1,0 +1,137 @@
+"""The texts under the owner's messages on who has them, and the warning about missing routes."""
+
+import asyncio
+from collections.abc import Collection, Sequence
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.node.delivery import Delivery
+from lichen.node.page import Visit
+from lichen.people.faces import faces
+from lichen.store.views.rows import decode_value
+from lichen.web.rendering import short_id
+
+WATCHED_MAX = 500
+"""The most messages or people that one page can watch: more than any page shows."""
+NAMES_MAX = 20
+"""The people named in one sentence; the others are counted."""
+_DIGITS_MAX = 16
+
+
+class DeliveryTexts:
+    """The texts for one page, or for one round of a watch."""
+
+    __slots__ = ("_names", "_peer", "_words")
+
+    def __init__(self, visit: Visit) -> None:
+        self._peer, self._words = visit.peer, visit.words
+        self._names: dict[FeedId, str] = {}
+
+    def copies(self, sequence: int) -> str:
+        """Return a text on how many peers have the owner's message with this sequence."""
+        count, words = self._peer.copies(sequence), self._words
+        if not count:
+            return words.gettext("No copy on another computer yet")
+        text = words.ngettext(
+            "Copied to {n} other computer", "Copied to {n} other computers", count
+        )
+        return text.format(n=words.number(count))
+
+    def state(self, sequence: int) -> JsonValue:
+        """Return ``text`` for an own message, with ``state`` and ``title`` if it is private.
+
+        Returns None for a note to oneself, and for a sequence that the own feed lacks.
+        """
+        stored = self._peer.log.at(self._peer.id, sequence)
+        if stored is None:
+            return None
+        if not isinstance(decode_value(stored.signed.data).get("content"), str):
+            return {"text": self.copies(sequence), "mayChange": True}
+        delivery = self._peer.delivery(stored.key)
+        if delivery is None:
+            return None
+        text, title = self._describe(delivery)
+        return {
+            "state": delivery.state,
+            "text": text,
+            "title": title,
+            "mayChange": bool(delivery.pending),
+        }
+
+    def _describe(self, delivery: Delivery) -> tuple[str, str]:
+        words, reached, pending = self._words, delivery.reached, delivery.pending
+        if delivery.state == "waiting":
+            return words.gettext("Waiting"), words.gettext(
+                "No other computer has confirmed it yet. Lichen passes it on when it is connected "
+                "to one that takes your messages."
+            )
+        if not reached:
+            title = words.gettext("Another computer has it. {people} may already have it.")
+            return words.gettext("On its way"), title.format(people=self._list(pending))
+        title = words.gettext("Delivered to {people}.").format(people=self._list(reached))
+        if not pending:
+            return words.gettext("Delivered"), title
+        text = words.gettext("Delivered to {some} of {all}").format(
+            some=words.number(len(reached)), all=words.number(len(reached) + len(pending))
+        )
+        rest = words.gettext("{people} may already have it.").format(people=self._list(pending))
+        return text, f"{title} {rest}"
+
+    def route_warning(self, readers: Collection[FeedId], is_group: bool = False) -> JsonValue:
+        """Return ``text`` on the readers who may not get a message, or None if there are none.
+
+        ``watched`` are the people to ask about again, and ``can_invite`` says whether an invite
+        would help. A group gets a warning only if no member is reached, because members who have
+        joined are unknown until they write.
+        """
+        words, found = self._words, self._peer.unreachable(readers)
+        if not found or (is_group and len(found) < len({*readers} - {self._peer.id})):
+            return None
+        sentences = {
+            "you-block": words.gettext("You block {people}, so your messages are not sent there."),
+            "blocks-you": words.gettext("You are blocked by {people}, so this will not arrive."),
+            "no-route": words.gettext(
+                "Lichen knows no way to reach {people}, so this may never arrive. "
+                "Ask them to follow you, or send them an invite."
+            ),
+        }
+        text = " ".join(
+            sentence.format(people=self._list(people))
+            for obstacle, sentence in sentences.items()
+            if (people := [feed for feed in found if found[feed] == obstacle])
+        )
+        watched = ",".join(found) if len(found) <= NAMES_MAX else ""
+        return {"text": text, "watched": watched, "can_invite": "no-route" in found.values()}
+
+    def _list(self, feeds: Sequence[FeedId]) -> str:
+        peer, words, named = self._peer, self._words, feeds[:NAMES_MAX]
+        if unknown := [feed for feed in named if feed not in self._names]:
+            found = faces(peer, peer.id, unknown)
+            self._names |= {feed: found[feed].name or short_id(feed) for feed in unknown}
+        names = [words.isolate(self._names[feed]) for feed in named]
+        if more := len(feeds) - len(named):
+            names.append(
+                words.ngettext("{n} other", "{n} others", more).format(n=words.number(more))
+            )
+        if len(names) == 1:
+            return names[0]
+        both = words.gettext("{some} and {last}")
+        return both.format(some=", ".join(names[:-1]), last=names[-1])
+
+
+async def watch_copies(visit: Visit) -> JsonValue:
+    """Return the state of each own message whose sequence a page lists."""
+    listed = visit.query.get("of", "").split(",")[:WATCHED_MAX]
+    # Oldest first, so that one search for references covers all of them.
+    asked = sorted({int(each) for each in listed if each.isdecimal() and len(each) <= _DIGITS_MAX})
+    await visit.peer.private.folded()
+    state = DeliveryTexts(visit).state
+    return await asyncio.to_thread(lambda: {str(sequence): state(sequence) for sequence in asked})
+
+
+async def watch_route(visit: Visit) -> JsonValue:
+    """Return the warning about the people in ``to``, or null once routes to them are known."""
+    readers = [*filter(is_feed_id, visit.query.get("to", "").split(",")[:WATCHED_MAX])]
+    warning = DeliveryTexts(visit).route_warning
+    return await asyncio.to_thread(warning, readers, "group" in visit.query)
