@@ -6,30 +6,16 @@ that would reveal who it is.
 
 from collections.abc import Iterable
 from contextlib import suppress
-from typing import Literal
 
-from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
+from lichen.node.delivery_state import Delivery, Obstacle
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.references import BATCH, References, has_written_in
 from lichen.store.errors import StoreError
 from lichen.store.views.private import PRIVATE_FILE
-
-Obstacle = Literal["no-route", "blocks-you", "you-block"]
-
-
-class Delivery(Hidden, frozen=True):
-    """How far one of the owner's private messages has come."""
-
-    state: Literal["waiting", "on-its-way", "delivered"]
-    """``waiting``: no peer has confirmed it. ``delivered``: every reader has it."""
-    reached: tuple[FeedId, ...]
-    """The readers whose peer has confirmed it, or who have referred to it or a later message."""
-    pending: tuple[FeedId, ...]
-    """The other readers, except the owner. Unless it is ``waiting``, they may have it too."""
 
 
 class Deliveries:

@@ -19,7 +19,8 @@ from lichen.gossip.exchange.replication import BLOCK
 from lichen.node import limits
 from lichen.node.autostart import Autostart
 from lichen.node.circles import CIRCLES, Circles
-from lichen.node.delivery import Deliveries, Delivery, Obstacle
+from lichen.node.delivery import Deliveries
+from lichen.node.delivery_state import Delivery, Obstacle
 from lichen.node.hooks import Composer
 from lichen.node.key_guard import KeyGuard
 from lichen.node.net.blobs import PeerBlobs

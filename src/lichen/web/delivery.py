@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.delivery import Delivery
+from lichen.node.delivery_state import Delivery
 from lichen.node.page import Visit
 from lichen.people.faces import faces
 from lichen.store.views.rows import decode_value
