@@ -119,9 +119,12 @@ function fileFrom({ src, label, embedded }, { type, isTall }) {
   const made = document.createElement(tag || "a");
   if (tag === "img") {
     Object.assign(made, { src, alt: label });
-    if (!isTall) return made;
+    const link = Object.assign(document.createElement("a"), { className: "photo", href: src });
+    if (!label) link.ariaLabel = document.querySelector("[data-viewer]")?.dataset.viewer;
+    link.append(made);
+    if (!isTall) return link;
     const frame = Object.assign(document.createElement("span"), { className: "tall", tabIndex: 0 });
-    frame.append(made);
+    frame.append(link);
     return frame;
   }
   if (tag) {
