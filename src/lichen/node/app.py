@@ -181,7 +181,14 @@ class NavItem(msgspec.Struct, frozen=True):
     within: str = ""
     """The path of an entry that stands for this one, if an app declares it.
 
-    That entry is current on this one's pages, and shows the sum of both counts.
+    That entry is current on this one's pages, and shows the sum of both counts. Within ``/``
+    and ``/network`` this one is a tab, which its own page shows with ``web/places.html``.
+    """
+    used: str = ""
+    """The name of a ``Watch`` that answers 1 once the owner uses this place, else 0.
+
+    With it the entry is optional: hidden until then, unless it is switched on in Settings. Every
+    page asks the watch, so it must be cheap.
     """
 
 

@@ -8,10 +8,16 @@ from string import ascii_lowercase
 
 import msgspec
 
+from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, NavItem
-from lichen.node.page import OwnVisit, Watch
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, OwnVisit, Watch
 from lichen.web import limits
 from lichen.web.live import Live, ask
+from lichen.words import N_
+
+PLACES_SETTING = "places"
+"""The setting that says, by path, whether the owner has switched an optional place on or off."""
 
 
 class Tab(msgspec.Struct, frozen=True):
@@ -25,6 +31,16 @@ class Tab(msgspec.Struct, frozen=True):
     is_here: bool
     paths: tuple[str, ...] = ()
     """Its path, and those of the places within it."""
+    within: str = ""
+    """The path of the place that stands for it in the menu, or empty."""
+    is_optional: bool = False
+    is_on: bool = True
+    """False for an optional place that is switched off, or neither used nor switched on."""
+
+    @property
+    def is_in_menu(self) -> bool:
+        """Return whether it has an entry. One that is off has it while it is open or counts."""
+        return not self.within and (self.is_on or self.is_here or self.number > 0)
 
 
 class Places:
@@ -32,11 +48,10 @@ class Places:
 
     def __init__(self, apps: Sequence[App], live: Live) -> None:
         places = sorted((each for app in apps for each in app.places), key=lambda each: each.rank)
-        outer = {place.path for place in places if not place.within}
+        self._outer = {place.path for place in places if not place.within}
         self._places = [
             (place, *(each for each in places if each.within == place.path and not place.within))
             for place in places
-            if place.within not in outer
         ]
         self._live = live
         for names in map(_watches_of, self._places):
@@ -45,22 +60,26 @@ class Places:
                 live.add(Watch(",".join(names), partial(self._sum, names), is_polled, True))
 
     async def tabs(self, visit: OwnVisit, path: str) -> list[Tab]:
-        """Return the tabs for the page at a path."""
-        names = [*dict.fromkeys(name for each in self._places for name in _watches_of(each))]
+        """Return all places for the page at a path, including those without an entry."""
+        names = [*{name for each, *_ in self._places for name in (each.watch, each.used) if name}]
         found = await asyncio.gather(*(self._number(n, visit, limits.NUMBER_S_MAX) for n in names))
         numbers = dict(zip(names, found, strict=True))
-        here = path.partition("?")[0]
+        here, chosen = path.partition("?")[0], _chosen(visit)
         return [
             Tab(
-                places[0].path,
-                visit.words.translate(places[0].label),
-                places[0].icon,
+                place.path,
+                visit.words.translate(place.label),
+                place.icon,
                 ",".join(_watches_of(places)),
                 sum(numbers[name] for name in _watches_of(places)),
                 any(here == each.path or here.startswith(f"{each.path}/") for each in places),
                 tuple(each.path for each in places),
+                within=place.within if place.within in self._outer else "",
+                is_optional=bool(place.used),
+                is_on=not place.used or bool(chosen.get(place.path, numbers[place.used])),
             )
             for places in self._places
+            for place in places[:1]
         ]
 
     async def _sum(self, names: Sequence[str], visit: OwnVisit) -> int:
@@ -74,6 +93,21 @@ class Places:
                     answer = await ask(watch, asking)
                 return int(answer) if answer is not None and answer.isdigit() else 0
         return 0
+
+
+async def switch_place(visit: OwnVisit) -> Answer:
+    """Switch an optional place on or off. Raises ApiError for any other."""
+    path = visit.form.get("place", "")
+    if not any(each.used and each.path == path for app in visit.service.apps for each in app.places):
+        raise ApiError("not-found", N_("This page does not exist."))
+    chosen = {**_chosen(visit), path: visit.form.get("shown") == "on"}
+    visit.service.store.local.set_setting(PLACES_SETTING, chosen)
+    return Moved("/settings#menu")
+
+
+def _chosen(visit: OwnVisit) -> dict[str, JsonValue]:
+    chosen = visit.service.store.local.setting(PLACES_SETTING)
+    return chosen if isinstance(chosen, dict) else {}
 
 
 def _watches_of(places: Iterable[NavItem]) -> list[str]:

@@ -1,7 +1,7 @@
 """The definition of the articles app."""
 
 from lichen.apps.articles.content import TYPE, title_of
-from lichen.sdk import App, Kind, later
+from lichen.sdk import App, Kind, NavItem, later
 from lichen.words import N_
 
 APP = App(
@@ -10,6 +10,7 @@ APP = App(
     methods=later("lichen.apps.articles.service:METHODS"),
     pages=later("lichen.apps.articles.pages:PAGES"),
     watches=later("lichen.apps.articles.pages:WATCHES"),
+    places=(NavItem("/articles", N_("Articles"), "write", 92, within="/"),),
     kinds=(
         Kind(
             TYPE,

@@ -1,7 +1,7 @@
 """The definition of the bookmarks app."""
 
 from lichen.apps.bookmarks.view import TYPE, TagsView
-from lichen.sdk import App, Kind, later
+from lichen.sdk import App, Kind, NavItem, later
 from lichen.words import N_
 
 APP = App(
@@ -12,5 +12,6 @@ APP = App(
     pages=later("lichen.apps.bookmarks.pages:PAGES"),
     private_pages=("/bookmarks",),
     message_part=later("lichen.apps.bookmarks.pages:message_part"),
+    places=(NavItem("/bookmarks", N_("Bookmarks"), "bookmark", 93, within="/"),),
     kinds=(Kind(TYPE, N_("Tag"), lambda _content: "", "bookmarks/kind.html"),),
 )

@@ -103,7 +103,7 @@ APP = App(
     watches=later("lichen.apps.circles.pages:WATCHES"),
     places=(
         NavItem("/circles", N_("Circles"), "circles:circles", 16, watch="circles.waiting"),
-        NavItem("/questions", N_("Questions"), "pledge", 16, within="/circles"),
+        NavItem("/questions", N_("Questions"), "pledge", 95, within="/circles"),
     ),
     kinds=(
         Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True, in_groups=True),

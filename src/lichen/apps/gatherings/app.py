@@ -26,7 +26,9 @@ APP = App(
     circle_part=later("lichen.apps.gatherings.pages:show_circle_part"),
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
-    places=(NavItem("/gatherings", N_("Gatherings"), "calendar", 35, watch="gatherings.due"),),
+    places=(
+        NavItem("/gatherings", N_("Gatherings"), "calendar", 35, "gatherings.due", within="/"),
+    ),
     kinds=(
         Kind(
             "gathering",

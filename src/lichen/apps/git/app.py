@@ -8,13 +8,14 @@ from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.sdk import App, Kind, NavItem, Opened, Peer, later, log
-from lichen.sdk.web import segment_of
+from lichen.sdk.web import Visit, Watch, segment_of
 from lichen.words import N_
 
 LOOK_S = 1.0
 """How often to check whether messages or packs have arrived."""
 FAILED_S = 60.0
 """The pause after an error, such as a full disk."""
+_ANY_REPO = "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"
 
 
 @asynccontextmanager
@@ -35,13 +36,23 @@ async def _watch(peer: Peer) -> None:
         try:
             if updater is not None:
                 await updater.refresh()
-            elif view.read_both(peer, "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"):
+            elif view.read_both(peer, _ANY_REPO):
                 from lichen.apps.git.repos.replication import Updater  # noqa: PLC0415 (not until needed)
 
                 updater = Updater(peer)
         except Exception:
             log.exception("git-keeping-failed")
             await asyncio.sleep(FAILED_S)
+
+
+async def _count_use(visit: Visit) -> int:
+    """Return 1 if the owner has created, pushed to or stored a repository, else 0."""
+    peer = visit.peer
+    if not view.read_both(peer, _ANY_REPO):
+        return 0
+    own = """SELECT 1 FROM git_repos WHERE owner = ?1
+        UNION ALL SELECT 1 FROM git_messages WHERE author = ?1 LIMIT 1"""
+    return int(bool(view.read_both(peer, own, peer.id)) or any(peer.folder().glob("*.git")))
 
 
 def _repo_title(content: Mapping[str, JsonValue]) -> str:
@@ -69,6 +80,8 @@ _REPO_KINDS = (
 _issue_title = later("lichen.apps.git.issues.content:title_of")
 _private_issue_path = later("lichen.apps.git.issues.pages:path_of_message")
 _PAGES = later("lichen.apps.git.pages.routes:PAGES")
+_WATCHES = later("lichen.apps.git.pages.routes:WATCHES")
+_USED = Watch("git.used", _count_use, is_everyday=True)
 
 
 def _private_path(peer: Peer, opened: Opened) -> str | None:
@@ -87,8 +100,8 @@ APP = App(
     # Listed one by one, so that a public token can still read public repositories as JSON.
     private_pages=later(lambda: tuple(page.path for page in _PAGES)),
     private_path=_private_path,
-    watches=later("lichen.apps.git.pages.routes:WATCHES"),
-    places=(NavItem("/git", N_("Repositories"), "repo", 40),),
+    watches=later(lambda: (_USED, *_WATCHES)),
+    places=(NavItem("/git", N_("Repositories"), "repo", 40, used=_USED.name),),
     kinds=(
         *(
             Kind(name, label, _issue_title, "git/issues/kind.html", issue_path, on_home=True)

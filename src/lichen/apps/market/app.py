@@ -5,7 +5,7 @@ from pkgutil import resolve_name
 from typing import Any
 
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.deals.view import DealsView
+from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import OffersView
 from lichen.feed.message import MsgId
@@ -30,6 +30,17 @@ async def _count_waiting(visit: Visit) -> int:
     """Return the number for the menu: the sum of the watches ``market.PART.waiting``."""
     counts = [await each.function(visit) for each in _WATCHES if each.name.endswith(".waiting")]
     return sum(counts)
+
+
+async def _count_use(visit: Visit) -> int:
+    """Return 1 if the owner has made an offer, a step in a deal or an account, else 0."""
+    peer = visit.peer
+    offer = "SELECT 1 FROM market_offers WHERE author = ? AND received_no IS NOT NULL LIMIT 1"
+    step = "SELECT 1 FROM market_deal_steps WHERE author = ? LIMIT 1"
+    account = "SELECT 1 FROM market_limits WHERE member = ? LIMIT 1"
+    public, private = peer.views, peer.private.views
+    asked = ((public, offer), (public, step), (private, sql_for(step, False)), (private, account))
+    return int(any(views.read(sql, (peer.id,)) for views, sql in asked))
 
 
 def offer_path(key: str) -> str:
@@ -61,6 +72,7 @@ _WATCHES = later(
 )
 _OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting, is_everyday=True)
+_USED = Watch("market.used", _count_use, is_everyday=True)
 
 APP = App(
     name="market",
@@ -73,8 +85,8 @@ APP = App(
     private_pages=later(lambda: tuple(page.path for page in _PAGES)),
     private_path=_private_path,
     ties=later("lichen.apps.market.ties:ties_with"),
-    watches=later(lambda: (_WAITING, *_WATCHES)),
-    places=(NavItem("/market", N_("Market"), "basket", 36, watch=_WAITING.name),),
+    watches=later(lambda: (_WAITING, _USED, *_WATCHES)),
+    places=(NavItem("/market", N_("Market"), "basket", 36, _WAITING.name, used=_USED.name),),
     work=later("lichen.apps.market.accounts.gaps:replicate_while_running"),
     on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),

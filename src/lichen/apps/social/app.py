@@ -39,6 +39,7 @@ APP = App(
         NavItem("/", N_("Home"), "home", 10),
         NavItem("/people", N_("People"), "people", 20),
         NavItem("/write", N_("Write"), "write", 30),
+        NavItem("/channels", N_("Channels"), "channel", 91, within="/"),
     ),
     kinds=(
         Kind("post", N_("Post"), _title),
@@ -46,8 +47,8 @@ APP = App(
         Kind("contact", N_("Follow or block"), _title, "social/kind.html"),
         Kind("vote", N_("Reaction"), _title, "social/kind.html"),
         Kind("channel", N_("Subscription"), _title, "social/kind.html"),
-        Kind("pub", N_("Announcement of a pub"), _title, "social/kind.html"),
-        Kind("room/alias", N_("Alias in a room"), _title, "social/kind.html"),
+        Kind("pub", N_("Announcement of a server"), _title, "social/kind.html"),
+        Kind("room/alias", N_("Web address on a server"), _title, "social/kind.html"),
         Kind("edit", N_("Edit of a post"), lambda _: "", "social/revising/kind.html"),
         Kind("drop-content-request", N_("Deletion"), lambda _: "", "social/revising/kind.html"),
     ),
