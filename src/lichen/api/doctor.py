@@ -89,7 +89,7 @@ def _secret(service: Service) -> Iterator[Finding]:
     path = service.home.secret
     if not path.exists():
         gone = N_(
-            "Your secret file {path} is missing; this peer only runs until it is stopped.",
+            "Your secret file {path} is missing; Lichen only runs until it is stopped.",
             path=path,
         )
         yield Finding("secret", "fail", gone, N_("Restore it from a copy."))
@@ -165,11 +165,11 @@ def free_bytes(service: Service) -> int:
 def _feed_limit(service: Service) -> Iterator[Finding]:
     if feeds := service.feed_limit.feeds():
         words = N_many(
-            "{n} feed has reached the limit per feed; no more of it is fetched.",
-            "{n} feeds have reached the limit per feed; no more of them are fetched.",
+            "{n} person has reached the limit; no more of their messages are fetched.",
+            "{n} people have reached the limit; no more of their messages are fetched.",
             len(feeds),
         )
-        remedy = N_("Follow the author, raise the limit, or remove the feed. See: lichen storage")
+        remedy = N_("Follow them, raise the limit, or remove their messages. See: lichen storage")
         yield Finding("feed-limit", "warn", words, remedy, tuple(feeds))
 
 
@@ -192,7 +192,7 @@ def _log(service: Service, *, is_thorough: bool) -> Iterator[Finding]:
     store = service.store
     forked = store.log.forked() - {service.keyring.id}  # _guard reports the own feed
     words = N_(
-        "Messages {messages}, feeds {feeds}.",
+        "Messages {messages}, people {feeds}.",
         messages=store.log.count(),
         feeds=len(store.log.clock()),
     )
@@ -206,7 +206,9 @@ def _log(service: Service, *, is_thorough: bool) -> Iterator[Finding]:
     elif forked:
         feeds = ", ".join(sorted(forked))
         words = N_(
-            "{count} Forked, so new messages are not accepted: {feeds}.", count=words, feeds=feeds
+            "{count} Split in two, so new messages are not accepted: {feeds}.",
+            count=words,
+            feeds=feeds,
         )
         remedy = N_("Contact the person in another way; usually, two devices share a secret key.")
         yield Finding("log", "warn", words, remedy)
@@ -235,9 +237,9 @@ def _trust(service: Service) -> Iterator[Finding]:
     distrusted = distrusted_peers(service)
     if distrusted:
         words = N_many(
-            "{n} peer once sent messages with invalid signatures. Since then, everything it "
+            "{n} computer once sent messages with invalid signatures. Since then, everything it "
             "sends is fully checked, so that nothing false gets in.",
-            "{n} peers once sent messages with invalid signatures. Since then, everything they "
+            "{n} computers once sent messages with invalid signatures. Since then, everything they "
             "send is fully checked, so that nothing false gets in.",
             len(distrusted),
         )
@@ -263,9 +265,7 @@ def _views(service: Service) -> Iterator[Finding]:
             words = N_(
                 "{view}: {count} messages are not indexed yet.", view=progress.title, count=behind
             )
-            yield Finding(
-                "views", "warn", words, N_("Wait: a running peer does this automatically.")
-            )
+            yield Finding("views", "warn", words, N_("Wait: Lichen does this while it runs."))
             return
     if not failed:
         yield Finding("views", "ok", N_("All views are up to date."))
@@ -274,7 +274,7 @@ def _views(service: Service) -> Iterator[Finding]:
 def _blobs(service: Service) -> Iterator[Finding]:
     blobs = service.store.blobs
     words = N_(
-        "{count} pictures and other blobs, {size} MiB.",
+        "{count} pictures and other files, {size} MiB.",
         count=blobs.count,
         size=round(blobs.total_bytes / (1 << 20), 1),
     )
@@ -285,8 +285,8 @@ def _guard(service: Service) -> Iterator[Finding]:
     if pause := service.store.pause:
         yield Finding("publishing", "fail", pause.message, pause.hint)
     elif service.shell.is_guarded:
-        words = N_("Publishing waits until two peers have been asked for newer messages of yours.")
-        remedy = N_("Connect to peers that know you, or: lichen allow-publishing")
+        words = N_("Publishing waits until two other computers were asked for your messages.")
+        remedy = N_("Connect to people who know you, or: lichen allow-publishing")
         yield Finding("publishing", "warn", words, remedy)
     else:
         yield Finding("publishing", "ok", N_("You can publish."))
@@ -300,14 +300,14 @@ def _network(service: Service) -> Iterator[Finding]:
     addresses = ", ".join(service.listeners.addresses())
     if count:
         words = N_many(
-            "{n} peer is connected. Reachable at {addresses}",
-            "{n} peers are connected. Reachable at {addresses}",
+            "{n} computer is connected. Reachable at {addresses}",
+            "{n} computers are connected. Reachable at {addresses}",
             count,
             addresses=addresses,
         )
         yield Finding("network", "ok", words)
     else:
-        words = N_("No connected peers. Reachable at {addresses}", addresses=addresses)
+        words = N_("Nobody is connected. Reachable at {addresses}", addresses=addresses)
         yield Finding("network", "warn", words, N_("Connect to somebody: lichen connect ADDRESS"))
 
 
@@ -321,8 +321,8 @@ def _lan(service: Service) -> Iterator[Finding]:
 
 
 _LAN_WORDS = {
-    ANNOUNCE: N_("Peers on the local network can see this one."),
-    LISTEN: N_("This peer can see others on the local network, but they cannot see it."),
+    ANNOUNCE: N_("Others on the local network can see this computer."),
+    LISTEN: N_("This computer can see others on the local network, but they cannot see it."),
     OFF: N_("Local discovery is off."),
 }
 
@@ -332,8 +332,8 @@ TITLES = {
     "secret": N_("Secret key"),
     "clock": N_("Clock"),
     "disk": N_("Disk"),
-    "feed-limit": N_("Limit per feed"),
-    "log": N_("Log"),
+    "feed-limit": N_("Limit per person"),
+    "log": N_("Messages"),
     "signatures": N_("Signatures"),
     "trust": N_("Trust"),
     "views": N_("Tables"),

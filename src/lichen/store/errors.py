@@ -165,9 +165,9 @@ class PublishGuarded(StoreError):
         super().__init__(
             N_(
                 "Publishing is paused: your secret key may have been used elsewhere, and a "
-                "message written now could split your feed for good."
+                "message written now could split your messages into two versions for good."
             ),
-            N_("Connect to at least two peers that know you, or allow publishing explicitly."),
+            N_("Connect to at least two people who know you, or allow publishing explicitly."),
         )
 
 
@@ -196,7 +196,7 @@ class DataDirCopied(PublishPaused):
         super().__init__(
             N_(
                 "Publishing is paused: this data folder is a copy. Publishing from two copies "
-                "would split your feed for good."
+                "would split your messages into two versions for good."
             ),
             N_(
                 "If the other folder is never used again and you published nothing there after "
@@ -214,14 +214,14 @@ class OwnFeedForked(PublishPaused):
     def __init__(self, directory: Path, sequence: int) -> None:
         super().__init__(
             N_(
-                "Publishing is paused: your feed is forked. Your identity was also used in "
+                "Publishing is paused: your messages have split. Your identity was also used in "
                 "another place, and there are two different versions of your message {sequence}. "
-                "Peers that have the other version accept nothing more from this one.",
+                "Computers that have the other version accept nothing more from this one.",
                 sequence=str(sequence),
             ),
             N_(
                 "Stop using the other copy. Then start again with a new identity, or, if most "
-                "peers have this version, run: {command}",
+                "people have this version, run: {command}",
                 command=_allowing(THIS_BRANCH, directory),
             ),
         )
@@ -309,7 +309,7 @@ DISK_ERROR = N_("the disk reports an input or output error")
 DAMAGES = frozenset({DAMAGED, NO_DATABASE, DISK_ERROR})
 """Reasons that persist until a repair."""
 REPAIR_HINT = N_(
-    "Repair it with: lichen fsck --heal. This keeps all valid data; a running peer pauses "
+    "Repair it with: lichen fsck --heal. This keeps all valid data; a running Lichen pauses "
     "meanwhile, and resumes afterwards."
 )
 READ_ONLY = N_("the disk or the file is read-only")

@@ -98,7 +98,9 @@ class Places:
 async def switch_place(visit: OwnVisit) -> Answer:
     """Switch an optional place on or off. Raises ApiError for any other."""
     path = visit.form.get("place", "")
-    if not any(each.used and each.path == path for app in visit.service.apps for each in app.places):
+    if not any(
+        each.used and each.path == path for app in visit.service.apps for each in app.places
+    ):
         raise ApiError("not-found", N_("This page does not exist."))
     chosen = {**_chosen(visit), path: visit.form.get("shown") == "on"}
     visit.service.store.local.set_setting(PLACES_SETTING, chosen)

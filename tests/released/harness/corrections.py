@@ -12,6 +12,10 @@ CORRECTIONS = (
     r"^/groups/\$group_root/invite\.json .* -> \.data\.offered: had 0 items, has 1",
     # A clearer label.
     r'^/status\.json .* -> \.data\.titles\.secret: was "Key", is "Secret key"$',
+    # Labels in plain words.
+    r'^/status\.json .* -> \.data\.titles\.log: was "Log", is "Messages"$',
+    r'^/status\.json .* -> \.data\.views\[\d+\]\.title: was "Mirror", is "Copies for others"$',
+    r'^/network\.json .* -> \.data\.ways\[3\]\[1\]: was "announced pub", is "public server"$',
     # A digest for live updates, with one part for each view. There are more views.
     r"^/status\.json .* -> \.data\.views_version: ",
 )

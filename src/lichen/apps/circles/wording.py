@@ -328,7 +328,7 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
             "New answers from {people} are not fetched: a size limit is reached.", people=who
         ),
         "forked": N_(
-            "The feed of {people} has split in two, so others may see a different result.",
+            "The messages of {people} have split in two, so others may see a different result.",
             people=who,
         ),
         "no-circle": CANNOT_ANSWER["no-circle"],

@@ -59,7 +59,7 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
     kept = ledger.get("kept") if isinstance(ledger, dict) else None
     if not isinstance(kept, dict) or feed not in kept:
         return []
-    return [Tie("mirror", N_("Mirror"), "", "/mirror", (feed,), is_exempt=True)]
+    return [Tie("mirror", N_("Copies for others"), "", "/mirror", (feed,), is_exempt=True)]
 
 
 APP = App(
@@ -69,7 +69,7 @@ APP = App(
     methods=later("lichen.apps.mirror.service:METHODS"),
     pages=later("lichen.apps.mirror.pages:PAGES"),
     private_pages=("/mirror", "/mirror/{feed}"),
-    kinds=(Kind(TYPE, N_("Mirror"), lambda _content: "", "mirror/kind.html"),),
+    kinds=(Kind(TYPE, N_("Copies for others"), lambda _content: "", "mirror/kind.html"),),
     work=mirroring,
     on_sync=_on_sync,
     ties=ties_with,

@@ -22,14 +22,14 @@ async def add(peer: Peer, request: api.Add) -> api.Changed:
     feeds, choices = _feeds(peer, request), lists.choices_of(peer)
     for feed in feeds:
         if lists.is_blocked(peer, feed):
-            words = N_("{id} cannot be mirrored: one of you blocks the other.", id=feed)
+            words = N_("No copy of {id} can be kept: one of you blocks the other.", id=feed)
             raise ApiError("refused", words)
     chosen = tuple(dict.fromkeys([*(choices.lists if request.is_list else choices.feeds), *feeds]))
     if request.is_list and len(chosen) > LISTS_MAX:
         raise ApiError("limit", N_("You can follow at most {most} lists.", most=LISTS_MAX))
     before = {*choices.feeds, *choices.lists}
     if len(before.union(feeds)) > max(choices.quota.feeds, len(before)):
-        raise ApiError("limit", STATES["no-place"], N_("Remove a feed, or raise the quota."))
+        raise ApiError("limit", STATES["no-place"], N_("Remove somebody, or raise the quota."))
     return await _choose(peer, request, chosen)
 
 
@@ -42,8 +42,8 @@ async def remove(peer: Peer, request: api.Remove) -> api.Changed:
     if not request.is_list and feeds.difference(before) & replicator.kept.keys():
         raise ApiError(
             "refused",
-            N_("This feed is mirrored for a list that you follow."),
-            N_("Remove that list, or block the feed."),
+            N_("This copy is kept for a list that you follow."),
+            N_("Remove that list, or block the person."),
         )
     return await _choose(peer, request, tuple(feed for feed in before if feed not in feeds))
 
@@ -67,7 +67,7 @@ async def set_quota(peer: Peer, request: api.SetQuota) -> api.Status:
     given = {name: value for name, value in asdict(request).items() if value is not None}
     for name, value in given.items():
         if not 0 <= value <= (FEEDS_MAX if name == "feeds" else BYTES_MAX):
-            text = N_("A quota is a whole number, up to 10 TB or {most} feeds.", most=FEEDS_MAX)
+            text = N_("A quota is a whole number, up to 10 TB or {most} people.", most=FEEDS_MAX)
             raise ApiError("usage", text)
     if given:
         lists.choose(peer, quota=replace(lists.choices_of(peer).quota, **given))
@@ -93,7 +93,9 @@ async def _choose(peer: Peer, request: api.ChangeRequest, feeds: tuple[FeedId, .
 
 def _feed(text: str) -> FeedId:
     if not is_feed_id(text):
-        raise ApiError("usage", N_("This is not a feed id. Copy all of it, from @ to .ed25519."))
+        raise ApiError(
+            "usage", N_("This is not a person's id. Copy all of it, from @ to .ed25519.")
+        )
     return text
 
 

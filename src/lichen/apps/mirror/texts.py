@@ -4,10 +4,10 @@ from lichen.apps.mirror.api import Copies, Entry, Status
 from lichen.words import N_, Words
 
 STATES = {
-    "waiting": N_("No peer has sent this feed yet."),
+    "waiting": N_("Nobody has sent their messages yet."),
     "full": N_("A quota is reached, so this copy may be incomplete."),
-    "no-place": N_("Not mirrored: too many feeds."),
-    "blocked": N_("Not mirrored: one of you blocks the other."),
+    "no-place": N_("Not kept: too many people."),
+    "blocked": N_("Not kept: one of you blocks the other."),
 }
 
 
@@ -41,7 +41,7 @@ def status_lines(words: Words, status: Status) -> list[str]:
     quota = status.quota
     lines = [
         words.gettext(
-            "Feeds: {count} of {most}. Storage: {used} of {total}, at most {each} per feed."
+            "People: {count} of {most}. Storage: {used} of {total}, at most {each} per person."
         ).format(
             count=words.number(status.feeds),
             most=words.number(quota.feeds),
@@ -51,6 +51,6 @@ def status_lines(words: Words, status: Status) -> list[str]:
         )
     ]
     if status.former:
-        former = words.gettext("Messages of feeds that are no longer mirrored take {size} of it.")
+        former = words.gettext("Messages of people who are no longer listed take {size} of it.")
         lines.append(former.format(size=words.size(status.former)))
     return lines

@@ -46,7 +46,7 @@ class ListsView:
     """One row per author and feed. ``held`` is null once the feed was removed."""
 
     name = "mirror_lists"
-    title = N_("Mirror")
+    title = N_("Copies for others")
     version = 1
     types = frozenset({TYPE, *_SWARMBOT})
     schema = """

@@ -24,7 +24,7 @@ REASONS: Mapping[Why, str] = {
     "asked": N_("You asked for this connection."),
     "friend": N_("Your only connection to somebody you follow."),
     "new": N_("Today's new neighbour, on trial."),
-    "covers": N_("Chosen for feeds that few other neighbours carry."),
+    "covers": N_("Chosen for messages that few other neighbours carry."),
     "spare": N_("Chosen because a place was free."),
     "called-us": N_("It connected to you."),
     "dialling": N_("Connecting…"),
@@ -32,15 +32,15 @@ REASONS: Mapping[Why, str] = {
     "nothing-new": N_("The last connection brought nothing new."),
     "due": N_("Waiting for its turn."),
     "not-needed": N_("Not needed: all places are taken."),
-    "dismissed": N_("You disconnected this peer."),
-    "blocked": N_("You block this peer."),
+    "dismissed": N_("You disconnected this computer."),
+    "blocked": N_("You block them."),
 }
 _SOURCES = {
     "lan": N_("on this Wi-Fi"),
     "called-us": N_("incoming"),
     "invite": N_("by invite"),
     "room": N_("via a room"),
-    "pub": N_("announced pub"),
+    "pub": N_("public server"),
 }
 
 
@@ -57,13 +57,15 @@ def describe_feeds(choice: Choice) -> list[str]:
     if choice.is_estimate:
         return [
             N_many(
-                "It probably carries {n} feed that you want.",
-                "It probably carries {n} feeds that you want.",
+                "It probably has messages that you want from {n} person.",
+                "It probably has messages that you want from {n} people.",
                 count,
             )
         ]
     carried = N_many(
-        "It carries {n} feed that you want.", "It carries {n} feeds that you want.", count
+        "It has messages that you want from {n} person.",
+        "It has messages that you want from {n} people.",
+        count,
     )
     scarce = N_many(
         "{n} has fewer than two other sources.",
@@ -94,21 +96,21 @@ def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
     if not links:
         return _advice_unconnected(choices, has_nearby=has_nearby)
     if not any(each.is_friend for each in links):
-        return N_("Nobody you follow is connected. Follow a peer you know, or invite a friend.")
+        return N_("Nobody you follow is connected. Follow someone you know, or invite a friend.")
     if not is_heard:
-        return N_("No connected peer keeps your messages. Ask one of them to follow you.")
+        return N_("No connected computer keeps your messages. Ask one of them to follow you.")
     if len(links) < RELIABLE_LINKS_MIN:
         return N_("You depend on very few connections. One or two more would make it reliable.")
     if choices.feeds_uncovered:
         return N_many(
-            "{n} feed that you want has no source right now. A room or a pub may help.",
-            "{n} feeds that you want have no source right now. A room or a pub may help.",
+            "Nobody connected has the messages of {n} person. A room or a server may help.",
+            "Nobody connected has the messages of {n} people. A room or a server may help.",
             choices.feeds_uncovered,
         )
     if choices.feeds_single:
         return N_many(
-            "{n} feed reaches you through one peer only. Another friend or a pub may help.",
-            "{n} feeds reach you through one peer only. Another friend or a pub may help.",
+            "{n} person reaches you through one computer only. Another friend may help.",
+            "{n} people reach you through one computer only. Another friend may help.",
             choices.feeds_single,
         )
     return N_("If one of them disconnects, new messages still reach you.")
@@ -123,7 +125,7 @@ def _advice_unconnected(choices: Choices, *, has_nearby: bool) -> str:
             "or invite a friend."
         )
     if any(each.why == "failed" for each in choices.candidates):
-        return N_("No known peer answers. Check your network connection, or use a new invite.")
+        return N_("No known computer answers. Check your network connection, or use a new invite.")
     return N_(
         "What you write is sent with your next connection. Invite a friend, or use an invite."
     )

@@ -5,7 +5,7 @@ from lichen.words import N_
 
 FAILURES = {
     "no-answer": N_("it did not answer in time"),
-    "connection-refused": N_("no peer is listening there"),
+    "connection-refused": N_("nothing is listening there"),
     "unknown-host": N_("the host name is unknown"),
     "no-way-there": N_("that network cannot be reached from here"),
     "needs-tor": N_("it is only reachable through Tor; start Tor and run: lichen proxy tor"),
@@ -28,9 +28,9 @@ FAILURES = {
     "handshake-timeout": N_("it did not answer the handshake in time"),
     "handshake-unanswered": N_(
         "it closed the connection at the start of the handshake; it uses another network key, "
-        "is busy, or is not a Secure Scuttlebutt peer"
+        "is busy, or is not a Secure Scuttlebutt app"
     ),
-    "handshake-challenge": N_("it uses another network key, or is not a Secure Scuttlebutt peer"),
+    "handshake-challenge": N_("it uses another network key, or is not a Secure Scuttlebutt app"),
     "handshake-not-accepted": N_(
         "it closed the connection when it saw your identity; it has another identity than the "
         "address says, or does not accept you"
@@ -39,7 +39,7 @@ FAILURES = {
     "closed-by-peer": N_("it closed the connection"),
     "connection-reset": N_("the connection was reset"),
     "replaced": N_("it reconnected"),
-    "gave-way": N_("it was disconnected to make room for somebody whose messages you keep"),
+    "gave-way": N_("it was disconnected in favour of somebody whose messages you keep"),
     "never-reads": N_("it does not read the data sent to it"),
     "peer-does-not-read": N_("it does not read the data sent to it"),
     "invalid-messages": N_("it sent invalid messages"),
@@ -48,7 +48,7 @@ FAILURES = {
     "wants-flood": N_("it sent too many requests at once"),
     "too-many-calls": N_("it sent too many requests at once"),
     "too-many-connections": N_("there were too many connections"),
-    "too-many-handshakes": N_("too many peers tried to connect at once"),
+    "too-many-handshakes": N_("too many computers tried to connect at once"),
     "room-away": N_("the room is not connected"),
     "not-in-room": N_("it is not in the room right now"),
     "room-flood": N_("it sent too many requests at once"),

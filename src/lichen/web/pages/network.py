@@ -233,7 +233,7 @@ def _ways(words: Words) -> list[tuple[str, str]]:
         ("wifi", words.gettext("on this Wi-Fi")),
         ("room", words.gettext("via a room")),
         ("invite", words.gettext("by invite")),
-        ("pub", words.gettext("announced pub")),
+        ("pub", words.gettext("public server")),
         ("friend", words.gettext("by address, or incoming")),
     ]
 

@@ -5,8 +5,10 @@ The core enforces that. Here the user can watch the progress, or confirm that no
 exists. A pause (``api/pause.py``) is explained and ended here, too.
 """
 
+import msgspec
+
 from lichen.api.client import OfflineClient
-from lichen.api.doctor import TITLES, examine
+from lichen.api.doctor import TITLES, Finding, examine
 from lichen.api.pause import SENTENCES, method_for
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
@@ -16,7 +18,7 @@ from lichen.web.pages.network import describe_failure
 from lichen.words import N_
 
 REMEDIES = {
-    "disk": ("/settings#files", N_("Limit the room for files")),
+    "disk": ("/settings#files", N_("Limit the disk space for files")),
     "views": ("#views", N_("Show the progress")),
     "publishing": ("/publishing", N_("What this means and what you can do")),
     "network": ("/network", N_("Connect to somebody")),
@@ -24,6 +26,8 @@ REMEDIES = {
     "proxy": ("/settings#proxy", N_("Change the proxy")),
 }
 """For each check, the page that helps with a finding, and the text of its link."""
+WITH_PATHS = {"version", "apps", "secret"}
+"""The checks whose findings may name files of the computer. Any remedy may, too."""
 
 
 async def show_status(visit: OwnVisit) -> Answer:
@@ -31,12 +35,16 @@ async def show_status(visit: OwnVisit) -> Answer:
     service = visit.service
     is_thorough = "log" in visit.query
     findings = await examine(service, is_thorough=is_thorough)
+    remedies = REMEDIES
+    if visit.device:
+        findings = [*filter(None, map(_for_device, findings))]
+        remedies = {check: to for check, to in REMEDIES.items() if "/settings" not in to[0]}
     findings.sort(key=lambda finding: ("fail", "warn", "ok").index(finding.verdict))
     return Shown(
         "web/status.html",
         {
             "findings": findings,
-            "remedies": REMEDIES,
+            "remedies": remedies,
             "titles": TITLES,
             "faces": await visit.peer.faces({one for each in findings for one in each.feeds}),
             "version": __version__,
@@ -52,6 +60,17 @@ async def show_status(visit: OwnVisit) -> Answer:
             ],
         },
     )
+
+
+def _for_device(finding: Finding) -> Finding | None:
+    """Return a finding without paths and commands, or None if that leaves nothing to say."""
+    has_paths = finding.check in WITH_PATHS
+    if finding.verdict == "ok":
+        return None if has_paths else finding
+    if finding.check in {"views", "network"}:  # they pass, or their link helps
+        return msgspec.structs.replace(finding, remedy="")
+    remedy = N_("Open this page on the computer that runs your Lichen to see what to do.")
+    return msgspec.structs.replace(finding, words="" if has_paths else finding.words, remedy=remedy)
 
 
 async def watch_views(visit: OwnVisit) -> JsonValue:

@@ -58,7 +58,7 @@ async def open_issue(peer: Peer, text: str) -> Issue:
     raise ApiError(
         "not-found",
         N_("No issue or pull request found for {text}.", text=f"%{text}"),
-        N_("Check the id. The feed of its author may be missing or blocked."),
+        N_("Check the id. Its author's messages may be missing or blocked."),
     )
 
 

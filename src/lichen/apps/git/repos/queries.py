@@ -316,14 +316,14 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
         return ApiError(
             "refused", words, N_("It is by {who}.", who=name_people(peer, stored.author))
         )
-    words = N_("The repository {id} is not here: the feed of its owner is missing.", id=key)
+    words = N_("The repository {id} is not here: its owner's messages are missing.", id=key)
     found = (get_message(peer, each.key) for each in peer.views.by_link(key, LogPage(20)))
     linking = [message for message in found if message]
     for message in linking:
         if is_feed_id(owner := message.content.get("repoOwner")):
             hint = N_(
                 "According to {who}, the owner is {owner}. Run lichen follow with this id, and "
-                "connect to a peer that has the feed.",
+                "connect to somebody who has their messages.",
                 who=name_people(peer, message.author),
                 owner=owner,
             )
@@ -331,12 +331,12 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
     if linking:
         hint = N_(
             "Ask {who}, whose messages link to it, for the owner's id. Run lichen follow with that "
-            "id, and connect to a peer that has the feed.",
+            "id, and connect to somebody who has their messages.",
             who=name_people(peer, *(message.author for message in linking)),
         )
     else:
         hint = N_(
             "Ask whoever gave you the URL for the owner's id. Run lichen follow with that id, and "
-            "connect to a peer that has the feed."
+            "connect to somebody who has their messages."
         )
     return ApiError("not-found", words, hint)

@@ -10,7 +10,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.sdk import Peer, to_json
 from lichen.words import N_, N_many, Phrase
 
-QUOTA_HINT = N_("Raise the quota with lichen git quota, or make room with lichen git forget.")
+QUOTA_HINT = N_("Raise the quota with lichen git quota, or free space with lichen git forget.")
 _REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, checks.NO_MODULES)}
 
 
@@ -72,7 +72,7 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
         )
     elif fetch.missing:
         warnings.append(
-            N_("No peer is connected. Start Lichen and connect to a peer that has them.")
+            N_("Nobody is connected. Start Lichen and connect to somebody who has them.")
         )
     if fetch.withheld and not fetch.is_kept:
         warnings.append(N_("Only a part of this repository is fetched until you star or clone it."))
@@ -92,7 +92,7 @@ def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
         feed for feed in mirror.trust.counted if feed != peer.id and not peer.log.received(feed)
     ]
     warnings = [
-        N_("The feed of a maintainer is missing. To get it: lichen follow {id}", id=feed)
+        N_("A maintainer's messages are missing. To get them: lichen follow {id}", id=feed)
         for feed in absent[:SHOWN_MAX]
     ]
     if mirror.fetch.unknown and (mirror.resolved.behind or not mirror.refs):
