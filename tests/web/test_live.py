@@ -104,7 +104,8 @@ def test_a_place_within_another_adds_to_its_count(visit: Play) -> None:
         )
         lines = Live(site.service, [app])
         asking = OwnVisit(site.service.peer_for(""), words_for("en"), 0.0, service=site.service)
-        tab, alone = await Places([app], lines).tabs(asking, "/b/page?x")
+        inside, tab, _, alone = await Places([app], lines).tabs(asking, "/b/page?x")
+        assert (inside.number, inside.is_in_menu, alone.is_in_menu) == (2, False, True)
         assert (tab.path, tab.number, tab.is_here) == ("/a", 5, True)
         assert (alone.path, alone.is_here) == ("/alone", False)
         inner.answer = 4

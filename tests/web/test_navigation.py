@@ -1,6 +1,8 @@
-"""The navigation: everything beside the page, and on a phone never more than five tabs."""
+"""The navigation: at most seven entries beside the page, and five tabs on a phone."""
 
 import re
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 
@@ -8,6 +10,9 @@ from lichen.web.app import WEB_APP
 from lichen.web.navigation import Tab
 from lichen.web.rendering import Renderer
 from lichen.words import words_for
+
+Play = Callable[[Any], None]
+ALWAYS = ["/", "/private", "/circles", "/people", "/network"]
 
 
 def draw(count: int, here: int = 0, writing: int | None = None) -> str:
@@ -32,9 +37,15 @@ def test_a_phone_has_five_tabs_and_the_last_opens_the_rest(
     count: int, tabs: int, behind: int
 ) -> None:
     beside, button, others = draw(count).partition("<button")
-    assert beside.count("<li") - bool(button) == count
-    assert beside.count('<li class="wide"') == count - tabs
+    assert beside.count("<li") - bool(button) - beside.count('<li class="wide"') == tabs
     assert others.count("<li") == behind
+
+
+@pytest.mark.parametrize(("count", "behind"), [(7, 0), (8, 2), (12, 6)])
+def test_a_wide_page_has_seven_entries_and_the_last_opens_the_rest(count: int, behind: int) -> None:
+    beside, _, others = draw(count).partition("<button")
+    assert beside.count("<li") - beside.count('<li class="only-narrow') == 7
+    assert others.count("<li>") == behind
 
 
 @pytest.mark.parametrize("writing", [1, 6])
@@ -54,3 +65,72 @@ def test_the_tab_that_holds_the_open_page_says_so() -> None:
 
 def test_a_number_is_short() -> None:
     assert 'data-watch="a.b">99+</span>' in draw(3)
+
+
+async def menu_of(site: Any, path: str = "/guide") -> list[str]:
+    """Return the paths of the entries beside a wide page."""
+    menu = (await site.get(path)).text.partition('<nav class="nav"')[2].partition("</nav>")[0]
+    return re.findall('<li(?: class="wide")?><a href="(.*?)"', menu)
+
+
+def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
+    async def switch(site: Any, path: str, shown: str) -> int:
+        return int((await site.post("/settings/menu", {"place": path, "shown": shown})).status_code)
+
+    async def scene(site: Any) -> None:
+        assert await menu_of(site) == ALWAYS
+        assert "/market" in await menu_of(site, "/market/add")
+        assert (await site.get("/settings")).text.count('name="shown" value="on"') == 2
+        assert [await switch(site, path, "on") for path in ("/market", "/git")] == [303, 303]
+        assert await menu_of(site) == [*ALWAYS[:-1], "/market", "/git", "/network"]
+        await site.call("market.add", {"side": "need", "title": "A ladder"})
+        await switch(site, "/market", "off")
+        assert await menu_of(site) == [*ALWAYS[:-1], "/git", "/network"]
+        assert await switch(site, "/people", "off") == 404
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("use", ["offer", "deal", "account", "repository", "private repository"])
+def test_a_place_appears_once_the_owner_uses_it(visit: Play, writer: Any, use: str) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        offer = anna.write(type="market/offer", side="have", way="lend", title="Saw", expires=4e12)
+        anna.write(type="git-repo", name="hers")
+        await site.receive(anna)
+        await site.call("social.follow", {"id": anna.id})
+        assert await menu_of(site) == ALWAYS
+        method, request = {
+            "offer": ("market.add", {"side": "need", "title": "A ladder"}),
+            "deal": ("market.accept", {"offer": offer}),
+            "account": ("market.accounts.propose", {"with": [anna.id], "unit": "eggs", "limit": 5}),
+            "repository": ("git.create", {"name": "mine"}),
+            "private repository": ("git.create", {"name": "mine", "recps": [site.own]}),
+        }[use]
+        await site.call(method, request)
+        await site.receive()
+        path = "/git" if method == "git.create" else "/market"
+        assert await menu_of(site) == [*ALWAYS[:-1], path, "/network"]
+
+    visit(scene)
+
+
+def test_folded_places_are_tabs_and_keep_their_shortcuts(visit: Play) -> None:
+    async def scene(site: Any) -> None:
+        await site.post("/welcome", {})
+        home = ["/", "/gatherings", "/channels", "/articles", "/bookmarks"]
+        for paths in (home, ["/network", "/status"]):
+            for path in paths:
+                page = (await site.get(path)).text
+                tabs = page.partition('class="tabs sections"')[2].partition("</ul>")[0]
+                assert re.findall('href="(.*?)"', tabs) == paths
+                assert re.findall('href="([^"]*)" aria-current', tabs) == [path]
+                assert ('data-watch="gatherings.due"' in tabs) == (paths == home)
+        assert re.findall('bar-place" href="(.*?)"', page) == ["/activity", "/settings"]
+        keys = dict(re.findall('<li data-key="(.)"><a href="/(.*?)"', page))
+        assert [keys[letter] for letter in "hapcewgminstb"] == [
+            "", "activity", "private", "circles", "people", "write", "gatherings", "market", "git",
+            "network", "settings", "status", "bookmarks",
+        ]  # fmt: skip
+
+    visit(scene)
