@@ -123,7 +123,7 @@ def test_a_dead_branch_ends_no_identity_but_a_living_one_pauses_again(
                 async with open_peer("me", listens=False) as me:
                     (rival,) = await me.publish([{"type": "post", "text": "still in use"}])
                 await asyncio.wrap_future(copy.store.ingest([rival]))
-                with pytest.raises(ApiError, match="your feed is forked"):
+                with pytest.raises(ApiError, match="your messages have split"):
                     await post(copy, "eight")
 
     asyncio.run(scene())

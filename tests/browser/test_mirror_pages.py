@@ -30,7 +30,7 @@ def test_from_a_name_to_a_published_list(
 
     plain.go("/mirror")
     page.get_by_label("Name or id").fill(HOSTILE)
-    page.get_by_role("button", name="Mirror this feed").click()
+    page.get_by_role("button", name="Keep a copy").click()
     page.get_by_role("link", name="Copies: 1").click()
     if sized(False, True):
         look("Messages: 12")

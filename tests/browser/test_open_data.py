@@ -27,13 +27,13 @@ def test_taking_data_out(
     window = open_window(own, java_script_enabled=False)
     page, person = window.page, f"/people/{segment_of(friend.feed)}"
     window.go(person)
-    page.get_by_role("link", name="Atom feed").click()
-    addresses = [page.get_by_label("Address of the feed").input_value()]
+    page.get_by_role("link", name="News reader").click()
+    addresses = [page.get_by_label("Address for the news reader").input_value()]
     window.go("/settings")
-    page.get_by_role("link", name="Backup, export and tokens").click()
-    page.get_by_label("Name of a new token").fill(HOSTILE)
+    page.get_by_role("link", name="Backup, export and access keys").click()
+    page.get_by_label("Name of a new access key").fill(HOSTILE)
     page.keyboard.press("Enter")
-    token = page.get_by_label("Copy the token now").input_value()
+    token = page.get_by_label("Copy the access key now").input_value()
     addresses.append(f"{own.origin}{person}.json?token={token}")
     for address in addresses:
         assert "The ferry is late." in httpx.get(address, trust_env=False).text
@@ -42,7 +42,7 @@ def test_taking_data_out(
     page.keyboard.press("Enter")
     expect(page.get_by_text("The backup is complete and checked.")).to_be_visible()
     with page.expect_download() as download:
-        page.get_by_role("link", name="Download your feed").press("Enter")
+        page.get_by_role("link", name="Download your messages").press("Enter")
     assert download.value.suggested_filename.startswith("lichen-feed-")
     with zipfile.ZipFile(download.value.path()) as archive:
         assert b"The ferry is late." in archive.read("index.html")
@@ -51,7 +51,7 @@ def test_taking_data_out(
     for path in (f"/subscribe{person}", "/settings/data?done=backup"):
         scripted.go(path)
         audit_page(scripted.page)
-    for button, told in (("Revoke", "The token no"), ("Revoke all addresses", "The old addresses")):
+    for button, told in (("Revoke", "key no longer"), ("Revoke all addresses", "The old addresses")):
         page.get_by_role("button", name=button, exact=True).press("Enter")
         expect(page.get_by_role("status").filter(has_text=told)).to_be_visible()
     assert [httpx.get(each, trust_env=False).status_code for each in addresses] == [401, 401]

@@ -120,7 +120,7 @@ def test_two_people_meet_talk_and_part(
     expect(ada.page.get_by_text("1 is hidden because you block the author")).to_be_visible()
     assert ada.page.get_by_text("Seven of them").count() == 0
     ada.go("/network")
-    expect(ada.page.get_by_role("heading", name="No connected peers")).to_be_visible()
+    expect(ada.page.get_by_role("heading", name="Nobody is connected")).to_be_visible()
 
 
 def until_liked(window: Window) -> None:

@@ -45,7 +45,7 @@ def test_an_import_that_proves_a_fork_says_so(lichen: Lichen, home: str, copy: s
     ended = lichen("import", f"{home}.jsonl", "--home", copy)
     assert ended.code == Exit.PARTLY_DONE
     assert "two different versions of your message 2" in ended.err
-    assert "your feed is forked" in lichen("doctor", "--home", copy).out
+    assert "your messages have split" in lichen("doctor", "--home", copy).out
     assert lichen("allow-publishing", OVERRIDE_WORDS, "--home", copy).code == Exit.REFUSED
     assert lichen("allow-publishing", "continue this branch", "--home", copy).code == Exit.DONE
     lichen("import", f"{home}.jsonl", "--home", copy)

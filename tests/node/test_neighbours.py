@@ -32,14 +32,14 @@ def test_every_reason_has_a_description() -> None:
     ("choices", "words"),
     [
         (Choices((link("room"),)), "sent with your next connection"),
-        (Choices(candidates=(link("failed"),)), "No known peer answers"),
+        (Choices(candidates=(link("failed"),)), "No known computer answers"),
         (Choices((link(is_friend=False),) * 3), "Nobody you follow"),
         (Choices((link(),) * 2), "very few"),
         (
             Choices((link(),) * 3, feeds_uncovered=2, feeds_single=1),
-            "2 feeds that you want have no",
+            "has the messages of 2 people",
         ),
-        (Choices((link(),) * 3, feeds_single=1), "1 feed reaches you through one peer"),
+        (Choices((link(),) * 3, feeds_single=1), "1 person reaches you through one"),
         (Choices((link(),) * 3), "still reach you"),
     ],
 )

@@ -45,7 +45,7 @@ def test_the_override_takes_the_words_of_the_terminal(visit: Visit) -> None:
         site.service.shell.is_guarded = True
         page = (await site.get("/publishing")).text
         assert OVERRIDE_WORDS in page
-        assert "splits your feed for good" in page
+        assert "into two versions for good" in page
         for wrong in ("", "yes", OVERRIDE_WORDS[:-1]):
             refused = await site.post("/publishing", {"words": wrong})
             assert refused.status_code == 400
@@ -78,7 +78,7 @@ def test_a_copy_and_a_fork_are_reported_on_every_page_until_the_owner_decides(
             b'{"type":"post"}', site.service.keyring.identity, FeedState(1, mine.previous), 1.0
         )
         await asyncio.wrap_future(store.ingest([rival]))
-        await decide(site, "your feed is forked", "continue this branch")
+        await decide(site, "your messages have split", "continue this branch")
         assert (await site.service.publish([{"type": "post", "text": "mine"}]))[
             0
         ].previous == mine.key

@@ -17,7 +17,7 @@ TITLES = {
         "Notes to yourself", "Gatherings", "Tags", "Edits and deletions",
         "Repositories", "Private repositories", "Issues and pull requests",
         "Private issues and pull requests",
-        "Offers and needs", "Public deals", "Private deals", "Accounts", "Mirror",
+        "Offers and needs", "Public deals", "Private deals", "Accounts", "Copies for others",
         "Circles", "Questions",
     },
     "de": {
@@ -28,7 +28,7 @@ TITLES = {
         "Schlagwörter", "Bearbeitungen und Löschungen", "Repositorys", "Private Repositorys",
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
         "Angebote und Gesuche", "Öffentliche Abmachungen", "Private Abmachungen", "Konten",
-        "Spiegel", "Kreise", "Fragen",
+        "Kopien für andere", "Kreise", "Fragen",
     },
 }  # fmt: skip
 
@@ -58,7 +58,7 @@ def test_a_peer_that_passed_on_what_was_not_signed_is_reported_until_it_is_block
         site.service.shell.deliver(events.AuditFailed(victim.id, 7, forger.id))
         page = (await site.get("/status")).text
         assert ("warn", "Trust") in findings(page)
-        assert "1 peer once sent messages with invalid signatures." in page
+        assert "1 computer once sent messages with invalid signatures." in page
         assert "They may have a faulty disk or program" in page
         assert f'<a class="name" href="/people/{segment_of(forger.id)}"><bdi>Crooked Carl' in page
         assert (await site.call("status"))["distrustedPeers"] == [forger.id]
@@ -95,7 +95,7 @@ def test_damage_that_was_met_is_reported_with_what_repairs_it(
         assert page.status_code == 500
         assert "lichen fsck --heal" in page.text
         page = (await site.get("/status")).text
-        assert ("bad", "Log") in findings(page)
+        assert ("bad", "Messages") in findings(page)
         assert "lichen fsck --heal" in page
         assert '<a class="bar-state" href="/status"' in page
         assert "Data on disk is damaged" in (await site.get("/people")).text

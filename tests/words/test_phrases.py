@@ -41,8 +41,8 @@ def test_phrases_in_a_phrase_are_translated_too() -> None:
 )
 def test_the_form_fits_the_number(n: int, english: str, german: str) -> None:
     phrase = N_many(
-        "{n} peer is connected. Reachable at {addresses}",
-        "{n} peers are connected. Reachable at {addresses}",
+        "{n} computer is connected. Reachable at {addresses}",
+        "{n} computers are connected. Reachable at {addresses}",
         n,
         addresses="here",
     )
@@ -51,7 +51,7 @@ def test_the_form_fits_the_number(n: int, english: str, german: str) -> None:
 
 
 def test_amounts_have_the_marks_of_the_language() -> None:
-    words = N_("Messages {messages}, feeds {feeds}.", messages=20_008, feeds=3)
+    words = N_("Messages {messages}, people {feeds}.", messages=20_008, feeds=3)
     assert words == "Messages 20008, feeds 3.", "for programs"
     for phrase in (words, parse_phrase(words.to_json())):
         assert phrase is not None

@@ -76,7 +76,7 @@ def test_odd_articles_of_others(visit: Any, writer: Any, monkeypatch: pytest.Mon
             assert words in (await site.get(path_of(key))).text
         assert wanted == []
         await site.call("social.follow", {"id": anna.id})
-        assert "peers are asked" in (await site.get(path_of(key))).text
+        assert "computers are asked" in (await site.get(path_of(key))).text
         assert never in wanted
 
         for _ in range(17):

@@ -26,7 +26,7 @@ def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
     theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
     url = lichen(ours, "create")
     assert ours.git("ls-remote", "ssb") == ""
-    assert b"feed of its owner is missing" in theirs.run("git", "ls-remote", url).stderr
+    assert b"its owner's messages are missing" in theirs.run("git", "ls-remote", url).stderr
     ours.commit("First", {"a": "1"})
     ours.git("tag", "-am", "One", "v1")
     ours.commit("\x1b[2JSecond", {"a": "2"})

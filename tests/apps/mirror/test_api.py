@@ -11,7 +11,7 @@ from lichen.node.errors import ApiError
 REFUSED = [
     ("mirror.add", {"ids": "@x"}, "`ids`"),
     ("mirror.add", {"ids": [], "list": "no"}, "`list`"),
-    ("mirror.add", {"ids": ["@x"]}, "not a feed id"),
+    ("mirror.add", {"ids": ["@x"]}, "not a person's id"),
     ("mirror.quota", {"perFeed": "1"}, "`perFeed`"),
     ("mirror.quota", {"feeds": True}, "`feeds`"),
     ("mirror.quota", {"feeds": 5_001}, "whole number"),

@@ -198,5 +198,5 @@ def test_commands_work_without_a_running_peer(tmp_path: Path) -> None:
     mirror("remove", B)
     assert "of 5 MB" in mirror("quota", "--total", "5")
     assert json.loads(mirror("publish", "--dry-run")) == {"type": "mirror", "feeds": {A: 0}}
-    assert "No peer has sent this feed yet." in mirror("list")
+    assert "Nobody has sent their messages yet." in mirror("list")
     assert json.loads(mirror("copies", A, "--json"))["count"] == 0

@@ -329,11 +329,11 @@ def test_why_a_dial_failed_is_explained(open_peer: Any) -> None:
         async with open_peer() as service:
             client = OfflineClient(service)
             nobody = f"net:127.0.0.1:1~shs:{ANNA.id[1:45]}"
-            with pytest.raises(ApiError, match="no peer is listening there"):
+            with pytest.raises(ApiError, match="nothing is listening there"):
                 await client.call("conn.connect", nobody)
             (known,) = await client.call("conn.addresses")
             assert (known["last_error"], known["failures"]) == ("connection-refused", 1)
-            assert known["last_error_words"] == "no peer is listening there"
+            assert known["last_error_words"] == "nothing is listening there"
             assert known["next_in_s"] is not None
 
     asyncio.run(run())
