@@ -31,6 +31,7 @@ class PageFiles:
     """The peer's files as its pages see them. Thread-safe."""
 
     split = staticmethod(split_text)
+    upload_bytes_max = limits.UPLOAD_BYTES_MAX
 
     def __init__(self, service: Service) -> None:
         self._service = service

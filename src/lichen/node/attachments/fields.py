@@ -58,9 +58,9 @@ def join_fields(form: Mapping[str, str]) -> dict[str, str]:
     name = "text" if "text" in form else "description"
     links = []
     for file in map(_attached, _FILE.finditer(joined.pop(ATTACHED, ""))):
-        typed = joined.pop(DESCRIBES + file.link, file.label)
         if joined.pop(REMOVES + file.link, "") or file.link in form.get(name, ""):
             continue
+        typed = joined.pop(DESCRIBES + file.link, file.label)
         described = f"![{label_of(typed, DESCRIPTION_CHARACTERS_MAX)}]({file.link})"
         links.append(file.markdown if typed == file.label else described)
     if links:

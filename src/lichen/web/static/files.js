@@ -1,23 +1,34 @@
 // Attach pictures and other files in composers: by button, drag and drop, or paste. Without this
 // module they are added when the form is sent.
 //
-// A file is uploaded at once, and the peer returns its Markdown. The text is the only state: the
-// list below it is derived from it, and edits in the list are written back to it.
+// A file is uploaded at once, and the peer returns its Markdown. The only state is that Markdown,
+// in the field "attached" or within the text: the thumbnails are derived from it, and edits in them
+// are written back to it.
 
 const FILE = /(!?)\[((?:\\.|[^\]\\])*)\]\((&[A-Za-z0-9+/]{43}=\.sha256(?:\?unbox=[^)\s]*)?)\)/g;
 const PLAYED = /^(audio|video):/;
 const SPECIAL = /[\\[\]`*<]|~(?=~)|(?<=~)~|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/gu;
 const escaped = (words) => words.replace(/&(?=#?\w+;)/g, "&amp;").replace(SPECIAL, "\\$&");
 const plain = (label) => label.replace(/\\([!-/:-@[-`{-~])/g, "$1").replaceAll("&amp;", "&").replace(PLAYED, "");
+const STALL_MS = 30_000; // without progress for this long, the connection counts as lost
+const ANSWER_MS = 180_000; // the peer may scale other pictures first
 
 const boxOf = (element) => element.closest?.("form")?.querySelector("[data-files]");
-const textOf = (box) => box.closest("form").elements.text;
+const textOf = (box) => box.closest("form").elements.text ?? box.closest("form").elements.description;
+const attachedOf = (box) => box.querySelector("[name=attached]");
 const isPicture = ([, sign, label]) => sign === "!" && !PLAYED.test(label);
+const filesIn = (text) => [...text.matchAll(FILE)];
+
+// The text as the peer joins it; `value` may also be "defaultValue".
+export function wholeText(form, value = "value") {
+  const links = filesIn(form.elements.attached[value]).map(([markdown]) => markdown);
+  return [form.elements.text[value], ...links].filter(Boolean).join("\n\n");
+}
 
 // The size that a text's files add to its message, besides the text itself. Messages are signed as
 // JSON with two spaces per level, and "mentions" is on the second level.
 export function unitsBeside(text) {
-  const mentions = [...text.matchAll(FILE)].map(([, , label, link]) => ({
+  const mentions = filesIn(text).map(([, , label, link]) => ({
     link,
     name: plain(label),
     type: "image/jpeg",
@@ -33,133 +44,167 @@ function pathOf(link) {
   return query ? `${path}?unbox=${encodeURIComponent(query)}` : path;
 }
 
-function write(text, value) {
-  if (text.value === value) return;
-  text.value = value;
-  text.dispatchEvent(new Event("input", { bubbles: true }));
+// Drafts and the size counter listen to the text.
+const changed = (box) => textOf(box).dispatchEvent(new Event("input", { bubbles: true }));
+
+// Replaces the Markdown of a file, wherever it is.
+function rewrite(box, link, markdown) {
+  for (const field of [textOf(box), attachedOf(box)]) {
+    const value = field.value.replace(FILE, (all, _sign, _label, other) => (other === link ? markdown : all));
+    if (value !== field.value) field.value = value.trim() && value;
+  }
+  changed(box);
 }
 
-// Lists the files that a text links. A field that is being edited is left unchanged.
+function copyOf(box, template, name) {
+  const item = box.querySelector(template).content.firstElementChild.cloneNode(true);
+  call(item, name);
+  return item;
+}
+
+function call(item, name) {
+  for (const each of item.querySelectorAll("[data-which]")) each.textContent = name;
+}
+
+// Shows the files of a form. A field that is being edited is left unchanged.
 function list(box) {
   const shown = box.querySelector("[data-list]");
-  const kept = new Map([...shown.children].filter(({ dataset }) => dataset.link).map((item) => [item.dataset.link, item]));
-  const items = [...textOf(box).value.matchAll(FILE)].map((file) => {
-    const item = kept.get(file[3]) ?? itemOf(box, file);
+  const kept = new Map([...shown.children].map((item) => [item.dataset.link, item]));
+  const text = textOf(box).value;
+  const files = new Map(filesIn(`${text} ${attachedOf(box).value}`).map((file) => [file[3], file]));
+  const items = [...files].map(([link, file]) => {
+    const item = kept.get(link) ?? itemOf(box, file);
     const field = item.querySelector("input");
     if (field && field !== document.activeElement) field.value = plain(file[2]);
-    item.querySelector("[data-which]").textContent = ` ${plain(file[2])}`;
+    call(item, plain(file[2]));
+    item.dataset.markdown = file[0];
+    item.querySelector("[data-place]")?.toggleAttribute("hidden", text.includes(link));
     return item;
   });
   const isSame = items.length === shown.children.length && items.every((item, place) => item === shown.children[place]);
   if (!isSame) shown.replaceChildren(...items);
   const warning = box.querySelector("[data-located]");
-  const located = warning.dataset.located.split(" ");
-  warning.hidden = !items.some(({ dataset }) => located.includes(dataset.link));
+  warning.hidden = !warning.dataset.located.split(" ").some((link) => files.has(link));
 }
 
 function itemOf(box, file) {
-  const item = box.querySelector("[data-item]").content.firstElementChild.cloneNode(true);
-  const [, , label, link] = file;
-  item.dataset.link = link;
-  const picture = item.querySelector("img");
-  if (isPicture(file)) {
-    picture.src = pathOf(link);
-    item.querySelector(".files-icon").remove();
-    item.querySelector("[data-names]").remove();
-  } else {
-    picture.remove();
-    item.querySelector("[data-asks]").remove();
-    item.querySelector("input").remove();
-    item.querySelector("[data-names]").textContent = plain(label);
-  }
+  const item = copyOf(box, "[data-item]", "");
+  item.dataset.link = file[3];
+  for (const other of item.querySelectorAll(isPicture(file) ? ".files-icon, .files-name" : "img, .files-asks")) other.remove();
+  item.querySelector("img")?.setAttribute("src", pathOf(file[3]));
   return item;
 }
 
-function describe(field) {
-  const text = textOf(boxOf(field));
-  const { link } = field.closest("li").dataset;
-  write(
-    text,
-    text.value.replace(FILE, (all, sign, _label, other) => (other === link ? `${sign}[${escaped(field.value)}](${link})` : all)),
-  );
-}
-
-function remove(item) {
-  const box = boxOf(item);
+// Moves an attachment to the cursor, as a paragraph of the text.
+function place(box, { link, markdown }) {
   const text = textOf(box);
-  write(text, text.value.replace(FILE, (all, _sign, _label, link) => (link === item.dataset.link ? "" : all)).replace(/\n{3,}/g, "\n\n").trimEnd());
-  box.querySelector("input[type=file]").focus();
+  const before = [text.value.slice(0, text.selectionEnd).trimEnd(), markdown].filter(Boolean).join("\n\n");
+  const after = text.value.slice(text.selectionEnd).trimStart();
+  rewrite(box, link, "");
+  text.value = `${before}\n\n${after}`;
+  text.setSelectionRange(before.length + 2, before.length + 2);
+  text.focus();
+  changed(box);
 }
 
-async function send(box, file) {
-  const body = new FormData();
+// Returns the peer's answer. Only XMLHttpRequest reports the progress of an upload.
+function send(box, file, bar, signal) {
+  const { large, fault, full, out, most } = box.dataset;
+  if (signal.aborted || file.size > most) return { fault: large };
+  const [body, request] = [new FormData(), new XMLHttpRequest()];
   body.append("files", file);
   if ("private" in box.dataset) body.append("private", "1");
-  try {
-    const response = await fetch("/files", { method: "POST", body });
-    return response.status === 413 ? { fault: box.dataset.large } : await response.json();
-  } catch {
-    return { fault: box.dataset.fault };
+  let timer;
+  const wait = (ms) => (clearTimeout(timer), (timer = setTimeout(() => request.abort(), ms)));
+  signal.onabort = () => request.abort();
+  request.upload.onprogress = ({ loaded, total }) => ((bar.value = loaded / total), wait(STALL_MS));
+  request.upload.onload = () => (bar.removeAttribute("value"), wait(ANSWER_MS));
+  request.responseType = "json";
+  request.open("POST", "/files");
+  request.send(body);
+  wait(STALL_MS);
+  return new Promise((resolve) => {
+    request.onloadend = () => {
+      clearTimeout(timer);
+      const why = { 401: out, 413: large, 507: full }[request.status] ?? fault;
+      resolve(request.response ?? { fault: why, mayRetry: why !== large });
+    };
+  });
+}
+
+// A form cannot be sent while a file is on its way.
+const isBusy = (form) => Boolean(form.querySelector("[data-uploads] progress:not([hidden])"));
+
+function hold(form) {
+  const isHeld = isBusy(form);
+  for (const button of form.querySelectorAll("button:not([type=button], [disabled]), [data-waits]")) {
+    button.disabled = button.toggleAttribute("data-waits", isHeld);
   }
 }
 
-function insert(text, markdown) {
-  const before = text.value.slice(0, text.selectionEnd).trimEnd();
-  const after = text.value.slice(text.selectionEnd).trimStart();
-  const place = [before, markdown].filter(Boolean).join("\n\n");
-  write(text, `${place}\n\n${after}`);
-  text.setSelectionRange(place.length + 2, place.length + 2);
-}
+let turn = Promise.resolve(); // one upload at a time
 
-let turn = Promise.resolve();
-const add = (box, files) => (turn = turn.then(() => addInTurn(box, files)));
-
-// Uploads one file at a time. The form cannot be sent meanwhile.
-async function addInTurn(box, files) {
-  const state = box.querySelector("[data-state]");
-  const buttons = [...box.closest("form").querySelectorAll("button:not([type=button], [disabled])")];
-  for (const button of buttons) button.disabled = true;
-  const told = new Set();
-  let isBad = false;
-  for (const file of files) {
+function upload(box, file) {
+  const item = copyOf(box, "[data-upload]", file.name);
+  const [bar, why, retry, cancel] = item.querySelectorAll("progress, [data-why], button");
+  const [form, state, stop] = [box.closest("form"), box.querySelector("[data-state]"), new AbortController()];
+  const drop = () => (stop.abort(), item.remove(), hold(form));
+  cancel.onclick = drop;
+  retry.onclick = () => (drop(), upload(box, file).querySelector("[data-remove]").focus());
+  bar.value = 0;
+  box.querySelector("[data-uploads]").append(item);
+  hold(form);
+  turn = turn.then(async () => {
     state.textContent = box.dataset.adding.replace("{name}", () => file.name);
-    const { markdown, located = [], fault } = await send(box, file);
+    const { markdown, located = [], fault, mayRetry } = await send(box, file, bar, stop.signal);
+    state.textContent = "";
+    if (stop.signal.aborted) return;
     if (fault) {
-      told.add(fault);
-      isBad = true;
-      continue;
+      [bar.hidden, retry.hidden, why.textContent] = [true, !mayRetry, fault];
+      return hold(form);
     }
     box.querySelector("[data-located]").dataset.located += ` ${located.join(" ")}`;
-    insert(textOf(box), markdown);
-    told.add(box.dataset.added);
-    if (markdown.startsWith("![](")) told.add(box.dataset.asks);
-  }
-  for (const button of buttons) button.disabled = false;
-  state.textContent = [...told].join(" ");
-  state.classList.toggle("bad", isBad);
+    if (!box.querySelector(`[data-link="${filesIn(markdown)[0][3]}"]`)) attachedOf(box).value += ` ${markdown}`;
+    if (item.contains(document.activeElement)) textOf(box).focus();
+    drop();
+    changed(box);
+    state.textContent = `${box.dataset.added} ${markdown.startsWith("![](") ? box.dataset.asks : ""}`;
+  });
+  return item;
 }
 
-function prepare() {
-  for (const box of document.querySelectorAll("[data-files]")) {
-    box.querySelector("[data-scripted]").hidden = false;
-    list(box);
-  }
-}
+const add = (box, files) => files.forEach((file) => upload(box, file));
+const prepare = () => document.querySelectorAll("[data-files]").forEach(list);
 
 document.addEventListener("change", ({ target }) => {
-  if (!target.matches("[data-files] input[type=file]") || !target.files.length) return;
+  if (!target.matches("input[type=file][name=files]") || !boxOf(target)) return;
   const files = [...target.files];
   target.value = ""; // do not send them again with the form
   add(boxOf(target), files);
 });
 document.addEventListener("input", ({ target }) => {
   const box = boxOf(target);
-  if (box && target.matches("[data-describes]")) describe(target);
+  const link = target.matches("[data-describes]") && target.closest("li").dataset.link;
+  if (link) rewrite(box, link, `![${escaped(target.value)}](${link})`);
   else if (box && target === textOf(box)) list(box);
 });
-document.addEventListener("click", ({ target }) => {
-  const button = target.closest?.("[data-files] [data-remove]");
-  if (button) remove(button.closest("li"));
+document.addEventListener("click", (event) => {
+  const button = event.target.closest?.(".files-list :is([data-remove], [data-place])");
+  const box = button && boxOf(button);
+  if (!box) return;
+  const { dataset } = button.closest("li");
+  if ("place" in button.dataset) return place(box, dataset);
+  box.closest("form").querySelector("input[type=file][name=files]").focus();
+  if (dataset.link) rewrite(box, dataset.link, "");
+}, true);
+document.addEventListener("submit", (event) => {
+  if (!isBusy(event.target)) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, true);
+// Enter in a description would send the message.
+document.addEventListener("keydown", (event) => {
+  if (event.key === "Enter" && event.target.matches("[data-describes]")) event.preventDefault();
 });
 document.addEventListener("paste", (event) => {
   const box = boxOf(event.target);
@@ -188,8 +233,9 @@ document.addEventListener("drop", (event) => {
 });
 
 function mark(over) {
-  for (const box of document.querySelectorAll("[data-files]")) box.classList.toggle("over", box === over);
+  for (const box of document.querySelectorAll("[data-files]")) box.closest("form").classList.toggle("files-over", box === over);
 }
 
 document.addEventListener("renewed", prepare);
 addEventListener("pageshow", prepare);
+prepare();

@@ -1,6 +1,6 @@
-// Shows how many more characters fit into the message. Without this module the preview does.
+// Shows the size of a message that is near the limit. Without this module the preview does.
 
-import { unitsBeside } from "./files.js";
+import { unitsBeside, wholeText } from "./files.js";
 
 // A message is signed as JSON, where some characters count as several, and a channel is a line of
 // its own. The base size includes the channel that the page came with.
@@ -13,12 +13,14 @@ document.addEventListener("input", ({ target: { form } }) => {
   const bar = form?.querySelector("[data-size-bar]");
   if (!text || !bar) return;
   const { channel, warning } = form.elements;
+  const [typed, first] = [wholeText(form), wholeText(form, "defaultValue")];
   const units =
     Number(text.dataset.sizeBase) +
-    (JSON.stringify(text.value).length - 2) +
-    (unitsBeside(text.value) - unitsBeside(text.defaultValue)) +
+    (JSON.stringify(typed).length - 2) +
+    (unitsBeside(typed) - unitsBeside(first)) +
     (warning ? warningOf(warning.value) - warningOf(warning.defaultValue) : 0) +
     (channel ? lineOf(channel.value) - lineOf(channel.defaultValue) : 0);
   bar.value = units;
+  bar.parentElement.hidden = units < bar.parentElement.dataset.sizeFrom;
   form.querySelector("[data-size-used]").textContent = units.toLocaleString(document.documentElement.lang);
 });
