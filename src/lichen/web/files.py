@@ -88,6 +88,10 @@ _FILE = re.compile(
     r'|<a href="(?P<link>/blob/[^"]+)"[^>]*>(?P<label>[^<]*)</a>'
 )
 """Matches the sanitiser's output. A link around anything but plain text is left unchanged."""
+_FILE_OR_LINK = re.compile(rf"{_FILE.pattern}|<(?P<edge>/?a)[ >]")
+_PICTURE = re.compile(r'<img src="/blob/[^"]+" alt="(?!audio:|video:)[^"]*" loading="lazy">')
+_PICTURES = re.compile(rf"(?:<p>(?:{_PICTURE.pattern}\s*(?:<br>\s*)?)+</p>\n?)+")
+"""Consecutive paragraphs of nothing but pictures."""
 _KINDS = ("audio", "video")
 
 
@@ -98,17 +102,29 @@ def show_files(markup: str, key: MsgId | None, files: PageFiles, words: Words) -
     paths = [found["picture"] or found["link"] for found in _FILE.finditer(markup)]
     lacking = [blob for blob, unbox in map(opened_path, paths) if files.find(blob, unbox) is None]
     asked = files.ask(key, lacking) if lacking else ()
+    is_in_link = False
 
     def show(found: re.Match[str]) -> str:
+        nonlocal is_in_link
+        if found["edge"]:
+            is_in_link = found["edge"] == "a"
+            return found[0]
         path, is_picture = found["picture"] or found["link"], found["picture"] is not None
         label = html.unescape(found["alt"] if is_picture else found["label"])
         blob, unbox = opened_path(path)
         facts = files.find(blob, unbox)
         if facts is None:
             return _placeholder(path, label, words, is_embedded=is_picture, is_asked=blob in asked)
-        return (_shown if is_picture else _saved)(path, label, facts, words)
+        if is_picture and facts.type.startswith("image/"):
+            return _picture(path, _without_kind(label), facts, words, is_in_link=is_in_link)
+        return (_played if is_picture else _saved)(path, label, facts, words)
 
-    return _FILE.sub(show, markup)
+    return _FILE_OR_LINK.sub(show, _PICTURES.sub(_grid, markup))
+
+
+def _grid(found: re.Match[str]) -> str:
+    pictures = _PICTURE.findall(found[0])
+    return f'<div class="photos">{"".join(pictures)}</div>\n' if pictures[1:] else found[0]
 
 
 def located_in(text: str, files: PageFiles) -> list[str]:
@@ -149,12 +165,18 @@ _URL_SAFE = str.maketrans("+/=", "-_~")
 _PLAIN = str.maketrans("-_~", "+/=")
 
 
-def _shown(path: str, label: str, facts: FileInfo, words: Words) -> str:
+def _picture(path: str, label: str, facts: FileInfo, words: Words, *, is_in_link: bool) -> str:
+    """Return a picture. It links to its file, which ``static/viewer.js`` shows large."""
+    shown = f'<img src="{path}" alt="{html.escape(label)}" loading="lazy">'
+    if not is_in_link:
+        name = "" if label.strip() else f' aria-label="{html.escape(words.gettext("Picture"))}"'
+        shown = f'<a class="photo" href="{path}"{name}>{shown}</a>'
+    return f'<span class="tall" tabindex="0">{shown}</span>' if facts.is_tall else shown
+
+
+def _played(path: str, label: str, facts: FileInfo, words: Words) -> str:
     kind = facts.type.partition("/")[0]
     label = _without_kind(label)
-    if kind == "image":
-        picture = f'<img src="{path}" alt="{html.escape(label)}" loading="lazy">'
-        return f'<span class="tall" tabindex="0">{picture}</span>' if facts.is_tall else picture
     if kind in _KINDS:
         player = (
             f'<{kind} src="{path}" controls preload="metadata" aria-label="{html.escape(label)}">'
@@ -181,7 +203,7 @@ def _placeholder(path: str, label: str, words: Words, *, is_embedded: bool, is_a
     label = _without_kind(label)
     escaped = html.escape(label, quote=False)
     if is_embedded:
-        asked = words.gettext("Not here yet. Connected peers are being asked for it.")
+        asked = words.gettext("Not here yet. Connected computers are being asked for it.")
         state = asked if is_asked else words.gettext("This file is not here.")
         shown = f"<b>{escaped}</b> <span>{html.escape(state)}</span>"
     else:

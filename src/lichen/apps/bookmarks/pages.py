@@ -45,7 +45,7 @@ async def send_bookmark(visit: Visit) -> Answer:
     key = message_at(visit)
     await set_bookmark(visit.peer, key, is_set="remove" not in visit.form)
     is_in_list = visit.form.get("remove") == "list"
-    return Moved("/bookmarks" if is_in_list else f"/message/{segment_of(key)}#bookmark")
+    return Moved("/bookmarks" if is_in_list else _back(visit, "bookmark"))
 
 
 async def show_tags(visit: Visit) -> Answer:
@@ -71,7 +71,13 @@ async def send_tag(visit: Visit) -> Answer:
     """Add the tag in the field ``name`` to a message, or remove the one in ``remove``."""
     key, removed = message_at(visit), visit.form.get("remove")
     await tags.set_tag(visit.peer, key, removed or visit.form.get("name", ""), is_set=not removed)
-    return Moved(f"/message/{segment_of(key)}#tags")
+    return Moved(_back(visit, "tags"))
+
+
+def _back(visit: Visit, part: str) -> str:
+    """Return the path of the page that had the form: the message's, or with ``?menu`` its menu."""
+    path = f"/message/{segment_of(message_at(visit))}"
+    return f"{path}/menu?{part}" if "menu" in visit.query else f"{path}#{part}"
 
 
 async def _show_lines(visit: Visit, lines: list[Line], tag: str | None, older: str) -> Shown:

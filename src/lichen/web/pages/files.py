@@ -44,7 +44,7 @@ async def show_blob(visit: OwnVisit) -> Answer:
         raise ApiError(
             "not-found",
             visit.words.gettext(
-                "This file has not arrived yet; connected peers are being asked for it."
+                "This file has not arrived yet; connected computers are being asked for it."
             ),
             visit.words.gettext("Check again later."),
         )

@@ -1,1 +1,14 @@
 // What every page does beyond its HTML.
+
+import "./menu.js";
+import "./viewer.js";
+
+// Ctrl+Enter or Cmd+Enter presses the primary button of a form with a text area, or else its last.
+document.addEventListener("keydown", (event) => {
+  const { form } = event.target;
+  const isChord = event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.isComposing;
+  if (!isChord || event.defaultPrevented || !form?.querySelector("textarea")) return;
+  event.preventDefault();
+  const buttons = [...form.elements].filter((each) => each.type === "submit" && !each.closest("details:not([open]), [hidden]"));
+  if (!event.repeat) (buttons.find((each) => each.matches(".do")) ?? buttons.at(-1))?.click();
+});

@@ -11,6 +11,7 @@ import threading
 import time
 from collections import OrderedDict
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from math import ceil
 from typing import cast
 from urllib.parse import quote
 
@@ -48,6 +49,8 @@ LINE_CHARACTERS = {"wide": 70, "narrow": 34}
 """Latin letters in a line of a post, in a wide window and on a phone."""
 PICTURE_LINES = 8
 """The lines that each picture after the first counts as. A single one never collapses a text."""
+GRID_PICTURES = 6
+"""So many pictures of a grid count as one."""
 
 
 _cleaner = nh3.Cleaner(
@@ -68,6 +71,7 @@ _RIGHT_TO_LEFT = re.compile("[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U0001e800-
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _HEADING = re.compile(r"<(/?)h([3-6])>")
 _TAG = re.compile(r"<(?:/t[dh]>\n|[^>]*>)")
+_GRID = re.compile(r'<div class="photos">.*?</div>', re.DOTALL)
 _BROAD = re.compile("[\u2e80-\ud7a3\uff01-\uff60\U0001f300-\U0001faff]+")
 
 
@@ -118,7 +122,11 @@ def folded_at(markup: str) -> str:
         for line in text.split("\n")
         if line
     ]
-    others = PICTURE_LINES * max(0, markup.count("<img ") - 1) + markup.count("<p>") // 3
+    in_grids = [grid.count("<img ") for grid in _GRID.findall(markup)]
+    pictures = markup.count("<img ") - sum(
+        count - ceil(count / GRID_PICTURES) for count in in_grids
+    )
+    others = PICTURE_LINES * max(0, pictures - 1) + markup.count("<p>") // 3
     for page, characters in LINE_CHARACTERS.items():
         if others + sum(-(-length // characters) for length in lines) > LINES_MAX:
             return page

@@ -1,4 +1,4 @@
-"""The pages to edit a post, to read its history, and to delete a message."""
+"""The menu of a message, and the pages to edit it, to read its history, and to delete it."""
 
 import asyncio
 
@@ -6,6 +6,8 @@ from lichen.apps.social.api import Delete, Edit
 from lichen.apps.social.pages.undo import path_of_post
 from lichen.apps.social.revisions import check_revisable, delete, edit, versions_of
 from lichen.feed.revisions import DELETION, EDIT
+from lichen.feed.uris import to_uri
+from lichen.sdk import FactsView
 from lichen.sdk.mentions import Options
 from lichen.sdk.web import (
     Answer,
@@ -21,6 +23,19 @@ from lichen.sdk.web import (
     query_number,
     segment_of,
 )
+
+
+async def show_menu(visit: Visit) -> Answer:
+    """Show what can be done with a message."""
+    entry = await find_entry(visit.peer, message_at(visit))
+    await visit.peer.private.folded(FactsView.name)
+    data = {
+        "entry": entry,
+        "link": to_uri(entry.key),
+        "shows_tags": "tags" in visit.query,
+        "faces": await visit.peer.faces([entry.author]),
+    }
+    return Shown("social/menu.html", data)
 
 
 async def show_editing(visit: Visit) -> Answer:
@@ -87,6 +102,7 @@ async def _show_form(form: TextForm, typed: FormState) -> Shown:
 
 
 REVISING_PAGES = (
+    Page("/message/{message}/menu", show_menu),
     Page("/message/{message}/edit", show_editing),
     Page("/message/{message}/edit", send_edit, "POST"),
     Page("/message/{message}/edit/draft", save_edit, "POST"),

@@ -1,0 +1,104 @@
+// Opens the menu behind a link with data-menu in place. Without this module it is a page of its own.
+//
+// The entries are the element .menu of that page, so a page of many messages carries none of them.
+// A form with data-done closes the menu and reports that text; any other shows the menu again.
+
+const TOLD_MS = 4000;
+
+const dialog = Object.assign(document.createElement("dialog"), { className: "menu-dialog" });
+const toast = Object.assign(document.createElement("p"), { role: "status" });
+let opener = null;
+let isBusy = false;
+let timer = null;
+
+function tell(textContent) {
+  clearTimeout(timer);
+  Object.assign(toast, { textContent, className: textContent ? "toast" : "vh" });
+  if (textContent) timer = setTimeout(tell, TOLD_MS, "");
+}
+
+// Returns the response page, or null if the peer does not respond or is still being asked.
+async function load(...request) {
+  if (isBusy) return null;
+  isBusy = true;
+  try {
+    const response = await fetch(...request);
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
+    return { page, isOk: response.ok };
+  } catch {
+    dialog.close();
+    tell(document.querySelector(".bar-state").dataset.gone);
+    return null;
+  } finally {
+    isBusy = false;
+  }
+}
+
+const entries = () => [...dialog.querySelectorAll(".menu-item")];
+
+// Below the link if there is space, else as far down as it fits. On a phone it is at the bottom.
+function position() {
+  const { left, right, bottom } = opener.getBoundingClientRect();
+  const { offsetWidth, offsetHeight } = dialog;
+  const within = (wanted, most) => `${Math.max(8, Math.min(wanted, most - 8))}px`;
+  dialog.style.setProperty("--x", within(document.dir === "rtl" ? innerWidth - right : left, innerWidth - offsetWidth - 16));
+  dialog.style.setProperty("--y", within(bottom, innerHeight - offsetHeight));
+}
+
+async function open(link) {
+  if (!toast.isConnected) (tell(""), document.body.append(toast));
+  const loaded = await load(link.href, { cache: "no-store" });
+  const menu = loaded?.page.querySelector(".menu");
+  if (!menu) return loaded && location.assign(link.href); // the session has ended, for example
+  opener = link;
+  dialog.ariaLabel = link.ariaLabel ?? link.textContent;
+  dialog.replaceChildren(menu);
+  document.body.appendChild(dialog).showModal();
+  position();
+}
+
+function finish(text) {
+  dialog.close();
+  tell(text);
+}
+
+dialog.addEventListener("submit", async (event) => {
+  event.preventDefault();
+  const { target: form, submitter } = event;
+  const loaded = await load(form.action, { method: "POST", body: new URLSearchParams(new FormData(form, submitter)) });
+  if (!loaded) return;
+  const { page, isOk } = loaded;
+  if (isOk && submitter.dataset.done) return finish(submitter.dataset.done);
+  if (isOk) {
+    dialog.replaceChildren(page.querySelector(".menu"));
+    dialog.querySelector("[open] .input")?.focus();
+  } else {
+    const why = page.querySelector("main [role=alert]");
+    if (!why) return location.assign(opener.href);
+    dialog.querySelector(".unsent")?.remove();
+    form.after(Object.assign(document.createElement("p"), { className: "unsent", role: "alert", textContent: why.textContent }));
+  }
+  position();
+});
+dialog.addEventListener("click", ({ target }) => {
+  const copied = target.closest("summary[data-copies]")?.dataset;
+  // If the browser refuses, the entry has opened and shows the link.
+  if (copied) navigator.clipboard?.writeText(copied.copies).then(() => finish(copied.done), () => null);
+  else if (target === dialog || target.closest("a")) dialog.close();
+});
+dialog.addEventListener("keydown", (event) => {
+  const [items, place] = [entries(), entries().indexOf(event.target)];
+  const next = { ArrowDown: place + 1, ArrowUp: place - 1, Home: 0, End: -1 }[event.key];
+  if (next === undefined || place < 0) return;
+  event.preventDefault();
+  items.at(next % items.length).focus();
+});
+dialog.addEventListener("toggle", () => dialog.open && position(), true);
+dialog.addEventListener("close", () => dialog.open || dialog.remove());
+
+document.addEventListener("click", (event) => {
+  const link = event.target.closest("a[data-menu]");
+  if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  open(link);
+});

@@ -1,0 +1,60 @@
+// Shows the pictures of a text large, one at a time. Without this module each links to its file.
+
+const SWIPE_PX = 50;
+
+let dialog = null;
+let links = [];
+let place = 0;
+let touch = null;
+
+function show(wanted) {
+  place = (wanted + links.length) % links.length;
+  const { src, alt } = links[place].querySelector("img");
+  // A new element, so that the previous picture does not stand in while this one loads.
+  const picture = Object.assign(new Image(), { src, alt });
+  const frame = dialog.querySelector("[data-frame]");
+  frame.replaceChildren(picture);
+  frame.classList.toggle("tall", links[place].parentElement.matches(".tall"));
+  frame.scrollTop = 0;
+  dialog.querySelector("[data-caption]").textContent = alt;
+  dialog.querySelector("[data-number]").textContent = links.length > 1 ? `${place + 1} / ${links.length}` : "";
+  dialog.querySelector("a").href = src;
+}
+
+// Moves to the picture on the right (1) or left (-1).
+const turn = (step) => show(place + (document.dir === "rtl" ? -step : step));
+
+function build() {
+  const made = document.importNode(document.querySelector("[data-viewer]").content.firstElementChild, true);
+  made.addEventListener("click", ({ target }) => {
+    const button = target.closest("[data-step]");
+    if (button) show(place + Number(button.dataset.step));
+    else if (target.closest("[data-close]") || target.matches("[data-frame]")) made.close();
+  });
+  made.addEventListener("keydown", ({ key, altKey }) => {
+    const step = { ArrowLeft: -1, ArrowRight: 1 }[key];
+    if (step && !altKey) turn(step);
+  });
+  // With two fingers, or after zooming in, a move is not a swipe.
+  made.addEventListener("touchstart", ({ touches }) => (touch = touches.length === 1 && visualViewport.scale < 1.05 ? touches[0] : null), { passive: true });
+  made.addEventListener("touchend", ({ changedTouches: [end] }) => {
+    const across = touch ? touch.clientX - end.clientX : 0;
+    if (Math.abs(across) > SWIPE_PX && Math.abs(across) > Math.abs(touch.clientY - end.clientY)) turn(Math.sign(across));
+  });
+  made.addEventListener("close", () => {
+    made.remove();
+    links[place].focus({ preventScroll: true });
+  });
+  return made;
+}
+
+document.addEventListener("click", (event) => {
+  const link = event.target.closest("a.photo");
+  if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  links = [...(link.closest(".voice") ?? link.parentElement).querySelectorAll("a.photo")];
+  dialog = build();
+  for (const button of dialog.querySelectorAll("[data-step]")) button.hidden = links.length < 2;
+  show(links.indexOf(link));
+  document.body.appendChild(dialog).showModal();
+});
