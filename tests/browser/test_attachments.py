@@ -128,29 +128,37 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
     first = page.get_by_label("What does this picture show?").first
     first.focus()
     page.keyboard.type("Green")
-    expect(text).to_have_value(re.compile(r"!\[Green\]\(&"))
-    page.keyboard.press("Tab")
-    page.keyboard.press("Tab")
-    page.keyboard.press("Tab")
+    page.keyboard.press("Enter")  # does not send
+    expect(text).to_have_value("")
+    for _stop in range(4):
+        page.keyboard.press("Tab")
     expect(page.get_by_role("button", name="Remove").nth(1)).to_be_focused()
     page.keyboard.press("Enter")
     expect(page.get_by_label("What does this picture show?")).to_have_count(1)
     expect(page.get_by_label("Add pictures or files")).to_be_focused()
 
-    # The size that is shown is that of the signed message.
+    # The size is shown only near the limit, and is that of the signed message.
+    expect(page.locator("[data-size-used]")).to_be_hidden()
+    text.fill("a" * 6500)
+    expect(page.locator("[data-size-used]")).to_be_visible()
     counted = page.locator("[data-size-used]").inner_text()
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_role("heading", name="As others will see it")).to_be_visible()
     signed = page.locator("[data-size-used]").inner_text()
     assert abs(int(counted.replace(",", "")) - int(signed.replace(",", ""))) < 30
 
-    # What is typed in the text appears in the field, and all of it is restored later.
+    # A picture can be placed in the text, where it stays, and all of it is restored later.
+    text.fill("Before After")
+    text.evaluate("(field) => field.setSelectionRange(6, 6)")
+    page.get_by_role("button", name="Place it in the text").first.click()
+    expect(text).to_have_value(re.compile(r"^Before\n\n!\[Green\]\(&\S+\)\n\nAfter$"))
     text.fill(text.input_value().replace("Green", "Meadow"))
     expect(first).to_have_value("Meadow")
     expect(page.get_by_text("Draft saved on this computer.")).to_be_visible()
     window.go("/write")
     expect(first).to_have_value("Meadow")
-    page.get_by_role("button", name="Publish").click()
+    expect(text).to_have_value(re.compile(r"^Before\n\n!\[Meadow\]\(&\S+\)\n\nAfter$"))
+    text.press("Control+Enter")
     page.wait_for_url("**/thread/**")
     expect(page.get_by_role("img", name="Meadow")).to_have_js_property("naturalWidth", 120)
     assert page.get_by_label("heron.wav").evaluate("(player) => player.tagName") == "AUDIO"
@@ -193,7 +201,7 @@ def test_bad_files_are_refused_with_a_reason_and_the_text_stays(
         ("large.zip", b"PK\3\4" + bytes(5_242_880), "at most"),
     ):
         choose(page, chosen(name, data))
-        expect(page.get_by_role("status").filter(has_text=words)).to_be_visible()
+        expect(page.get_by_role("alert").filter(has_text=words)).to_be_visible()
     expect(page.get_by_label("Your text")).to_have_value("Look")
     assert page.get_by_role("button", name="Publish").is_enabled()
     by_forms = open_window(two[0], java_script_enabled=False)
@@ -222,7 +230,7 @@ def test_a_missing_picture_says_what_it_shows_and_appears_when_it_comes(
     window.go(f"/people/{segment_of(ada.feed)}")
     page = window.page
     expect(page.get_by_text("A heron")).to_be_visible()
-    expect(page.get_by_text("Connected peers are being asked for it.")).to_be_visible()
+    expect(page.get_by_text("Connected computers are being asked for it.")).to_be_visible()
     audit_page(page)
     bo.connect(made.address)
     expect(page.get_by_role("img", name="A heron")).to_have_js_property("naturalWidth", 120)
