@@ -16,6 +16,7 @@ from lichen.node.hooks import ActivityItem, Composer
 from lichen.node.page import Page, Shown, Visit, Watch
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
+from lichen.node.references import ReferencesView
 from lichen.node.values import finish, phrase_json, to_json  # noqa: F401 (released here)
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
@@ -164,8 +165,8 @@ def views_of(apps: "Sequence[App]") -> list[View]:
 
 def private_views_of(apps: "Sequence[App]") -> list[View]:
     """Return all views of decrypted messages: the base views, then those of each app."""
-    base = [*private_base_views(), PrivateFilesView(), PrivateNamesView(), CIRCLES.private]
-    return [*base, *(view for app in apps for view in app.private_views)]
+    base = [*private_base_views(), PrivateFilesView(), PrivateNamesView(), ReferencesView()]
+    return [*base, CIRCLES.private, *(view for app in apps for view in app.private_views)]
 
 
 class NavItem(msgspec.Struct, frozen=True):

@@ -82,9 +82,7 @@ def pick(known: Sequence[Revision], wanted: str = "") -> Revision:
         raise ApiError(
             "not-found",
             N_("The branch of this pull request is not here."),
-            N_(
-                "Messages of its repository's owner may be missing, or the repository is private."
-            ),
+            N_("Messages of its repository's owner may be missing, or the repository is private."),
         )
     commits = {each.commit for each in known if len(wanted) > 6 and each.commit.startswith(wanted)}
     if len(commits) > 1:
