@@ -243,6 +243,7 @@ async def open_site(directory: Path) -> AsyncIterator[Site]:
                 assert came_in.status_code == 200
                 yield Site(service, server, browser)
             server.close()
+            await server.devices.aclose()
         finally:
             listener.close()
     finally:

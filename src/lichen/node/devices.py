@@ -40,11 +40,11 @@ class _Stored(msgspec.Struct, frozen=True):
 class Devices:
     """The folder with the paired devices, and with the files of their listener."""
 
-    __slots__ = ("folder", "on_change")
+    __slots__ = ("folder", "on_revoke")
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.on_change: Callable[[], None] = lambda: None
+        self.on_revoke: Callable[[], None] = lambda: None
 
     def all(self) -> list[Device]:
         """Return the devices in the order of pairing."""
@@ -64,7 +64,6 @@ class Devices:
         """Pair a device, durably. Raises ApiError."""
         file = self._file_of(secret)
         self.save(file, msgspec.json.encode(_Stored(name, now_s)))
-        self.on_change()
         return Device(file.name[:ID_CHARACTERS], name, now_s, now_s)
 
     def revoke(self, device: Device) -> None:
@@ -76,7 +75,7 @@ class Devices:
         except OSError as error:
             raise cannot_write(self.folder, error) from error
         finally:
-            self.on_change()
+            self.on_revoke()
 
     def named(self, text: str) -> Device:
         """Return the device with an id or a name. Raises ApiError."""

@@ -7,7 +7,7 @@ from lichen.node.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, ev
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
-from lichen.web.pages import data, files, invites, network, settings, status
+from lichen.web.pages import data, devices, files, invites, network, settings, status
 from lichen.words import N_
 
 
@@ -40,6 +40,7 @@ _EVERYDAY_PAGES = everyday(
     Page("/guide", status.show_guide),
     Page("/publishing", status.show_publishing),
     Page("/settings", settings.show_settings),
+    Page("/settings/look", settings.save_look, "POST"),
     Page("/status", status.show_status),
     Page("/face/{feed}.svg", files.show_face),
     Page("/blob/{blob}", files.show_blob),
@@ -51,6 +52,9 @@ PAGES = (
     Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/publishing", status.allow_publishing, "POST"),
     Page("/settings", settings.save_settings, "POST"),
+    Page("/settings/devices", devices.show_devices),
+    Page("/settings/devices", devices.act_on_devices, "POST"),
+    Page("/settings/devices/code.svg", devices.send_code),
     Page("/settings/data", data.show_data),
     Page("/settings/data", data.act_on_data, "POST"),
     Page("/settings/data/feed.zip", data.send_own_feed),
@@ -74,8 +78,8 @@ WEB_APP = App(
     name=OWN_PAGES,
     package="lichen.web",
     pages=PAGES,
-    private_pages=("/settings/data",),
-    watches=(*FRAME_WATCHES, *WATCHES),
+    private_pages=("/settings/data", "/settings/devices", "/settings/devices/code.svg"),
+    watches=(*FRAME_WATCHES, *WATCHES, Watch("web.devices", devices.watch_devices, is_polled=True)),
     places=(
         NavItem("/network", N_("Network"), "network", 70),
         NavItem("/settings", N_("Settings"), "sliders", 80),
@@ -84,6 +88,12 @@ WEB_APP = App(
 )
 TAKEN = (
     (METHOD, "web.open"),
+    (METHOD, "web.deviceStatus"),
+    (METHOD, "web.deviceListener"),
+    (METHOD, "web.pairDevice"),
+    (METHOD, "web.confirmDevice"),
+    (PAGE, "GET /pair"),
+    (PAGE, "POST /pair"),
     (PAGE, "GET /enter/{}"),
     (PAGE, "GET /static/{}/{}"),
     (PAGE, "GET /live"),
@@ -93,4 +103,4 @@ TAKEN = (
     (PAGE, "GET /api/v1/{}"),
     (PAGE, "POST /api/v1/{}"),
 )
-"""The method and routes that the web app serves besides its pages."""
+"""The methods and routes that the web app serves besides its pages."""

@@ -1,17 +1,20 @@
 """The ASGI application that serves the pages of all apps and the web app's own.
 
-A request that passes the guard needs a session. Without one it gets the signed-out page, which
+``PageServer`` is what the listeners on loopback and for devices have in common. On loopback, a
+request that passes the guard needs a session. Without one it gets the signed-out page, which
 retains a form's input so that it can be sent again after signing in. Atom feeds and the JSON twins
 of pages take a token instead.
 """
 
 import asyncio
 import re
+from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote
 
+import msgspec
 from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
@@ -55,45 +58,27 @@ _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 Handler = Callable[[Request], Awaitable[Response]]
 
 
-class Application:
-    """The routes and their handlers. ``asgi`` is the entry point, wrapped in the guard."""
+class Site(msgspec.Struct, frozen=True):
+    """What both listeners serve pages with."""
 
-    def __init__(
-        self,
-        apps: Sequence[App],
-        access: Access,
-        frames: FrameBuilder,
-        renderer: Renderer,
-        live: Live,
-        port: int,
-    ) -> None:
-        self._access = access
-        self._frames = frames
-        self._renderer = renderer
-        self._live = live
+    apps: Sequence[App]
+    frames: FrameBuilder
+    renderer: Renderer
+    live: Live
+
+
+class PageServer(ABC):
+    """Serves pages, static files and live updates. A subclass decides who is signed in."""
+
+    def __init__(self, site: Site) -> None:
+        self._frames, self._renderer, self._live = site.frames, site.renderer, site.live
         self._forms = FormDeduplicator()
-        routes = [
-            Route("/enter/{token}", self._enter),
-            Route("/static/{digest}/{file:path}", self._static),
-            Route("/live", self._listen),
-            Route("/leave", self._leave, methods=["POST"]),
-            *api_routes(frames.visit),
-        ]
-        pages = [(page, app) for app in apps for page in app.pages]
-        found = [
-            Route(page.path, self._endpoint(page, app), methods=[page.method])
-            for page, app in pages
-        ]
-        found += [
-            Route(twin_path(page.path), self._twin(page, app))
-            for page, app in pages
-            if has_twin(page)
-        ]
-        # Twins come first, or a page's last path parameter would match their suffix.
-        routes += sorted(found, key=lambda route: not route.path.endswith(".json"))
-        routes.append(Route(twin_path(NOWHERE.path), self._twin(NOWHERE, App("", ""))))
         self.starlette = Starlette(
-            routes=routes,
+            routes=[
+                Route("/static/{digest}/{file:path}", self._static),
+                Route("/live", self._listen),
+                *self._routes([(page, app) for app in site.apps for page in app.pages]),
+            ],
             exception_handlers={
                 HTTPException: self._show_http_error,
                 ClientDisconnect: _handle_disconnect,
@@ -102,80 +87,40 @@ class Application:
         )
         # Redirects would reveal which pages exist to a client without a session.
         self.starlette.router.redirect_slashes = False
-        # The guard is outermost, because Starlette handles errors outside of its middleware.
-        self.asgi: ASGIApp = Guard(self.starlette, port)
 
-    # Signing in and out
+    @abstractmethod
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+        """Return the routes of the apps' pages, and those for signing in and out."""
 
-    async def _enter(self, request: Request) -> Response:
-        """Exchange a one-time link for a session cookie."""
-        visit = self._frames.visit(request)
-        if request.method == "HEAD":
-            return Response(media_type="text/html")  # a prefetch must not use up the link
-        value = self._access.use_link(request.path_params["token"])
-        if value is None and self._is_signed_in(request):
-            return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
-        if value is None:
-            return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
-        # Not a redirect: the browser would treat it as coming from the page that held the link, and
-        # withhold the SameSite cookie.
-        response = await self._show(Shown("web/enter.html"), visit)
-        self._set_cookie(response, value)
-        return response
+    @abstractmethod
+    def _is_signed_in(self, request: Request) -> bool: ...
 
-    def _set_cookie(self, response: Response, value: str) -> None:
-        response.set_cookie(
-            self._access.cookie, value, max_age=COOKIE_AGE_S, httponly=True, samesite="strict"
-        )
-
+    @abstractmethod
     def _renew_cookie(self, request: Request, response: Response) -> None:
-        """Restart the lifetime of the session cookie."""
-        self._set_cookie(response, request.cookies[self._access.cookie])
+        """Restart the lifetime of the cookie."""
 
-    async def _leave(self, request: Request) -> Response:
-        """End a session: this browser's, or with ``others`` all but this one's."""
-        if not self._is_signed_in(request):
-            return await self._signed_out(request)
-        fields, _ = await read_form(request)
-        cookie = request.cookies.get(self._access.cookie)
-        if fields.get("others"):
-            try:
-                with track_writes() as writes:
-                    self._access.end_others(cookie)
-                await writes.done(with_drafts=False)
-            except StoreError as error:
-                visit = self._frames.visit(request)
-                return await self._show(_error_page(error, visit), visit, request)
-            return RedirectResponse("/settings", HTTPStatus.SEE_OTHER)
-        self._access.end_session(cookie)
-        response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
-        response.delete_cookie(self._access.cookie)
-        return response
-
-    def _is_signed_in(self, request: Request) -> bool:
-        return self._access.is_session(request.cookies.get(self._access.cookie))
+    @abstractmethod
+    async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
+        """Answer a client that is not signed in, without reading its form."""
 
     async def _signed_out(self, request: Request) -> Response:
-        """Show the signed-out page, retaining a form's input."""
-        typed, _ = await read_form(request) if request.method == "POST" else ({}, {})
-        data = {"is_stale": False, "typed": typed, "back_to": _path_of(request)}
-        return await self._show(
-            Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._frames.visit(request)
-        )
+        """Answer a client that asks for a page and is not signed in."""
+        return await self._closed(request)
+
+    def _visit(self, request: Request) -> OwnVisit:
+        return self._frames.visit(request)
 
     # Pages
 
     def _endpoint(self, page: Page, app: App) -> Handler:
         async def endpoint(request: Request) -> Response:
-            if page.is_fetch:
-                return await self._fetch(page, app, request)
-            if page.is_feed and page.method == "GET" and "token" in request.query_params:
-                return await self._feed(page, app, request)
             if not self._is_signed_in(request):
                 return await self._signed_out(request)
             is_form = page.method == "POST"
             fields, uploads = await read_form(request) if is_form else ({}, {})
-            visit = self._frames.visit(request, fields, uploads)
+            if is_form and not self._is_signed_in(request):  # it ended during a slow upload
+                return await self._closed(request)
+            visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
             seen = visit.for_app(app.name)
             try:
                 if is_form:
@@ -196,45 +141,6 @@ class Application:
 
         return endpoint
 
-    async def _fetch(self, page: Page, app: App, request: Request) -> Response:
-        visit = self._frames.visit(request)
-        answer = await answer_fetch(page, app, visit, request)
-        assert not isinstance(answer, Shown), "the frame shows private data"
-        return answer if isinstance(answer, Response) else await self._show(answer, visit)
-
-    async def _feed(self, page: Page, app: App, request: Request) -> Response:
-        """Answer a feed reader. It never gets a page, since the frame shows private data."""
-        visit = self._frames.visit(request)
-        if not opens_feed(visit.service.store.local, request.scope["path"], visit.query["token"]):
-            refusal = visit.words.gettext("The token is missing, wrong or revoked.")
-            return PlainTextResponse(f"{refusal}\n", HTTPStatus.UNAUTHORIZED)
-        try:
-            answer = await page.function(visit.for_app(app.name))
-            if isinstance(answer, Sent):
-                return _sent(answer, request)
-            api_error = ApiError("not-found", N_("This page does not exist."))
-        except (ApiError, StoreError) as error:
-            api_error = _as_api_error(error, visit)
-        text = visit.words.translate(api_error.message)
-        return PlainTextResponse(f"{text}\n", STATUSES.get(api_error.slug, 500))
-
-    def _twin(self, page: Page, app: App) -> Handler:
-        async def endpoint(request: Request) -> Response:
-            visit = self._frames.visit(request)
-            given = bearer_of(request, visit.query.get("token"))
-            token = find_token(visit.service.store.local, given or "", visit.now)
-            if token is None and (given is not None or not self._is_signed_in(request)):
-                return ask_for_token(visit)
-            try:
-                if token is not None:
-                    token.require(READ)
-                reads_private = token is None or token.allows(READ_PRIVATE)
-                return await answer_twin(page, app, visit, reads_private=reads_private)
-            except (ApiError, StoreError) as error:
-                return error_response(_as_api_error(error, visit), visit)
-
-        return endpoint
-
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
     ) -> Response:
@@ -252,9 +158,9 @@ class Application:
     async def _show_http_error(self, request: Request, error: Exception) -> Response:
         """Show an error page for an HTTP status."""
         assert isinstance(error, HTTPException), "it is registered for these"
-        visit = self._frames.visit(request)
         if not self._is_signed_in(request):  # do not reveal which pages exist
-            return await self._show(Shown("web/closed.html", {"is_stale": False}, 401), visit)
+            return await self._closed(request)
+        visit = self._visit(request)
         unreadable = (N_("This form could not be read."), N_("Go back and send it again."))
         message, hint = {
             404: (N_("This page does not exist."), N_("Go back to Home.")),
@@ -270,9 +176,9 @@ class Application:
 
     async def _show_internal_error(self, request: Request, error: Exception) -> Response:
         """Show an error page for a bug. The details are in the process's log."""
-        visit = self._frames.visit(request)
         if not self._is_signed_in(request):
-            return await self._show(Shown("web/closed.html", {"is_stale": False}, 500), visit)
+            return await self._closed(request, HTTPStatus.INTERNAL_SERVER_ERROR)
+        visit = self._visit(request)
         data = {
             "message": visit.words.gettext("This is a bug in Lichen."),
             "hint": visit.words.gettext("Go back and try again; the terminal shows details."),
@@ -301,7 +207,7 @@ class Application:
         if self._live.is_full:
             return Response("later\n", HTTPStatus.SERVICE_UNAVAILABLE, media_type="text/plain")
         asked = request.query_params.getlist("watch")
-        questions = self._live.questions(asked, self._frames.visit(request))
+        questions = self._live.questions(asked, self._visit(request))
         response = StreamingResponse(
             self._live.events(questions, lambda: self._is_signed_in(request)),
             media_type="text/event-stream",
@@ -309,6 +215,146 @@ class Application:
         )
         self._renew_cookie(request, response)
         return response
+
+
+class Application(PageServer):
+    """The routes on loopback. ``asgi`` is the entry point, wrapped in the guard."""
+
+    def __init__(self, site: Site, access: Access, port: int) -> None:
+        self._access = access
+        super().__init__(site)
+        # The guard is outermost, because Starlette handles errors outside of its middleware.
+        self.asgi: ASGIApp = Guard(self.starlette, port)
+
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+        return [
+            Route("/enter/{token}", self._enter),
+            Route("/leave", self._leave, methods=["POST"]),
+            *api_routes(self._visit),
+            *sorted(
+                [
+                    *(self._route(page, app) for page, app in pages),
+                    *(Route(twin_path(p.path), self._twin(p, a)) for p, a in pages if has_twin(p)),
+                ],
+                # Twins come first, or a page's last path parameter would match their suffix.
+                key=lambda route: not route.path.endswith(".json"),
+            ),
+            Route(twin_path(NOWHERE.path), self._twin(NOWHERE, App("", ""))),
+        ]
+
+    # Signing in and out
+
+    async def _enter(self, request: Request) -> Response:
+        """Exchange a one-time link for a session cookie."""
+        visit = self._visit(request)
+        if request.method == "HEAD":
+            return Response(media_type="text/html")  # a prefetch must not use up the link
+        value = self._access.use_link(request.path_params["token"])
+        if value is None and self._is_signed_in(request):
+            return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
+        if value is None:
+            return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
+        # Not a redirect: the browser would treat it as coming from the page that held the link, and
+        # withhold the SameSite cookie.
+        response = await self._show(Shown("web/enter.html"), visit)
+        self._set_cookie(response, value)
+        return response
+
+    def _set_cookie(self, response: Response, value: str) -> None:
+        response.set_cookie(
+            self._access.cookie, value, max_age=COOKIE_AGE_S, httponly=True, samesite="strict"
+        )
+
+    def _renew_cookie(self, request: Request, response: Response) -> None:
+        self._set_cookie(response, request.cookies[self._access.cookie])
+
+    async def _leave(self, request: Request) -> Response:
+        """End a session: this browser's, or with ``others`` all but this one's."""
+        if not self._is_signed_in(request):
+            return await self._signed_out(request)
+        fields, _ = await read_form(request)
+        cookie = request.cookies.get(self._access.cookie)
+        if fields.get("others"):
+            try:
+                with track_writes() as writes:
+                    self._access.end_others(cookie)
+                await writes.done(with_drafts=False)
+            except StoreError as error:
+                visit = self._visit(request)
+                return await self._show(_error_page(error, visit), visit, request)
+            return RedirectResponse("/settings", HTTPStatus.SEE_OTHER)
+        self._access.end_session(cookie)
+        response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
+        response.delete_cookie(self._access.cookie)
+        return response
+
+    def _is_signed_in(self, request: Request) -> bool:
+        return self._access.is_session(request.cookies.get(self._access.cookie))
+
+    async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
+        shown = Shown("web/closed.html", {"is_stale": False}, status)
+        return await self._show(shown, self._visit(request))
+
+    async def _signed_out(self, request: Request) -> Response:
+        """Show the signed-out page, retaining a form's input."""
+        typed, _ = await read_form(request) if request.method == "POST" else ({}, {})
+        data = {"is_stale": False, "typed": typed, "back_to": _path_of(request)}
+        return await self._show(
+            Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._visit(request)
+        )
+
+    # Tokens
+
+    def _route(self, page: Page, app: App) -> Route:
+        with_session = self._endpoint(page, app)
+
+        async def endpoint(request: Request) -> Response:
+            if page.is_fetch:
+                return await self._fetch(page, app, request)
+            if page.is_feed and page.method == "GET" and "token" in request.query_params:
+                return await self._feed(page, app, request)
+            return await with_session(request)
+
+        return Route(page.path, endpoint, methods=[page.method])
+
+    async def _fetch(self, page: Page, app: App, request: Request) -> Response:
+        visit = self._visit(request)
+        answer = await answer_fetch(page, app, visit, request)
+        assert not isinstance(answer, Shown), "the frame shows private data"
+        return answer if isinstance(answer, Response) else await self._show(answer, visit)
+
+    async def _feed(self, page: Page, app: App, request: Request) -> Response:
+        """Answer a feed reader. It never gets a page, since the frame shows private data."""
+        visit = self._visit(request)
+        if not opens_feed(visit.service.store.local, request.scope["path"], visit.query["token"]):
+            refusal = visit.words.gettext("The token is missing, wrong or revoked.")
+            return PlainTextResponse(f"{refusal}\n", HTTPStatus.UNAUTHORIZED)
+        try:
+            answer = await page.function(visit.for_app(app.name))
+            if isinstance(answer, Sent):
+                return _sent(answer, request)
+            api_error = ApiError("not-found", N_("This page does not exist."))
+        except (ApiError, StoreError) as error:
+            api_error = _as_api_error(error, visit)
+        text = visit.words.translate(api_error.message)
+        return PlainTextResponse(f"{text}\n", STATUSES.get(api_error.slug, 500))
+
+    def _twin(self, page: Page, app: App) -> Handler:
+        async def endpoint(request: Request) -> Response:
+            visit = self._visit(request)
+            given = bearer_of(request, visit.query.get("token"))
+            token = find_token(visit.service.store.local, given or "", visit.now)
+            if token is None and (given is not None or not self._is_signed_in(request)):
+                return ask_for_token(visit)
+            try:
+                if token is not None:
+                    token.require(READ)
+                reads_private = token is None or token.allows(READ_PRIVATE)
+                return await answer_twin(page, app, visit, reads_private=reads_private)
+            except (ApiError, StoreError) as error:
+                return error_response(_as_api_error(error, visit), visit)
+
+        return endpoint
 
 
 MEDIA_TYPES = {

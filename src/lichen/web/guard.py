@@ -12,6 +12,8 @@ from starlette.responses import PlainTextResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 HTTP_PORT = 80
+HTTPS_PORT = 443
+_DEFAULT_PORTS = {"http": f":{HTTP_PORT}", "https": f":{HTTPS_PORT}"}
 SAFE_METHODS = frozenset({"GET", "HEAD"})
 OWN_SITES = frozenset({"same-origin", "none"})
 """``Sec-Fetch-Site`` of requests from this peer's own pages or from the user."""
@@ -45,11 +47,7 @@ class Guard:
         if scope["type"] == "lifespan":
             await self._app(scope, receive, send)
             return
-        headers = Headers(scope=scope)
-        method = str(scope.get("method", ""))
-        reason = "Only HTTP is spoken here."
-        if scope["type"] == "http":
-            reason = find_objection(method, headers, self._hosts)
+        reason = self._object_to(scope) if scope["type"] == "http" else "Only HTTP is spoken here."
         if reason:
             refusal = PlainTextResponse(f"{reason}\n", 403, headers=HEADERS)
             await refusal(scope, receive, send)
@@ -57,12 +55,17 @@ class Guard:
 
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
-                sent = MutableHeaders(scope=message)
-                for name, value in HEADERS.items():
-                    sent.setdefault(name, value)
+                self._add_headers(MutableHeaders(scope=message))
             await send(message)
 
         await self._app(scope, receive, send_with_headers)
+
+    def _object_to(self, scope: Scope) -> str:
+        return find_objection(scope["method"], Headers(scope=scope), self._hosts)
+
+    def _add_headers(self, sent: MutableHeaders) -> None:
+        for name, value in HEADERS.items():
+            sent.setdefault(name, value)
 
 
 def hosts_of(port: int) -> frozenset[str]:
@@ -82,13 +85,15 @@ def _is_from_program(method: str, headers: Headers) -> bool:
     )
 
 
-def find_objection(method: str, headers: Headers, hosts: Iterable[str]) -> str:
+def find_objection(
+    method: str, headers: Headers, hosts: Iterable[str], scheme: str = "http"
+) -> str:
     """Return why a request is rejected, or "" if it is accepted."""
     host = headers.get("host", "")
     if host not in hosts:
         return "This peer's pages are served under its own address only."
     origin = headers.get("origin")
-    if origin is not None and origin != f"http://{host.removesuffix(f':{HTTP_PORT}')}":
+    if origin is not None and origin != f"{scheme}://{host}".removesuffix(_DEFAULT_PORTS[scheme]):
         return "A page of another origin asked for this."
     site = headers.get("sec-fetch-site")
     if method not in SAFE_METHODS and not _is_from_program(method, headers):

@@ -39,7 +39,7 @@ class Live:
         self._is_closed = False
         self._open_count = 0
         service.hub.listen(self._on_notice)
-        service.shell.copies.on_change = self._change
+        service.shell.copies.on_change = service.devices.on_revoke = self._change
 
     @property
     def is_full(self) -> bool:
@@ -56,15 +56,15 @@ class Live:
         self._watches[watch.name] = (watch, OWN_PAGES)
 
     def questions(self, asked: Sequence[str], visit: OwnVisit) -> dict[str, tuple[Watch, Visit]]:
-        """Return a page's watches by the text that requested each, omitting unknown ones.
+        """Return a page's watches by the text that requested each, except unknown or closed ones.
 
         The text is ``NAME?ARGUMENTS``, as in a link.
         """
         found = {}
         for text in asked[: limits.WATCHES_PER_PAGE_MAX]:
             name, _, arguments = text.partition("?")
-            if name in self._watches:
-                watch, app = self._watches[name]
+            watch, app = self._watches.get(name, (None, ""))
+            if watch is not None and (watch.is_everyday or not visit.device):
                 asked_for = msgspec.structs.replace(visit, query=dict(parse_qsl(arguments)))
                 found[text] = (watch, asked_for.for_app(app))
         return found
@@ -78,7 +78,7 @@ class Live:
         is_polled = any(watch.is_polled for watch, _visit in questions.values())
         self._open_count += 1
         try:
-            while not self._is_closed:
+            while not self._is_closed and is_signed_in():
                 changed, asked_at = self._changed, loop.time()
                 # Checked first, so that work that finishes during this round is reported.
                 is_unsettled = is_polled or self._is_unsettled()

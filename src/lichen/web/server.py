@@ -24,7 +24,8 @@ from lichen.node.service import Service
 from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
 from lichen.web.app import TAKEN, WEB_APP
-from lichen.web.application import Application
+from lichen.web.application import Application, Site
+from lichen.web.devices.server import DeviceServer
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import HTTP_PORT
 from lichen.web.live import Live
@@ -51,14 +52,12 @@ class WebServer:
         self.access = Access(service.keyring.id, service.store.local, folder)
         apps = (WEB_APP, *service.apps)
         self._live = Live(service, apps)
-        self.application = Application(
-            apps=apps,
-            access=self.access,
-            frames=FrameBuilder(service, Places(apps, self._live)),
-            renderer=Renderer(apps),
-            live=self._live,
-            port=self.port,
-        )
+        frames = FrameBuilder(service, Places(apps, self._live))
+        site = Site(apps, frames, Renderer(apps), self._live)
+        self.application = Application(site, self.access, self.port)
+        self.devices = DeviceServer(service, site)
+        self.methods = {"web.open": answer(partial(_open_link, self)), **self.devices.methods}
+        service.methods.update(self.methods)
         self._listener = listener
         self._server = _Server(
             uvicorn.Config(
@@ -147,13 +146,15 @@ async def open_web(service: Service, port: int | None = None) -> AsyncIterator[W
     """
     check_names([WEB_APP, *service.apps], methods_of(()), TAKEN)
     server = WebServer(service, _listen(port))
-    service.methods["web.open"] = answer(partial(_open_link, server))
     task = asyncio.create_task(server.serve())
     try:
+        await server.devices.start()
         yield server
     finally:
-        service.methods.pop("web.open", None)
+        for name in server.methods:
+            service.methods.pop(name, None)
         server.close()
+        await server.devices.aclose()
         await task
 
 

@@ -24,7 +24,7 @@ def form_of(page: str) -> dict[str, str]:
 
 def restart(site: Any) -> None:
     """Forget which forms were answered, as a restart of the peer does."""
-    site.server.application._sending = FormDeduplicator()
+    site.server.application._forms = FormDeduplicator()
 
 
 def kept(site: Any) -> list[str]:

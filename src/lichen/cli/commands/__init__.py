@@ -8,6 +8,7 @@ COMMANDS = Commands(
         _("Peer and connections"): {
             "start": ("peer.start", _("Run the peer and show what happens.")),
             "open": ("peer.browser", _("Open the web app in the browser.")),
+            "devices": ("devices", _("Use the web app from a phone.")),
             "status": ("peer.status", _("Show the status of the peer.")),
             "peers": ("peer.connections", _("List the connected peers.")),
             "connect": ("peer.connections", _("Connect to a peer and remember its address.")),

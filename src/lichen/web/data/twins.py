@@ -40,6 +40,8 @@ STATUSES = {
 """The HTTP status for each error slug. Any other gives 500."""
 OWN_PUBLIC_PAGES = frozenset({"/status"})
 """The web app's own pages see the whole peer, so all but these count as private."""
+WITHOUT_TWIN = frozenset({"/settings/devices"})
+"""A token that only reads must not learn the code for pairing."""
 
 
 async def _show_nothing(_visit: Visit) -> NoReturn:
@@ -52,8 +54,8 @@ NOWHERE = Page("/{path:path}", _show_nothing)
 
 def has_twin(page: Page) -> bool:
     """Return whether a page has a twin. Forms, feeds and paths of files have none."""
-    is_for_programs = page.is_feed or page.is_fetch
-    return page.method == "GET" and not is_for_programs and "." not in page.path.rpartition("/")[2]
+    is_excluded = page.is_feed or page.is_fetch or page.path in WITHOUT_TWIN
+    return page.method == "GET" and not is_excluded and "." not in page.path.rpartition("/")[2]
 
 
 def twin_path(path: str) -> str:

@@ -65,18 +65,26 @@ async def save_settings(visit: OwnVisit) -> Answer:
         quota = form["quota"]
         is_number = quota.isascii() and quota.isdigit() and len(quota) < QUOTA_DIGITS_MAX
         await OfflineClient(service).call("blobs.room", {"quota": int(quota) if is_number else 0})
-    if "language" in form:
-        chosen = form["language"]
-        service.store.local.set_setting(LANGUAGE_SETTING, chosen if chosen in LANGUAGES else None)
-    for name, choices in CHOICES.items():
-        if form.get(name) in choices:
-            service.store.local.set_setting(name, form[name])
+    saved = await save_look(visit)
     if "proxy" in form:
         try:
             await set_proxy(service.context, form["proxy"])
         except ApiError as error:
             return await show_settings(visit, error)
         return Moved("/settings?saved#proxy")
+    return saved
+
+
+async def save_look(visit: OwnVisit) -> Answer:
+    """Save the language and the appearance, which a paired device may change too."""
+    local, form = visit.service.store.local, visit.form
+    if "language" in form:
+        local.set_setting(
+            LANGUAGE_SETTING, form["language"] if form["language"] in LANGUAGES else None
+        )
+    for name, choices in CHOICES.items():
+        if form.get(name) in choices:
+            local.set_setting(name, form[name])
     return Moved("/settings?saved")
 
 

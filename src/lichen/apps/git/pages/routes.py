@@ -5,13 +5,15 @@ from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
 from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = everyday(
+_FOR_GIT = (
+    Page("/git/{repo}.git/info/refs", code.advertise, is_fetch=True),
+    Page("/git/{repo}.git/git-upload-pack", code.upload, "POST", is_fetch=True),
+)
+PAGES = _FOR_GIT + everyday(
     *issues.PAGES,
     Page("/git", repos.show_repos),
     Page("/git", repos.create, "POST"),
     Page("/git/message/{message}", repos.open_message),
-    Page("/git/{repo}.git/info/refs", code.advertise, is_fetch=True),
-    Page("/git/{repo}.git/git-upload-pack", code.upload, "POST", is_fetch=True),
     Page("/git/{repo}", in_repo(code.show_code)),
     Page("/git/{repo}/raw", in_repo(code.send_file)),
     Page("/git/{repo}/source.zip", in_repo(code.send_archive)),

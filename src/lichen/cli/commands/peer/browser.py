@@ -3,7 +3,10 @@
 import asyncio
 import os
 import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -12,6 +15,9 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session, text_member
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
 
 
 def has_screen() -> bool:
@@ -33,20 +39,9 @@ def open_file(file: Path) -> bool:
         return False
 
 
-@command(
-    "open",
-    examples=("lichen open", "lichen open --print       # show the link instead"),
-    exits=(*DATA_EXITS, Exit.UNREACHABLE),
-)
-@click.option(
-    "--print", "is_printed", is_flag=True, help=_("Print the link instead of opening it.")
-)
-async def open_command(session: Session, is_printed: bool) -> None:
-    """Open the web app in the browser.
-
-    The link works once, within a minute; the browser then stays signed in. Do not share the link:
-    whoever uses it first is signed in as you.
-    """
+@asynccontextmanager
+async def web_client(session: Session) -> AsyncIterator["Client"]:
+    """Connect to the running peer. Raises ApiError unless it has a web app."""
     async with session.client() as client:
         if not client.is_live:
             raise ApiError(
@@ -61,6 +56,24 @@ async def open_command(session: Session, is_printed: bool) -> None:
                 _("The running peer has no web app."),
                 _("Start it again without --no-web."),
             )
+        yield client
+
+
+@command(
+    "open",
+    examples=("lichen open", "lichen open --print       # show the link instead"),
+    exits=(*DATA_EXITS, Exit.UNREACHABLE),
+)
+@click.option(
+    "--print", "is_printed", is_flag=True, help=_("Print the link instead of opening it.")
+)
+async def open_command(session: Session, is_printed: bool) -> None:
+    """Open the web app in the browser.
+
+    The link works once, within a minute; the browser then stays signed in. Do not share the link:
+    whoever uses it first is signed in as you.
+    """
+    async with web_client(session) as client:
         answer = await client.call("web.open")
         url = text_member(answer, "url")
         if is_printed or session.out.is_json:

@@ -1,0 +1,1 @@
+"""Other devices of the owner, such as a phone: their HTTPS listener, and pairing."""
