@@ -7,6 +7,7 @@ from lichen.node.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, ev
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
+from lichen.web.navigation import switch_place
 from lichen.web.pages import data, devices, files, invites, network, settings, status
 from lichen.words import N_
 
@@ -40,6 +41,7 @@ _EVERYDAY_PAGES = everyday(
     Page("/guide", status.show_guide),
     Page("/publishing", status.show_publishing),
     Page("/settings", settings.show_settings),
+    Page("/settings/menu", switch_place, "POST"),
     Page("/settings/look", settings.save_look, "POST"),
     Page("/status", status.show_status),
     Page("/face/{feed}.svg", files.show_face),
@@ -83,7 +85,7 @@ WEB_APP = App(
     places=(
         NavItem("/network", N_("Network"), "network", 70),
         NavItem("/settings", N_("Settings"), "sliders", 80),
-        NavItem("/status", N_("Status"), "info", 90),
+        NavItem("/status", N_("Status"), "info", 90, within="/network"),
     ),
 )
 TAKEN = (
