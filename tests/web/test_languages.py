@@ -1,15 +1,22 @@
-"""Every page in every language; in the pseudo-locale no English text bypasses the catalogue."""
+"""Every page in every language; in the pseudo-locale no English text bypasses the catalogue.
+
+The same pages use plain words, and offer a paired device nothing that is closed to it.
+"""
 
 import re
 from collections.abc import Callable, Iterator
 from html.parser import HTMLParser
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, urlsplit
 
+import msgspec
 import pytest
+from starlette.routing import compile_path
 
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.paths import segment_of
+from lichen.web.app import WEB_APP
+from lichen.web.frame import FrameBuilder
 from lichen.web.rendering import ngettext
 from lichen.words import LANGUAGES, words_for
 from lichen.words.pseudo import pseudolocalize
@@ -192,6 +199,83 @@ def test_every_page_in_every_language(language: str, visit: Visit, writer: Any) 
             assert closed.status_code in {401, 403}
             if language == "pseudo":
                 assert list(english_in(closed.text)) == []
+
+    visit(scene)
+
+
+JARGON = re.compile(
+    r"\b(peer|feed|pub|alias(?:es)?|token|mirror\w*|hop|blob|replicat\w+|room)s?\b", re.IGNORECASE
+)
+EXPLAINED = {"room": r"[Aa] room(?: is|:|,) a server", "pub": r"pubs?(?: is|:|,) [^.]*server"}
+"""The terms that a page may use, and the words with which it must then explain them."""
+
+
+def jargon_in(html: str) -> list[str]:
+    """Return the texts of a page that use a term of the protocol without explaining it."""
+    parser = Texts()
+    parser.feed(html)
+    whole = " ".join(parser.texts)
+    known = {term for term, words in EXPLAINED.items() if re.search(words, whole)}
+    return [
+        text
+        for text in parser.texts
+        if {term.lower() for term in JARGON.findall(KEPT.sub("", text))} - known
+    ]
+
+
+async def more_pages(site: Any) -> list[str]:
+    """Create a repository, and return its pages with others that have texts in English only."""
+    repo = segment_of((await site.call("git.create", {"name": "Ж1"}))["id"])
+    return [
+        "/git", "/git?kept=1", *(f"/git/{repo}{page}" for page in ("", "/people", "/issues")),
+        "/guide", "/publishing", "/activity", "/private", "/groups", "/status?log",
+        "/network/invite", "/network/connect", "/settings/data",
+        f"/subscribe/people/{segment_of(site.own)}",
+    ]  # fmt: skip
+
+
+def test_pages_use_plain_words(visit: Visit, writer: Any) -> None:
+    assert jargon_in("<p>Save room</p><img alt='2 Peers'>") == ["Save room", "2 Peers"]
+    assert jargon_in("<h1>Rooms</h1><p>A room is a server</p><code>feed</code>") == []
+
+    async def scene(site: Any) -> None:
+        found = {}
+        for path in [*await furnish(site, writer), *await more_pages(site)]:
+            page = (await site.get(path)).text.replace(str(site.service.home.directory), "")
+            found |= dict.fromkeys(jargon_in(page), path)
+        assert found == {}
+
+    visit(scene)
+
+
+def test_a_device_is_offered_nothing_that_is_closed_to_it(
+    visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    on_computer = FrameBuilder.visit
+
+    def on_device(*args: Any, **more: Any) -> Any:
+        return msgspec.structs.replace(on_computer(*args, **more), device="Phone")
+
+    async def scene(site: Any) -> None:
+        paths = [*await furnish(site, writer), *await more_pages(site)]
+        pages = [page for app in (WEB_APP, *site.service.apps) for page in app.pages]
+        routes = [(page, compile_path(page.path)[0]) for page in pages]
+
+        def is_closed(method: str, url: str) -> bool:
+            fitting = (page for page, pattern in routes if pattern.match(urlsplit(url).path))
+            return not next((each.is_everyday for each in fitting if each.method == method), True)
+
+        monkeypatch.setattr(FrameBuilder, "visit", on_device)
+        site.service.home.secret.chmod(0o644)  # a finding whose remedy names the file
+        found = {}
+        for path in (each for each in paths if not is_closed("GET", each)):
+            page = (await site.get(path)).text
+            offered = [("GET", url) for url in re.findall(' href="(/[^"]*)', page)]
+            offered += [("POST", url) for url in re.findall('"post" action="([^"]*)', page)]
+            found |= {each: path for each in offered if is_closed(*each)}
+            secrets = (str(site.service.home.directory), "token=", "://git")
+            found |= {("shown", each): path for each in secrets if each in page}
+        assert found == {}
 
     visit(scene)
 

@@ -31,7 +31,7 @@ def test_it_is_reported_wherever_one_publishes(visit: Visit, writer: Any) -> Non
                 page = (await site.get(path)).text
                 assert ("Publishing is paused" in page) is is_guarded, path
                 assert ('href="/publishing"' in page) is is_guarded, path
-                assert ("No connected peer can be asked yet." in page) is is_guarded, path
+                assert ("No other computer can be asked yet." in page) is is_guarded, path
 
     visit(scene)
 

@@ -37,7 +37,8 @@ def test_phrases_in_a_phrase_are_translated_too() -> None:
 
 
 @pytest.mark.parametrize(
-    ("n", "english", "german"), [(1, "peer is", "1 Peer"), (3, "peers are", "3 Peers")]
+    ("n", "english", "german"),
+    [(1, "computer is", "1 Computer"), (3, "computers are", "3 Computer")],
 )
 def test_the_form_fits_the_number(n: int, english: str, german: str) -> None:
     phrase = N_many(
@@ -52,11 +53,11 @@ def test_the_form_fits_the_number(n: int, english: str, german: str) -> None:
 
 def test_amounts_have_the_marks_of_the_language() -> None:
     words = N_("Messages {messages}, people {feeds}.", messages=20_008, feeds=3)
-    assert words == "Messages 20008, feeds 3.", "for programs"
+    assert words == "Messages 20008, people 3.", "for programs"
     for phrase in (words, parse_phrase(words.to_json())):
         assert phrase is not None
-        assert GERMAN.translate(phrase) == "Nachrichten 20.008, Feeds 3."
-        assert words_for("en").translate(phrase) == "Messages 20,008, feeds 3."
+        assert GERMAN.translate(phrase) == "Nachrichten 20.008, Leute 3."
+        assert words_for("en").translate(phrase) == "Messages 20,008, people 3."
     assert "8008" in GERMAN.translate(N_("Port {port} is in use by another program.", port="8008"))
     assert GERMAN.translate(N_many("a {n}", "some {n}", 20_008)) == "some 20.008"
     assert parse_phrase({"template": "{x:d}", "values": {"x": 7}}) is None
