@@ -294,7 +294,7 @@ def _guard(service: Service) -> Iterator[Finding]:
 
 def _network(service: Service) -> Iterator[Finding]:
     if service.listeners is None:
-        yield Finding("network", "warn", N_("No peer is running."), N_("Start it: lichen start"))
+        yield Finding("network", "warn", N_("Lichen is not running."), N_("Start it: lichen start"))
         return
     count = len(service.shell.core.snapshot().peers)
     addresses = ", ".join(service.listeners.addresses())

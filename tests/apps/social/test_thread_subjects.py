@@ -37,7 +37,10 @@ def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> No
             "Anna changed their profile": {"type": "about", "about": anna.id, "description": "Hi"},
             f"Anna reacted to {short}": {"type": "vote", "vote": {"link": named, "value": 1}},
             "Anna subscribed to #rye": {"type": "channel", "channel": "rye", "subscribed": True},
-            "Anna announced the public server a.example": {"type": "pub", "address": {"host": "a.example"}},
+            "Anna announced the public server a.example": {
+                "type": "pub",
+                "address": {"host": "a.example"},
+            },
             "Anna chose the web address an on a server": {"type": "room/alias", "alias": "an"},
             "Gathering": {"type": "gathering"},
             "Best flour?": {"type": "poll", "title": "Best flour?"},

@@ -11,6 +11,7 @@ APP = App(
     pages=later("lichen.apps.activity.pages:PAGES"),
     private_pages=later("lichen.apps.activity.pages:PRIVATE_PAGES"),
     watches=later("lichen.apps.activity.pages:WATCHES"),
+    message_part=later("lichen.apps.activity.menu:message_part"),
     work=running_hook,
     places=(NavItem("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
 )
