@@ -41,6 +41,7 @@ nav:
       - guides/people.md
       - guides/moderation.md
       - guides/private.md
+      - guides/devices.md
       - guides/circles.md
       - guides/gatherings.md
       - guides/market.md

@@ -25,6 +25,14 @@ def find_browser() -> str | None:
     return next((path for path in map(shutil.which, NAMES) if path), None)
 
 
+def find_windowed_browser() -> str:
+    """Return a whole browser. The headless shell has no page that warns about a certificate."""
+    names = (os.environ.get(VARIABLE, ""), *NAMES)
+    found = next((path for path in map(shutil.which, names) if path and SHELL not in path), None)
+    assert found, "there is no Chromium besides the headless shell"
+    return found
+
+
 def install() -> None:
     """Install Debian's Chromium, and fonts for the writing systems that the tests use."""
     environment = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}

@@ -19,7 +19,7 @@ class Phone:
 
     def client(self) -> httpx.AsyncClient:
         """Return a client with this browser's cookies."""
-        return httpx.AsyncClient(base_url=self.origin, verify=False, cookies=self.cookies.jar)  # noqa: S501 (self-signed)
+        return httpx.AsyncClient(base_url=self.origin, verify=False, cookies=self.cookies.jar)
 
     async def get(self, path: str, **headers: str) -> httpx.Response:
         """Open a page."""

@@ -68,7 +68,7 @@ def test_strangers_and_revoked_devices_get_one_page_everywhere(visit: Any, phone
         assert site.own[1:8] not in expected
         for phone, headers in ((stranger, stolen), (revoked, {})):
             async with phone.client() as client:
-                client.headers |= {"origin": phone.origin, **headers}
+                client.headers.update({"origin": phone.origin, **headers})
                 for method, path, _ in [*routes_of(site), *others]:
                     got = await client.request(method, path)
                     assert (got.status_code, got.headers.get("set-cookie")) == (401, None), path

@@ -83,7 +83,9 @@ class DeviceServer:
     # The listener
 
     async def _try_open(self) -> None:
+        """Open the listener or note why that fails, and keep doing so while it is needed."""
         async with self._lock:
+            self._needed_at = time.monotonic()
             try:
                 await self._open(self._address)
                 self._problem = None
@@ -91,20 +93,18 @@ class DeviceServer:
                 if self._problem is None:
                     log.warning("devices-listener", reason=str(error.message))
                 self._problem = error
-        self._watch()
+            self._watcher = self._watcher or asyncio.create_task(self._watch())
 
-    def _watch(self) -> None:
-        if self._watcher is None or self._watcher.done():
-            self._needed_at = time.monotonic()
-            self._watcher = asyncio.create_task(self._keep_open())
-
-    async def _keep_open(self) -> None:
-        while time.monotonic() - self._needed_at < limits.PAIRING_S_MAX:
+    async def _watch(self) -> None:
+        while self._watcher is asyncio.current_task():
             await asyncio.sleep(CHECK_S)
             if self.pairing() or self._devices.all():
-                self._needed_at = time.monotonic()
                 await self._try_open()
-        await self._close()
+                continue
+            async with self._lock:
+                if time.monotonic() - self._needed_at >= limits.PAIRING_S_MAX:
+                    await self._close()
+                    self._watcher = self._problem = None
 
     async def _open(self, address: Address) -> None:
         """Check the certificate, and listen unless that is done already. Raises ApiError."""
@@ -125,9 +125,9 @@ class DeviceServer:
         await self._find_origins()
 
     async def _close(self) -> None:
-        listener, self._listener = self._listener, None
-        if listener is not None:
-            await listener.aclose()
+        if self._listener is not None:
+            await self._listener.aclose()
+            self._listener = None
 
     def _interface(self, address: Address) -> str:
         return LOOPBACK if address.is_proxied else address.host or self._service.settings.host
@@ -199,7 +199,7 @@ class DeviceServer:
         if len(self._devices.all()) >= limits.DEVICES_MAX:
             words = N_("{n} devices are paired. Revoke one first.", n=limits.DEVICES_MAX)
             raise ApiError("limit", words)
-        self._needed_at, was_open = time.monotonic(), self._listener is not None
+        was_open = self._listener is not None  # the computer may have a new address by now
         await self._try_open()
         if self._problem is not None:
             raise self._problem

@@ -1,0 +1,207 @@
+"""Chromium as a phone on another machine: a network namespace, with real TLS in between."""
+
+import io
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+import trustme
+from audit import audit_page
+from chromium import find_windowed_browser
+from PIL import Image
+from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import Error as BrowserError
+from windows import FLAGS, NARROW, PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer
+
+from lichen.node.paths import segment_of
+
+sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
+
+from networks import Machine, network
+
+GUIDE = Path(__file__).parents[2] / "docs" / "guides" / "devices.md"
+PUBLIC_NAME = "anna.example.org"
+
+
+@pytest.fixture(scope="module")
+def machines() -> Iterator[list[Machine]]:
+    """Return the computer and the phone."""
+    with network(2) as made:
+        yield made
+
+
+@contextmanager
+def phone_on(machine: Machine, browser: Browser, folder: Path, names_host: str) -> Iterator[Page]:
+    """Start a browser with a touch screen on a machine, where ``names_host`` has all names."""
+    program = folder / "chromium"
+    program.write_text(
+        f'#!/bin/sh\nexec {shlex.join([*machine.within, find_windowed_browser()])} "$@"\n'
+    )
+    program.chmod(0o700)
+    rules = f"--host-resolver-rules=MAP *.local {names_host}, MAP {PUBLIC_NAME} {names_host}"
+    phone = browser.browser_type.launch(executable_path=program, args=[*FLAGS, rules])
+    try:
+        context = phone.new_context(viewport=NARROW, is_mobile=True, has_touch=True, locale="en-GB")
+        context.set_default_timeout(PATIENCE_MS)
+        yield context.new_page()
+    finally:
+        phone.close()
+
+
+def find_nginx(folder: Path) -> str:
+    """Return the machine's nginx, or unpack Debian's: installing it would start a server."""
+    if found := shutil.which("nginx"):
+        return found
+    fetch = "apt-get download nginx || (apt-get update && apt-get download nginx)"
+    subprocess.run(["sh", "-c", f"{fetch} && dpkg -x nginx_*.deb ."], cwd=folder, check=True)
+    return str(folder / "usr" / "sbin" / "nginx")
+
+
+@contextmanager
+def nginx_on(machine: Machine, folder: Path) -> Iterator[None]:
+    """Run nginx with the configuration of the guide."""
+    (block,) = re.findall(r"```nginx\n(.*?)```", GUIDE.read_text(), re.DOTALL)
+    pem = trustme.CA().issue_cert(PUBLIC_NAME).private_key_and_cert_chain_pem
+    pem.write_to_path(folder / "all.pem")
+    block = re.sub(r"/etc/\S+\.pem", str(folder / "all.pem"), block)
+    kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in kinds)
+    (folder / "nginx.conf").write_text(
+        f"user root; daemon off; pid {folder}/pid; events {{}}"
+        f"http {{ access_log off; {paths} {block} }}"
+    )
+    command = [
+        *machine.within,
+        find_nginx(folder),
+        "-e",
+        "stderr",
+        "-c",
+        str(folder / "nginx.conf"),
+    ]
+    with subprocess.Popen(command) as nginx:
+        try:
+            while not (folder / "pid").exists():  # written once it listens
+                assert nginx.poll() is None
+                time.sleep(0.05)
+            yield
+        finally:
+            nginx.terminate()
+
+
+def friends_on(machine: Machine, make_web_peer: MakeWebPeer) -> tuple[WebPeer, WebPeer]:
+    anna = make_web_peer(within=machine.within, serving=("--no-lan", "--no-pubs"))
+    cleo = make_web_peer(within=machine.within)
+    anna.call("social.undoTime", {"seconds": 0})
+    anna.follow(cleo.feed)
+    cleo.follow(anna.feed)
+    anna.connect(cleo.address)
+    return anna, cleo
+
+
+def pair(phone: Page, anna: WebPeer, link: str) -> None:
+    """Open the link of the QR code, click through the warning, and confirm on the computer."""
+    with pytest.raises(BrowserError, match="ERR_CERT_AUTHORITY_INVALID"):
+        phone.goto(link)
+    phone.locator("#details-button").tap()
+    phone.locator("#proceed-link").tap()
+    phone.get_by_label("A name for this device").fill("Pocket")
+    audit_page(phone)
+    phone.get_by_role("button", name="Connect").tap()
+    number = phone.locator("#number").inner_text()
+    assert anna.call("web.confirmDevice", number)["name"] == "Pocket"
+    phone.wait_for_url(re.compile(r"/(welcome)?$"))
+
+
+def chat_post_and_be_revoked(phone: Page, origin: str, anna: WebPeer, cleo: WebPeer) -> None:
+    phone.goto(f"{origin}/write")
+    photo = io.BytesIO()
+    Image.effect_noise((1600, 1200), 80).convert("RGB").save(photo, "PNG")
+    assert photo.tell() > 1 << 20, "more than nginx accepts by default"
+    file: Any = {"name": "garden.png", "mimeType": "image/png", "buffer": photo.getvalue()}
+    phone.locator("input[capture]").set_input_files(file)
+    phone.get_by_label("What does this picture show?").fill("Gravel")
+    phone.get_by_label("Your text").fill("From the garden")
+    phone.get_by_role("button", name="Publish").tap()
+    expect(phone.get_by_alt_text("Gravel")).not_to_have_js_property("naturalWidth", 0)
+    cleo.wait_for({anna.feed: 2})
+    assert "![Gravel](&" in cleo.messages(anna.feed)[-1][1]
+
+    phone.goto(f"{origin}/private/{segment_of(cleo.feed)}")
+    phone.locator("#text").fill("Tea at four?")
+    phone.get_by_role("button", name="Send").tap()
+    cleo.wait_for({anna.feed: 3})
+    assert "Tea at four?" in str(cleo.command("private", anna.feed))
+    cleo.publish({"type": "post", "text": "Gladly", "recps": [anna.feed, cleo.feed]})
+    expect(phone.get_by_text("Gladly").first).to_be_in_viewport()
+
+    anna.call("lichen.revokeDevice", "Pocket")
+    expect(phone.get_by_role("heading", name="Connect to your Lichen")).to_be_visible()
+    with suppress(BrowserError):
+        phone.go_back()
+    expect(phone.get_by_role("heading", name="Connect to your Lichen")).to_be_visible()
+
+
+def test_with_lichens_own_certificate(
+    machines: list[Machine], browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path
+) -> None:
+    computer, mobile = machines
+    anna, cleo = friends_on(computer, make_web_peer)
+    links = anna.call("web.pairDevice")["pairing"]["links"]
+    assert any(link.startswith(f"https://{computer.host}:8991/") for link in links)
+    (link,) = (each for each in links if ".local:" in each)
+    with phone_on(mobile, browser, tmp_path, computer.host) as phone:
+        pair(phone, anna, link)
+        anna.kill()
+        expect(phone.get_by_text("asleep").first).to_be_visible()
+        anna.start()
+        anna.connect(cleo.address)
+        chat_post_and_be_revoked(phone, link.partition("/pair")[0], anna, cleo)
+    anna.stop()
+
+
+def test_through_nginx(
+    machines: list[Machine], browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path
+) -> None:
+    computer, mobile = machines
+    anna, cleo = friends_on(computer, make_web_peer)
+    anna.call("web.deviceListener", {"url": PUBLIC_NAME, "isProxied": True, "port": 8991})
+    (link,) = anna.call("web.pairDevice")["pairing"]["links"]
+    with nginx_on(computer, tmp_path), phone_on(mobile, browser, tmp_path, computer.host) as phone:
+        with pytest.raises(BrowserError, match="ERR_CONNECTION_REFUSED"):
+            phone.context.new_page().goto(f"http://{computer.host}:8991/")
+        phone.bring_to_front()
+        pair(phone, anna, link)
+        chat_post_and_be_revoked(phone, f"https://{PUBLIC_NAME}", anna, cleo)
+    anna.stop()
+
+
+def test_the_page_of_the_computer_follows_the_phone(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    """The phone has no JavaScript, and types the code."""
+    anna = make_web_peer()
+    computer = open_window(anna)
+    computer.go("/settings/devices")
+    computer.page.get_by_role("button", name="Show a code").click()
+    code = computer.page.locator(".pair-code").inner_text()
+    audit_page(computer.page)
+    settings = {"ignore_https_errors": True, "java_script_enabled": False}
+    phone = open_window(anna, is_let_in=False, **settings).page
+    phone.goto(computer.page.locator(".pair-way .id").inner_text())
+    phone.get_by_label("Code").fill(code.lower())
+    phone.get_by_role("button", name="Connect").click()
+    expect(computer.page.locator("#number")).to_have_text(phone.locator("#number").inner_text())
+    audit_page(computer.page)
+    computer.page.get_by_role("button", name="Yes, the same number").click()
+    expect(computer.page.get_by_role("button", name="Revoke Linux")).to_be_visible()
+    phone.get_by_role("link", name="I have confirmed it").click()
+    phone.wait_for_url(re.compile(r"/(welcome)?$"))
+    expect(phone.get_by_role("navigation", name="Main menu")).to_be_visible()
