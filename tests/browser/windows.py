@@ -60,7 +60,7 @@ class WebPeer(LichenPeer):
     def _start_command(self) -> list[str]:
         port = urlsplit(self.origin).port or 0
         return [
-            *(sys.executable, *self.program, "start", *self._settings),
+            *(*self._within, sys.executable, *self.program, "start", *self._settings),
             *("--port", "0", "--hops", str(self._hops), "--json", "--verbose"),
             *("--web-port", str(port), *self.serving),
         ]

@@ -1,4 +1,4 @@
-"""Every route of the peer, as an unpaired device, a paired one, a revoked one and another origin."""
+"""Every route, as an unpaired device, a paired one, a revoked one and another origin."""
 
 import re
 from collections.abc import Iterator
