@@ -138,7 +138,7 @@ def test_a_conversation_can_consist_of_another_apps_message(pair: list[RunningPe
     assert len(ana.call(ListConversations())) == 1
 
 
-def test_a_group_leads_to_its_circle_and_gives_it_posts(pair: list[RunningPeer]) -> None:
+def test_a_group_leads_to_its_circle_and_gives_it_a_chat(pair: list[RunningPeer]) -> None:
     ana, bo = pair
     group = ana.call(CreateGroup("Kin", [bo.id]))
     path, to = f"/groups/{segment_of(group.root)}", {"recps": [group.id]}
@@ -149,20 +149,19 @@ def test_a_group_leads_to_its_circle_and_gives_it_posts(pair: list[RunningPeer])
 
     accepted = bo.post(f"{path}/invitation", {"act": "accept"})
     assert accepted.path == f"/circles/{segment_of(circle)}"
-    assert link in main_of(bo, path)
     listed = main_of(bo, "/parts")
     assert link in listed
     assert 'class="count"' in listed
     assert "/invitation" not in listed
 
     bo.publish({"type": "circle-member", "circle": circle, "joined": True, **to})
-    assert "New posts in your circles" in main_of(bo, "/parts")
+    assert "New messages in your circles" in main_of(bo, "/parts")
     posts = main_of(bo, f"/parts/{segment_of(circle)}")
-    assert f'href="{path}/thread/{segment_of(post)}" dir="auto">Supper at eight' in posts
-    assert f'href="{path}?write#write"' in posts
-    assert posts.count("<h2>Posts") == 1
-    bo.post(path, {"act": "read", "newest": "1000"})
-    assert f'href="{path}"' not in main_of(bo, "/parts")
+    assert re.search(rf'href="{path}#m-{segment_of(post)}">.*>Supper at eight<', posts)
+    assert f'href="{path}#new"' in posts
+    assert "<h2>Posts" not in posts
+    assert link in main_of(bo, path)
+    assert f'href="{path}' not in main_of(bo, "/parts")
 
 
 def test_a_public_circle_shows_the_visible_posts_of_members(pair: list[RunningPeer]) -> None:

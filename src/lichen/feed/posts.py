@@ -10,6 +10,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
 from lichen.feed.threads import parse_place
 
 TYPE = "post"
@@ -19,7 +20,7 @@ class PostContent(msgspec.Struct, frozen=True):
     """A post. ``root`` is the first message of its thread, ``branch`` what it replies to.
 
     ``warning`` is its content warning. ``mentions`` are written for other programs and never read
-    here.
+    here. ``quote`` is the message to show above it; other programs ignore that.
     """
 
     text: str
@@ -27,6 +28,7 @@ class PostContent(msgspec.Struct, frozen=True):
     branch: tuple[MsgId, ...] = ()
     warning: str = ""
     mentions: tuple[JsonValue, ...] = ()
+    quote: MsgId | None = None
 
 
 def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
@@ -34,12 +36,13 @@ def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
     if content.get("type") != TYPE:
         return None
     text, warning = content.get("text"), content.get("contentWarning")
-    place = parse_place(content)
+    place, quote = parse_place(content), content.get("quote")
     return PostContent(
         text if isinstance(text, str) else "",
         place.root,
         place.branch,
         warning if isinstance(warning, str) else "",
+        quote=quote if is_msg_id(quote) else None,
     )
 
 
@@ -49,6 +52,8 @@ def encode_post_content(post: PostContent) -> dict[str, JsonValue]:
     if post.root is not None:
         content["root"] = post.root
         content["branch"] = post.branch[0] if len(post.branch) == 1 else list(post.branch)
+    if post.quote is not None:
+        content["quote"] = post.quote
     if post.warning:
         content["contentWarning"] = post.warning
     if post.mentions:

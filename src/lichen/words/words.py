@@ -147,6 +147,20 @@ class Words:
         # Drop the zone: aware times of one instant are equal as cache keys, whatever their zone.
         return _date_and_time(self.tag, then.replace(second=0, microsecond=0, tzinfo=None))
 
+    def day(self, then_s: float, now_s: float) -> str:
+        """Return "Today", "Yesterday" or the date, in the time zone of this machine."""
+        then, now = _local(then_s), _local(now_s)
+        if then is None or now is None:
+            return self.gettext("never")
+        if (days := (now.date() - then.date()).days) in {0, 1}:
+            return self.gettext("Yesterday") if days else self.gettext("Today")
+        return _date(self.tag, then.date(), has_year=then.year != now.year)
+
+    def time_of_day(self, then_s: float) -> str:
+        """Return hour and minute in the time zone of this machine."""
+        then = _local(then_s)
+        return "" if then is None else _time(self.tag, dt.time(then.hour, then.minute))
+
     def iso(self, then_s: float) -> str:
         """Return a time in ISO 8601 and UTC; empty if it is out of range."""
         if not 0 <= then_s <= _TIME_S_MAX:
@@ -220,6 +234,13 @@ def _date(tag: str, date: dt.date, *, has_year: bool) -> str:
     if has_year:
         return format_date(date, "medium", _locale(tag))
     return format_skeleton("MMMd", dt.datetime.combine(date, dt.time()), locale=_locale(tag))
+
+
+@lru_cache(TEXTS_KEPT_MAX)
+def _time(tag: str, time: dt.time) -> str:
+    from babel.dates import format_time  # noqa: PLC0415 (slow to import)
+
+    return format_time(time, "short", locale=_locale(tag))
 
 
 @lru_cache(TEXTS_KEPT_MAX)

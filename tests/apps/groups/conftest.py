@@ -57,6 +57,11 @@ class Member:
         content = encode_for_group({"type": "post", "text": text}, self.group, Tips(()))
         return self._seal(content, [self._slot(feed)])
 
+    def write_to(self, feed: str, text: str) -> Any:
+        """Send somebody a direct message."""
+        content = json.dumps({"type": "post", "text": text, "recps": [self.id, feed]})
+        return self._seal(content.encode(), [self._slot(feed)])
+
     def _slot(self, feed: Any) -> Recipient:
         return direct_recipients(curve_keys(self.writer.identity), feed)[0]
 

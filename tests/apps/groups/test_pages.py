@@ -75,8 +75,7 @@ def test_a_group_is_created_with_a_name_and_selected_people(visit: Visit, writer
         assert f'name="{field}" value="yes" checked>' in kept.text
         path = await create(site, "Kin", **{field: "yes"})
         page = (await site.get(path)).text
-        assert "<h1><bdi>Kin</bdi></h1>" in page
-        assert "To everyone in <bdi>Kin</bdi>, 2 people" in page
+        assert re.search(r"<bdi>Kin</bdi></h1>.*2 members can read this", page)
         (group,) = await site.call("groups.list")
         assert (group["name"], set(group["members"])) == ("Kin", {site.own, anna.id})
         assert all(isinstance(content, str) for content in site.own_messages())
@@ -130,7 +129,7 @@ def test_only_members_read_threads_and_replies(visit: Visit) -> None:
         assert urlsplit(answer.headers["location"]).path == path
         page = (await site.get(path)).text
         assert f"<p>{SECRET}</p>" in page
-        (thread,) = set(re.findall(rf'{path}/thread/[^"?#]+', page))
+        thread = answer.headers["location"].replace("#m-", "/thread/")
         answer = await say(site, thread, "Where does it stand?")
         assert urlsplit(answer.headers["location"]).path == thread
         page = (await site.get(thread)).text
@@ -187,7 +186,9 @@ def test_a_file_is_previewed_and_encrypted(visit: Visit) -> None:
         assert len(site.own_messages()) == count
         text = re.search(r"<textarea[^>]*>\n(.*?)</textarea>", looked.text, re.DOTALL)
         assert text is not None
-        await say(site, path, html.unescape(text[1]))
+        attached = re.search(r'name="attached" value="([^"]+)"', looked.text)
+        assert attached is not None
+        await say(site, path, html.unescape(text[1]), attached=html.unescape(attached[1]))
         (group,) = await site.call("groups.list")
         assert re.search(r"\[list.txt\]\(&.*\?unbox=.*\.boxs\)", group["last"]["text"])
         assert 'download="list.txt"' in (await site.get(path)).text
@@ -323,19 +324,18 @@ def test_unread_groups_come_first_and_are_counted_until_they_are_read(
             each.say(text)
             await join(site, each)
         assert count_in(await site.get("/people")) == 2
-        group = (await site.get(path_of(bert))).text
-        (thread,) = set(re.findall(rf'{path_of(bert)}/thread/[^"?#]+', group))
-        await site.get(thread)
+        (thread,) = (await site.get(f"{path_of(bert)}.json")).json()["threads"]
+        await site.get(f"{path_of(bert)}/thread/{segment_of(thread['key'])}")
         assert count_in(await site.get("/people")) == 1
         page = (await site.get("/groups")).text
         assert page.index("from anna") < page.index("from bert")
-        newest = re.search(r'name="newest" value="(\d+)"', (await site.get(path_of(anna))).text)
-        assert newest is not None
-        await site.post(path_of(anna), {"act": "read", "newest": newest[1]})
+        newest = (await site.get(f"{path_of(anna)}.json")).json()["newest_no"]
+        await site.post(path_of(anna), {"act": "read", "newest": str(newest)})
         assert count_in(await site.get("/people")) == 0
         anna.say("and again")
         await site.receive(anna.writer)
         assert count_in(await site.get("/people")) == 1
+        assert count_in(await site.get(path_of(anna))) == 0
 
     visit(scene)
 
@@ -370,7 +370,8 @@ def test_whoever_writes_with_a_key_that_was_passed_on_is_no_member(
         await site.receive(carl.writer)
         page = (await site.get(path_of(anna))).text
         assert page.count("not a member") == 1
-        assert page.index("from anna") < page.index("not a member") < page.index("from carl")
+        (marked,) = (each for each in page.split("<article") if "not a member" in each)
+        assert "<p>from carl</p>" in marked
 
     visit(scene)
 

@@ -78,8 +78,8 @@ def test_a_thread_stores_authors_and_no_text() -> None:
     place = (group_mark(GROUPS[0]), msg_key_bytes(first.key))
     assert found["groups_threads"] == [(*place, 1_500_000_000_000, 1, 2, "post")]
     assert found["groups_said"] == [
-        (*place, 1, feed_mark(FEEDS[0]), "post"),
-        (*place, 2, feed_mark(FEEDS[1]), "post"),
+        (*place, 1, feed_mark(FEEDS[0]), "post", 1_500_000_000_000),
+        (*place, 2, feed_mark(FEEDS[1]), "post", 1_400_000_000_000),
     ]
 
 

@@ -161,7 +161,10 @@ def test_a_picture_is_encrypted_shown_and_described_before_it_is_sent(
         assert link is not None
         assert text is not None
         ref = unescape(link[1])
+        attached = re.search(r'name="attached" value="([^"]+)"', shown.text)
+        assert attached is not None
         fields = {"text": unescape(text[1]), f"describe {ref}": "a red roof", "act": "send"}
+        fields["attached"] = unescape(attached[1])
         await site.post(path, fields)
         content = opened(site)
         assert f"![a red roof]({ref})" in content["text"]

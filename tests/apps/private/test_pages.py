@@ -45,7 +45,8 @@ def test_a_message_goes_to_the_people_of_the_page_and_to_nobody_named_in_it(
         bert.write(type="about", about=bert.id, name="Bert")
         await site.receive(anna, bert)
         path = path_of(anna.id)
-        assert "To <bdi>Anna</bdi>" in (await site.get(path)).text
+        page = (await site.get(path)).text
+        assert re.search(r"<bdi>Anna</bdi></h1>.*Only you two can read this", page)
         answer = await say(site, path, f"{SECRET} [@Bert]({bert.id})")
         assert urlsplit(answer.headers["location"]).path == path
         (sealed,) = site.own_messages()
@@ -250,12 +251,13 @@ def test_threads_are_in_order_and_older_messages_are_paginated(
         seal(anna, [site.own], text="Between us", root=elsewhere, branch=elsewhere)
         await site.receive(anna)
         page = (await site.get(path_of(anna.id))).text
-        assert f'#m-{segment_of(bread)}" dir="auto">About bread</a>' in page
-        assert f'<a href="/thread/{segment_of(elsewhere)}">In a thread that started' in page
+        assert re.search(rf'data-to="m-{segment_of(bread)}">.*>About bread</span></a>', page)
+        assert f' href="/thread/{segment_of(elsewhere)}">In a thread that started' in page
         assert page.index(">About bees<") < page.index("More of the first")
         for number in range(MESSAGES_MAX):
             seal(anna, [site.own], text=f"Number {number}.")
         await site.receive(anna)
+        assert "Between us" in (await site.get(path_of(anna.id))).text, "it begins at the read mark"
         page = (await site.get(path_of(anna.id))).text
         assert "Number 0." in page
         assert "Between us" not in page

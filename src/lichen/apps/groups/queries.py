@@ -1,11 +1,11 @@
-"""Queries for the list of groups, the threads of a group, and one thread.
+"""Queries for the list of groups, the chat and the threads of a group, and one thread.
 
 Messages by blocked people are left out and counted.
 """
 
 import hashlib
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from operator import attrgetter
 
 import msgspec
@@ -19,18 +19,20 @@ from lichen.sdk import EVERYTHING, Circle, GroupInfo, Peer, Stored, as_marks, fe
 from lichen.sdk.private_posts import PrivatePost, causal_order, shown_types
 
 UNREAD_SEARCH_MAX = 1_000
-"""How many of the most recently active threads are searched for unread messages."""
+"""How many of a group's most recently active threads are searched for unread messages."""
 THREADS_MAX = 20
 """Threads per page."""
 REPLIES_SHOWN = 2
-"""How many of a thread's newest replies the group page shows."""
+"""How many of a thread's newest replies a list of threads has."""
 FIRST_MEMBERS = 4
 """Three avatars are shown, and the owner's is skipped."""
 MESSAGES_MAX = 100
 """Messages per page of a thread."""
+LATE_MAX = 20
+"""The most unread messages that a chat adds to its page although they belong on an earlier one."""
 
 Cursor = tuple[int, int]
-"""A position in a group's threads: the time and ``received_no`` of a thread's last message."""
+"""A position in a group: the time and ``received_no`` of a message, or of a thread's last one."""
 FIRST: Cursor = (EVERYTHING, EVERYTHING)
 
 
@@ -82,11 +84,18 @@ class Thread(msgspec.Struct, frozen=True):
         return self.replies if self.root is None else (self.root, *self.replies)
 
 
+class Talk(msgspec.Struct, frozen=True):
+    """A page of a group's chat. ``earlier_before`` is the cursor of the previous page, or None."""
+
+    messages: tuple[PrivatePost, ...]
+    hidden_count: int
+    earlier_before: Cursor | None
+
+
 class Threads(msgspec.Struct, frozen=True):
     """A page of a group's threads. ``older_before`` is the cursor of the next page, or None."""
 
     threads: tuple[Thread, ...]
-    newest_no: int
     older_before: Cursor | None
 
 
@@ -170,18 +179,16 @@ def summaries(peer: Peer) -> list[Summary]:
 
 def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
     """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
-    known = {group.mark: group for group in groups if not group.info.is_left}
     unread, types = [], shown_types(peer)
-    for mark, thread, newest_no in peer.private.views.read(
-        "SELECT group_id, thread, newest_no FROM groups_threads"
-        " WHERE newest_no > 0 AND type IN (SELECT value FROM json_each(?))"
-        " ORDER BY newest_no DESC LIMIT ?",
-        (types, UNREAD_SEARCH_MAX),
-    ):
-        if _bytes(mark) in known:
-            read_to = _read_to(peer, known[_bytes(mark)], msg_id_from_bytes(_bytes(thread)))
-            if _number(newest_no) > read_to:
-                unread.append((_bytes(mark).hex(), _bytes(thread).hex(), read_to))
+    for group in (each for each in groups if not each.info.is_left):
+        for thread, newest_no in peer.private.views.read(
+            "SELECT thread, newest_no FROM groups_threads WHERE group_id = ? AND newest_no > ?"
+            " AND type IN (SELECT value FROM json_each(?)) ORDER BY newest_no DESC LIMIT ?",
+            (group.mark, read_to(peer, group), types, UNREAD_SEARCH_MAX),
+        ):
+            read_no = _read_to(peer, group, msg_id_from_bytes(_bytes(thread)))
+            if _number(newest_no) > read_no:
+                unread.append((group.mark.hex(), _bytes(thread).hex(), read_no))
     rows = peer.private.views.read(
         "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
@@ -202,27 +209,72 @@ def open_message(peer: Peer, stored: Stored) -> PrivatePost | None:
     return None if opened is None else PrivatePost.read(peer, opened)
 
 
-def read_threads(
-    peer: Peer, group: Group, before: Cursor | None = None, limit: int = THREADS_MAX
-) -> Threads:
-    """Return a page of a group's threads, the most recently active first."""
+def read_talk(
+    peer: Peer, group: Group, limit: int, before: Cursor | None = None, late_after: int = 0
+) -> Talk:
+    """Return the newest messages of all threads of a group by their time, in causal order.
+
+    Older ones that were received after ``late_after`` are added, if they are few.
+    """
+    types = shown_types(peer)
     rows = peer.private.views.read(
-        "SELECT thread, last_ms, last_no, newest_no FROM groups_threads"
+        "SELECT at_ms, received_no FROM groups_said"
+        " WHERE group_id = ? AND (at_ms, received_no) < (?, ?)"
+        " AND +type IN (SELECT value FROM json_each(?))"
+        " ORDER BY at_ms DESC, received_no DESC LIMIT ?",
+        (group.mark, *(before or FIRST), types, limit + 1),
+    )
+    cursors = [(_number(at_ms), _number(number)) for at_ms, number in rows]
+    numbers = [number for _ms, number in cursors[:limit]]
+    earlier = cursors[limit - 1] if len(cursors) > limit else None
+    if earlier and late_after:
+        late = peer.private.views.read(
+            "SELECT received_no FROM groups_threads t CROSS JOIN groups_said s"
+            " ON s.group_id = t.group_id AND s.thread = t.thread AND received_no > ?2"
+            " WHERE t.group_id = ?1 AND newest_no > ?2 AND (+at_ms, +received_no) < (?3, ?4)"
+            " AND s.type IN (SELECT value FROM json_each(?5)) LIMIT ?6",
+            (group.mark, late_after, *earlier, types, LATE_MAX + 1),
+        )
+        numbers += [_number(number) for (number,) in late if len(late) <= LATE_MAX]
+    seen, hidden_count = _open_all(peer, numbers)
+    causes = causes_by_time(seen.values())
+    order = causal_order({key: (*each, *seen[key].previous) for key, each in causes.items()})
+    return Talk(tuple(seen[key] for key in order), hidden_count, earlier)
+
+
+def last_received(peer: Peer, group: Group) -> int:
+    """Return the ``received_no`` of the message of a group that arrived last, or 0."""
+    rows = peer.private.views.read(
+        "SELECT newest_no FROM groups_threads WHERE group_id = ?"
+        " AND type IN (SELECT value FROM json_each(?)) ORDER BY newest_no DESC LIMIT 1",
+        (group.mark, shown_types(peer)),
+    )
+    return _number(rows[0][0]) if rows else 0
+
+
+def thread_keys(
+    peer: Peer, group: Group, before: Cursor | None = None, limit: int = THREADS_MAX
+) -> tuple[list[MsgId], Cursor | None]:
+    """Return the roots of the most recently active threads, and the cursor of the next page."""
+    rows = peer.private.views.read(
+        "SELECT thread, last_ms, last_no FROM groups_threads"
         " WHERE group_id = ? AND (last_ms, last_no) < (?, ?)"
         " AND type IN (SELECT value FROM json_each(?))"
         " ORDER BY last_ms DESC, last_no DESC LIMIT ?",
         (group.mark, *(before or FIRST), shown_types(peer), limit + 1),
     )
-    threads = [
-        read_thread(peer, group, msg_id_from_bytes(_bytes(row[0])), limit=REPLIES_SHOWN)
-        for row in rows[:limit]
-    ]
     last = rows[limit - 1] if len(rows) > limit else None
-    return Threads(
-        tuple(threads),
-        max((_number(row[3]) for row in rows), default=0),
-        None if last is None else (_number(last[1]), _number(last[2])),
-    )
+    keys = [msg_id_from_bytes(_bytes(row[0])) for row in rows[:limit]]
+    return keys, None if last is None else (_number(last[1]), _number(last[2]))
+
+
+def read_threads(
+    peer: Peer, group: Group, before: Cursor | None = None, limit: int = THREADS_MAX
+) -> Threads:
+    """Return a page of a group's threads, the most recently active first."""
+    keys, older = thread_keys(peer, group, before, limit)
+    threads = [read_thread(peer, group, key, limit=REPLIES_SHOWN) for key in keys]
+    return Threads(tuple(threads), older)
 
 
 def read_thread(
@@ -252,21 +304,26 @@ def read_thread(
         )
     ]
     shown = numbers[:limit]
-    blocks = network_of(peer, peer.id).blocks
-    opened = [open_message(peer, stored) for stored in peer.log.at_numbers(shown)]
-    found = {each.key: each for each in opened if each is not None}
-    seen = {key: each for key, each in found.items() if each.feed not in blocks}
-    is_root_hidden = root is not None and root.feed in blocks
+    seen, hidden_count = _open_all(peer, shown)
+    is_root_hidden = root is not None and root.feed in network_of(peer, peer.id).blocks
     return Thread(
         thread,
         None if is_root_hidden else root,
         tuple(seen[key] for key in causal_order(causes_by_time(seen.values()))),
         _number(count),
-        len(found) - len(seen) + is_root_hidden,
+        hidden_count + is_root_hidden,
         _read_to(peer, group, thread),
         max([root_no, *shown]),
         shown[-1] if len(numbers) > limit else None,
     )
+
+
+def _open_all(peer: Peer, numbers: Sequence[int]) -> tuple[dict[MsgId, PrivatePost], int]:
+    """Return the messages that are shown, and the number of those by blocked people."""
+    blocks = network_of(peer, peer.id).blocks
+    found = [*filter(None, (open_message(peer, each) for each in peer.log.at_numbers(numbers)))]
+    seen = {each.key: each for each in found if each.feed not in blocks}
+    return seen, len(found) - len(seen)
 
 
 def causes_by_time(posts: Iterable[PrivatePost]) -> dict[MsgId, tuple[MsgId, ...]]:
@@ -275,26 +332,6 @@ def causes_by_time(posts: Iterable[PrivatePost]) -> dict[MsgId, tuple[MsgId, ...
     The order of receipt is useless here, because members' feeds may arrive one after another.
     """
     return {post.key: post.causes for post in sorted(posts, key=attrgetter("shown_ms", "key"))}
-
-
-def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = None) -> int:
-    """Count the messages of others in a group or thread after a ``received_no``."""
-    threads = [msg_key_bytes(thread)] if thread else []
-    if not thread:
-        rows = peer.private.views.read(
-            "SELECT thread FROM groups_threads WHERE newest_no > ? AND group_id = ?"
-            " ORDER BY newest_no DESC LIMIT ?",
-            (after, group.mark, UNREAD_SEARCH_MAX),
-        )
-        threads = [_bytes(each) for (each,) in rows]
-    ((count,),) = peer.private.views.read(
-        "SELECT count(*) FROM json_each(?) t CROSS JOIN groups_said"
-        " ON group_id = ? AND thread = unhex(t.value) AND received_no > ?"
-        " WHERE feed NOT IN (SELECT value FROM json_each(?))"
-        " AND groups_said.type IN (SELECT value FROM json_each(?))",
-        (_listed(threads), group.mark, after, _never_unread(peer), shown_types(peer)),
-    )
-    return _number(count)
 
 
 def mark_thread_read(peer: Peer, group: Group, found: Thread) -> None:
@@ -306,6 +343,11 @@ def mark_thread_read(peer: Peer, group: Group, found: Thread) -> None:
 def mark_group_read(peer: Peer, group: Group, newest_no: int) -> None:
     """Mark all threads of a group as read up to a ``received_no``. Raises StoreError."""
     peer.mark_read(_read_mark(group), newest_no)
+
+
+def read_to(peer: Peer, group: Group) -> int:
+    """Return the read mark of a group's chat."""
+    return peer.read_to(_read_mark(group))
 
 
 def _read_to(peer: Peer, group: Group, thread: MsgId) -> int:

@@ -8,6 +8,10 @@ from lichen.feed.message import MsgId
 
 BRANCH_MAX = 20
 """The most messages that a reply lists in ``branch``."""
+THREAD_PAUSE_MS_MAX = 6 * 3_600_000
+"""After a longer silence, a message in the chat starts a thread."""
+THREAD_MESSAGES_MAX = 100
+"""The chat starts a thread when one is this long, because other programs show a thread whole."""
 
 
 class Claim(msgspec.Struct, frozen=True):

@@ -21,7 +21,7 @@ from lichen.sdk.private_posts import listed_type
 from lichen.words import N_
 
 _ADD_MESSAGE = """
-INSERT INTO groups_said(group_id, thread, received_no, feed, type) VALUES (?, ?, ?, ?, ?)
+INSERT INTO groups_said(group_id, thread, received_no, feed, type, at_ms) VALUES (?, ?, ?, ?, ?, ?)
 ON CONFLICT DO NOTHING
 """
 _ADD_THREAD = """
@@ -56,18 +56,19 @@ class GroupsView:
 
     name = "groups_said"
     title = N_("Messages in private groups")
-    version = 2
+    version = 3
     schema = """
     CREATE TABLE groups_threads(
         group_id BLOB NOT NULL, thread BLOB NOT NULL,
         last_ms INTEGER NOT NULL, last_no INTEGER NOT NULL, newest_no INTEGER NOT NULL,
         type TEXT NOT NULL, PRIMARY KEY (group_id, thread)) STRICT, WITHOUT ROWID;
     CREATE INDEX groups_threads_active ON groups_threads(group_id, last_ms, last_no);
-    CREATE INDEX groups_threads_newest ON groups_threads(newest_no);
+    CREATE INDEX groups_threads_newest ON groups_threads(group_id, newest_no);
     CREATE TABLE groups_said(
         group_id BLOB NOT NULL, thread BLOB NOT NULL, received_no INTEGER NOT NULL,
-        feed INTEGER NOT NULL, type TEXT NOT NULL,
+        feed INTEGER NOT NULL, type TEXT NOT NULL, at_ms INTEGER NOT NULL,
         PRIMARY KEY (group_id, thread, received_no)) STRICT, WITHOUT ROWID;
+    CREATE INDEX groups_said_time ON groups_said(group_id, at_ms, received_no, type);
     CREATE TABLE groups_names(
         group_id BLOB NOT NULL, feed INTEGER NOT NULL, sequence INTEGER NOT NULL,
         said_ms INTEGER NOT NULL, name TEXT NOT NULL,
@@ -88,7 +89,7 @@ class GroupsView:
             author = feed_mark(row.author)
             if type_ not in {None, ABOUT, ADD}:
                 thread = msg_key_bytes(parse_place(row.content).root or row.key)
-                db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, author, type_))
+                db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, author, type_, at_ms))
                 db.execute(_ADD_THREAD, (mark, thread, at_ms, row.received_no, type_))
             if name is not None:
                 db.execute(_SET_NAME, (mark, author, row.sequence, at_ms, name))

@@ -64,12 +64,6 @@ class Conversation(msgspec.Struct, frozen=True):
     hidden_count: int = 0
     earlier_before: int | None = None
 
-    def answered_by(self, number: int) -> MsgId | None:
-        """Return the root of a message, or None if the previous message is in the same thread."""
-        message = self.messages[number]
-        before = self.messages[number - 1].placed.thread if number else None
-        return None if message.said.root in {None, before} else message.said.root
-
 
 def partners(peer: Peer) -> list[FeedId]:
     """Return the people with whom the owner has conversations, unread and recent ones first."""
@@ -234,18 +228,6 @@ def place_in(
             N_("Reply to it in its own conversation."),
         )
     return place_of_answer(found, answered.placed)
-
-
-def count_after(peer: Peer, others: Collection[FeedId], after: int) -> int:
-    """Count the messages of others in a conversation after a ``received_no``."""
-    ids, blocks = conversation_ids(others, peer.id), network_of(peer, peer.id).blocks
-    ((count,),) = peer.private.views.read(
-        "SELECT count(*) FROM private_said WHERE conversation IN (?, ?) AND received_no > ?"
-        " AND feed NOT IN (SELECT value FROM json_each(?))"
-        " AND type IN (SELECT value FROM json_each(?))",
-        (ids[0], ids[-1], after, as_marks({peer.id, *blocks}), shown_types(peer)),
-    )
-    return int(str(count))
 
 
 def mark_read(peer: Peer, found: Conversation) -> None:

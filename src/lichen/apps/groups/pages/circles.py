@@ -4,16 +4,18 @@ import asyncio
 
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.pages.paths import path_of
+from lichen.apps.groups.view import GroupsView
 from lichen.sdk import Circle, Peer
+from lichen.sdk.chat import version_of
 from lichen.sdk.web import Shown, Visit
 from lichen.text.excerpts import first_words
 
-THREADS_SHOWN = 5
-"""The threads on the page of a circle."""
+LINES_SHOWN = 4
+"""The messages on the page of a circle."""
 
 
 async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
-    """Return the posts of a private circle or, for None, invitations and groups."""
+    """Return the chat of a private circle or, for None, invitations and groups."""
     if circle is not None and circle.group is None:
         return None
     await actions.folded(visit.peer)
@@ -50,14 +52,15 @@ async def _posts(peer: Peer, group_id: str) -> Shown | None:
     if info is None:
         return None
     group = queries.Group(info, "")
-    found = await asyncio.to_thread(queries.read_threads, peer, group, limit=THREADS_SHOWN)
-    threads = [thread for thread in found.threads if thread.messages]
+    version = await version_of(peer, GroupsView.name)
+    found = await asyncio.to_thread(queries.read_talk, peer, group, LINES_SHOWN)
     unread = await asyncio.to_thread(queries.count_unread, peer, [group])
     data = {
-        "threads": threads,
+        "is_talk": True,
+        "version": version,
+        "messages": found.messages,
         "unread": unread[group.mark],
-        "is_left": info.is_left,
         "path": path_of(info.root),
-        "faces": await peer.faces(thread.messages[0].feed for thread in threads),
+        "faces": await peer.faces(each.feed for each in found.messages),
     }
     return Shown("groups/posts.html", data)

@@ -7,11 +7,12 @@ only, so that no URL contains them.
 import asyncio
 
 from lichen.apps.groups.actions import folded
-from lichen.apps.groups.queries import Group, find_group, groups_of, read_thread
+from lichen.apps.groups.queries import Cursor, Group, find_group, groups_of, read_talk
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Invitation, Opened, Peer, Tie
+from lichen.sdk.chat import PAGE_SIZE
 from lichen.sdk.private_posts import PrivatePost
-from lichen.sdk.web import Visit, message_at, segment_of
+from lichen.sdk.web import Visit, message_at, number_in, segment_of
 from lichen.words import N_
 
 
@@ -22,17 +23,30 @@ def path_of(root: MsgId, thread: MsgId | None = None) -> str:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the link to a message in its thread, or None if it belongs to no group."""
+    """Return the link to a message in its group's chat, or None if it belongs to no group."""
     info = None if opened.group is None else peer.groups.get(opened.group)
     if info is None:
         return None
-    key, post = opened.stored.key, PrivatePost.read(peer, opened)
+    post = PrivatePost.read(peer, opened)
     if post is None:
         return path_of(info.root)
-    thread = read_thread(peer, Group(info, ""), post.said.root or key)
-    is_recent = any(each.key == key for each in thread.messages)
-    page = "" if is_recent else f"?before={opened.stored.received_no + 1}"
-    return f"{path_of(info.root, thread.key)}{page}#m-{segment_of(key)}"
+    is_recent = post in read_talk(peer, Group(info, ""), PAGE_SIZE).messages
+    after = cursor_text((int(post.shown_ms), post.stored.received_no + 1))
+    page = "" if is_recent else f"?before={after}"
+    return f"{path_of(info.root)}{page}#m-{segment_of(post.key)}"
+
+
+def cursor_text(cursor: Cursor | None) -> str:
+    """Return a cursor as a query parameter; empty for None."""
+    return "-".join(map(str, cursor or ()))
+
+
+def parse_cursor(text: str) -> Cursor | None:
+    """Return the cursor in a query parameter, or None for the first page."""
+    at_ms, _, number = text.partition("-")
+    fields = {"ms": at_ms, "no": number}
+    ms, no = number_in(fields, "ms"), number_in(fields, "no")
+    return None if ms is None or no is None else (ms, no)
 
 
 async def group_at(visit: Visit) -> Group:

@@ -1,49 +1,49 @@
-"""The pages for reading and writing: all groups, the threads of a group, and one thread."""
+"""The pages for reading and writing: all groups, the chat of a group, and one thread of it.
+
+Other programs show a group as threads. So a message in the chat replies to the thread that it
+quotes, or continues the latest one, unless that is old or long.
+"""
 
 import asyncio
-from collections.abc import Iterable
-from contextlib import suppress
-from functools import partial
+from collections import UserList
+from collections.abc import Callable, Iterable
+from functools import cached_property, partial
 
-import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.groups import actions, queries
-from lichen.apps.groups.pages.paths import group_at, invitation_at, path_of
-from lichen.apps.groups.queries import Cursor, Group, Thread
+from lichen.apps.groups.pages.paths import (
+    cursor_text,
+    group_at,
+    invitation_at,
+    parse_cursor,
+    path_of,
+)
+from lichen.apps.groups.queries import Group, Thread
+from lichen.apps.groups.rules import THREAD_MESSAGES_MAX, THREAD_PAUSE_MS_MAX
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
-from lichen.feed.formats.publishable import group_of
-from lichen.feed.message import FeedId, MsgId
-from lichen.feed.threads import parse_place
-from lichen.people.mentions import Resolved
-from lichen.sdk import ApiError, Opened, Peer, StoreError
-from lichen.sdk.private_posts import FormDraft, PrivateForm, new_form_id, new_messages_notice
+from lichen.feed.message import MsgId
+from lichen.sdk import ApiError, Peer
+from lichen.sdk.chat import Chat, Form, Window, version_of
+from lichen.sdk.private_posts import Prepared
 from lichen.sdk.private_requests import PrivatePostRequest
-from lichen.sdk.web import (
-    Answer,
-    Moved,
-    Shown,
-    Visit,
-    attach_files,
-    choices_in,
-    message_at,
-    message_of,
-    number_in,
-    segment_of,
-)
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, number_in, query_number
 from lichen.text.excerpts import first_words
 
+LATEST_SEARCHED = 10
+"""How many of the newest messages are searched for a thread to continue."""
 
-class Form(msgspec.Struct, frozen=True):
-    """The state of the compose form, and the reason for showing it again."""
 
-    draft: FormDraft
-    said: Resolved = Resolved("")
-    """The text with its mentions resolved."""
-    is_preview: bool = False
-    is_asked: bool = False
-    """A name in the text matches several people."""
-    fault: ApiError | None = None
+class _LazyThreads(UserList[Thread]):
+    """A list that is read on first use. Only the JSON twin of a group's page has its threads."""
+
+    def __init__(self, read: Callable[[], Iterable[Thread]]) -> None:
+        self._read = read
+
+    @cached_property
+    def data(self) -> list[Thread]:  # type: ignore[override]
+        return [*self._read()]
 
 
 async def show_all(visit: Visit) -> Answer:
@@ -69,136 +69,132 @@ async def show_all(visit: Visit) -> Answer:
 
 
 async def show_group(visit: Visit) -> Answer:
-    """Show the threads of a group, and a form to start one."""
+    """Show the chat of a group."""
     if await invitation_at(visit) is not None:
         return Moved(f"{path_of(message_at(visit, 'group'))}/invitation")
-    return await _show_group(visit, await group_at(visit))
+    group = await group_at(visit)
+    chat = _chat(visit, group)
+    return await _show_group(chat, group, await chat.resume())
 
 
-async def _show_group(visit: Visit, group: Group, typed: Form | None = None) -> Answer:
-    typed = typed or await _initial_form(visit, group)
-    peer, before = visit.peer, _parse_cursor(visit.query.get("before", ""))
-    found = await asyncio.to_thread(queries.read_threads, peer, group, before)
+async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
+    visit, peer = chat.visit, chat.visit.peer
+    before = parse_cursor(visit.query.get("before", ""))
+    newest_no = await asyncio.to_thread(queries.last_received, peer, group)
     unread = await asyncio.to_thread(queries.count_unread, peer, [group])
+    _keys, older = await asyncio.to_thread(queries.thread_keys, peer, group, before)
+
+    def read(size: int) -> Window:
+        read_no = queries.read_to(peer, group)
+        seen_no = 0 if before else queries.last_received(peer, group)
+        # An open page passes the mark that it began with, so that late messages stay on it.
+        late_after = 0 if before else query_number(visit, "read") or read_no
+        found = queries.read_talk(peer, group, size, before, late_after)
+        earlier = cursor_text(found.earlier_before) or None
+        return Window(found.messages, read_no, seen_no, found.hidden_count, earlier)
+
+    shown = await chat.show(form, read, partial(queries.mark_group_read, peer, group))
     await peer.circles.folded()
-    shown = {
-        **await _common_data(visit, group, found.threads, typed),
-        "threads": found.threads,
+    data = {
+        **shown.data,
+        **_group_data(peer, group),
+        "threads": _LazyThreads(lambda: queries.read_threads(peer, group, before).threads),
         "circles": await asyncio.to_thread(queries.circles_in, peer, group.info.id),
-        "composers": [] if group.info.is_left else peer.composers("group"),
-        "older": "-".join(map(str, found.older_before or ())),
-        "is_first": before is None,
-        "is_writing": bool(typed.draft.text or typed.fault) or "write" in visit.query,
-        "newest_no": found.newest_no,
+        "older": cursor_text(older),
+        "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
+        "newest_no": newest_no,
         "unread": unread[group.mark],
-        "path": path_of(group.info.root),
     }
-    return Shown("groups/group.html", shown, 400 if typed.fault else 200)
+    return replace(shown, template="groups/group.html", data=data)
 
 
 async def show_thread(visit: Visit) -> Answer:
-    """Show a thread and its reply form."""
-    return await _show_thread(visit, await group_at(visit), message_at(visit, "thread"))
+    """Show the part of a chat that is in one thread."""
+    group = await group_at(visit)
+    chat = _chat(visit, group)
+    return await _show_thread(chat, group, await chat.resume())
 
 
-async def _show_thread(visit: Visit, group: Group, key: MsgId, typed: Form | None = None) -> Answer:
-    typed = typed or await _initial_form(visit, group, key)
-    peer, before = visit.peer, number_in(visit.query, "before")
-    found = await asyncio.to_thread(queries.read_thread, peer, group, key, before=before)
-    if not found.count:
-        raise ApiError(
-            "not-found",
-            visit.words.gettext("This thread is not in this group, or has not arrived yet."),
-        )
-    shown = {
-        **await _common_data(visit, group, [found], typed),
-        "thread": found,
-        "is_first": before is None,
-        "path": path_of(group.info.root, key),
-    }
-    with suppress(StoreError):
-        queries.mark_thread_read(peer, group, found)
-    return Shown("groups/thread.html", shown, 400 if typed.fault else 200)
+async def _show_thread(chat: Chat, group: Group, form: Form) -> Answer:
+    visit, peer = chat.visit, chat.visit.peer
+    found, before = Thread(message_at(visit, "thread"), None, (), 0), query_number(visit, "before")
+
+    def read(size: int) -> Window:
+        nonlocal found
+        limit = max(size, queries.MESSAGES_MAX)
+        found = queries.read_thread(peer, group, found.key, before=before, limit=limit)
+        if not found.count:
+            text = visit.words.gettext("This thread is not in this group, or has not arrived yet.")
+            raise ApiError("not-found", text)
+        numbers = found.read_to_no, found.newest_no, found.hidden_count
+        return Window(found.messages, *numbers, found.earlier_before)
+
+    shown = await chat.show(form, read, lambda _no: queries.mark_thread_read(peer, group, found))
+    data = {**shown.data, **_group_data(peer, group), "thread": found}
+    return replace(shown, template="groups/thread.html", data=data)
 
 
-async def _common_data(
-    visit: Visit, group: Group, threads: Iterable[Thread], typed: Form
-) -> dict[str, object]:
-    """Return the template data that the group page and the thread page share."""
-    people: set[FeedId] = {*group.first_members}
-    people |= {message.feed for thread in threads for message in thread.messages}
-    people |= {each.feed for each in typed.said.named if each.feed is not None}
-    people |= {feed for each in typed.said.named for fit in each.fits for feed in fit.feeds}
+def _group_data(peer: Peer, group: Group) -> dict[str, object]:
     return {
         "group": group,
         "group_path": path_of(group.info.root),
         "path_of": path_of,
-        "typed": typed,
-        "new_word": new_form_id(),
-        "faces": await visit.peer.faces(people),
+        "composers": [] if group.info.is_left else peer.composers("group"),
     }
 
 
+def _chat(visit: Visit, group: Group) -> Chat:
+    info, thread = group.info, message_at(visit, "thread") if "thread" in visit.path else None
+    place: dict[str, JsonValue] = {"group": info.id, "thread": thread}
+    return Chat(visit, path_of(info.root, thread), GroupsView.name, place, info.members, info.id)
+
+
 async def write_in_group(visit: Visit) -> Answer:
-    """Start a thread, preview it, or mark all threads as read."""
+    """Carry out a form of the chat, or mark it as read."""
     group = await group_at(visit)
     if visit.form.get("act") == "read":
         newest_no = number_in(visit.form, "newest")
         if newest_no is not None:
             queries.mark_group_read(visit.peer, group, min(newest_no, visit.peer.log.last_no))
         return Moved(path_of(group.info.root))
-    written = await _write(visit, group)
-    return await _show_group(visit, group, written) if isinstance(written, Form) else written
+    chat = _chat(visit, group)
+
+    async def prepare(request: PrivatePostRequest) -> Prepared:
+        root = await asyncio.to_thread(_thread_for, chat, group, request.quote)
+        return await actions.prepare(visit.peer, group, replace(request, root=root))
+
+    done = await chat.submit(prepare)
+    return await _show_group(chat, group, done) if isinstance(done, Form) else done
+
+
+def _thread_for(chat: Chat, group: Group, quote: str | None) -> MsgId | None:
+    """Return the thread of the next message in the chat, or None if it starts one."""
+    if quoted := chat.find(quote):
+        return quoted.thread
+    peer = chat.visit.peer
+    latest = queries.read_talk(peer, group, LATEST_SEARCHED).messages
+    last = next((each for each in reversed(latest) if not each.entry), None)
+    if last is None or chat.visit.now * 1000 - last.shown_ms > THREAD_PAUSE_MS_MAX:
+        return None
+    thread = queries.read_thread(peer, group, last.thread, limit=1)
+    # The replies to a question or a gathering are about that.
+    is_talk = thread.root is not None and not thread.root.entry
+    return thread.key if is_talk and thread.count < THREAD_MESSAGES_MAX else None
 
 
 async def write_in_thread(visit: Visit) -> Answer:
-    """Publish a reply, or preview it."""
+    """Carry out a form on the page of a thread."""
     group, thread = await group_at(visit), message_at(visit, "thread")
-    written = await _write(visit, group, thread)
-    if isinstance(written, Form):
-        return await _show_thread(visit, group, thread, written)
-    return written
-
-
-def _form(visit: Visit, group: Group, thread: MsgId | None) -> PrivateForm:
-    def is_here(opened: Opened) -> bool:
-        content = opened.content
-        return group_of(content) == group.info.id and parse_place(content).root == thread
-
-    return PrivateForm(visit, "group", {"group": group.info.id, "thread": thread}, is_here)
-
-
-async def _initial_form(visit: Visit, group: Group, thread: MsgId | None = None) -> Form:
-    form = _form(visit, group, thread)
-    return Form(await form.resume(lambda draft: draft.place == form.place))
-
-
-async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Moved | Form:
-    """Publish the form unless it was published before, or return it to be shown again."""
-    form = _form(visit, group, thread)
-    draft, choices = form.submitted(), choices_in(visit.form)
-    try:
-        written = await attach_files(visit, is_private=True)
-        draft = msgspec.structs.replace(draft, text=written.text)
-        form.try_save(draft)
-        request = PrivatePostRequest(text=draft.text, root=thread, mentions={**choices})
-        prepare = partial(actions.prepare, visit.peer, group, request)
-        if visit.form.get("act") == "preview" or written.has_new:
-            is_blank = not draft.text.strip()
-            return Form(draft) if is_blank else Form(draft, (await prepare()).said, is_preview=True)
-        sent = await form.send(draft, prepare)
-    except ApiError as error:
-        return Form(draft, fault=error)
-    if isinstance(sent, Resolved):
-        return Form(draft, sent, is_asked=True)
-    return Moved(f"{path_of(group.info.root, thread)}#m-{segment_of(sent)}")
+    chat = _chat(visit, group)
+    done = await chat.submit(
+        lambda request: actions.prepare(visit.peer, group, replace(request, root=thread))
+    )
+    return await _show_thread(chat, group, done) if isinstance(done, Form) else done
 
 
 async def save_draft(visit: Visit) -> Answer:
     """Save the draft, or delete it if it has been sent meanwhile. Raises StoreError."""
-    group = await group_at(visit)
-    thread = message_at(visit, "thread") if "thread" in visit.path else None
-    return await _form(visit, group, thread).autosave()
+    return await _chat(visit, await group_at(visit)).autosave()
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
@@ -214,24 +210,5 @@ def _count_unread(peer: Peer) -> int:
 
 
 async def watch_new(visit: Visit) -> JsonValue:
-    """Return a notice of new messages by others in a group or thread, or None."""
-    after = number_in(visit.query, "after") or 0
-    try:
-        root = message_of(visit.query.get("group", ""))
-        thread = message_of(visit.query["thread"]) if "thread" in visit.query else None
-    except ValueError:
-        return None
-    await visit.peer.private.folded(GroupsView.name)
-    group = await asyncio.to_thread(queries.find_group, visit.peer, root)
-    if group is None:
-        return None
-    count = await asyncio.to_thread(queries.count_after, visit.peer, group, after, thread)
-    return new_messages_notice(visit.words, count)
-
-
-def _parse_cursor(text: str) -> Cursor | None:
-    """Return the cursor in a query parameter, or None for the first page."""
-    at_ms, _, number = text.partition("-")
-    fields = {"ms": at_ms, "no": number}
-    ms, no = number_in(fields, "ms"), number_in(fields, "no")
-    return None if ms is None or no is None else (ms, no)
+    """Return a version that changes with the messages of groups."""
+    return {"version": await version_of(visit.peer, GroupsView.name)}

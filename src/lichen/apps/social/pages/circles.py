@@ -20,6 +20,7 @@ async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
         newest_replies, peer, peer.id, circle.id, circle.members, POSTS_SHOWN
     )
     data = {
+        "is_talk": True,
         "posts": [(post, title_of(post)) for post in posts],
         "faces": await peer.faces(post.author for post in posts),
     }

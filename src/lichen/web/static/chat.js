@@ -1,0 +1,322 @@
+// The chat of web/chat.html. Without this module every form of it loads the page again.
+//
+// The peer renders all lines. When they may have changed they are fetched again, from one page above
+// the first visible message, and only what differs is replaced. Requests run one at a time, so a draft
+// is never saved after its message, and an older answer never replaces a newer one.
+
+import { ask, catchUp, forget, remember, save, saveOnLeaving } from "./chat_drafts.js";
+
+const SAVE_MS = 500;
+const RETRY_MS = 2000;
+const END_PX = 40;
+
+const find = (selector) => document.querySelector(selector);
+const [scroller, list, down, pending] = [".chat-scroll", "#chat-lines", "[data-down]", "[data-outbox]"].map(find);
+const [form, status, fresh] = ["#write", ".chat-composer > [data-draft-state]", "[data-down] [data-fresh]"].map(find);
+const fields = form?.elements;
+const hasDrafts = form?.matches("[data-drafts-of]");
+const { path, page, most, read } = scroller.dataset;
+let { before } = scroller.dataset;
+
+let last = Promise.resolve();
+const inTurn = (step) => (last = last.then(step).catch(reportError));
+const parse = async (response) => new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
+
+// The lines
+
+let rendered = list.cloneNode(true); // as the peer sent them, before other scripts changed them
+let wanted = rendered.dataset.version;
+let isUnseen = false; // the peer has not been told that the newest message was in view
+let wasHidden = false;
+
+const isAtEnd = () => scroller.scrollTop > -END_PX;
+const isWatched = () => isAtEnd() && !document.hidden;
+const topOf = (element) => element.getBoundingClientRect().top;
+const articles = () => [...list.querySelectorAll(":scope > article")];
+const isAbove = (element) => element.getBoundingClientRect().bottom < topOf(scroller);
+
+// Returns whether the peer has answered. `then` runs in the same frame as the change.
+async function refresh(then, size = rendered.dataset.size - articles().filter(isAbove).length + Number(page)) {
+  const isSeen = isWatched();
+  const query = new URLSearchParams({ part: 1, size, read, before, ...(isSeen && { seen: 1 }) });
+  const response = await ask(`${path}?${query}`);
+  const lines = response?.ok && (await parse(response)).getElementById(list.id);
+  if (!lines) return false;
+  const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));
+  if (anchor && !byId(lines).has(anchor.id) && size < most) return refresh(then, Number(most));
+  const [newest, top] = [articles().at(-1), anchor && topOf(anchor)];
+  show(lines, isSeen && !wasHidden);
+  then?.();
+  if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
+  else scroller.scrollTop = 0;
+  [isUnseen, wasHidden] = [!isSeen, false];
+  if (anchor && articles().at(-1)?.id !== newest.id) fresh.hidden = false;
+  if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = lines.dataset.since;
+  document.dispatchEvent(new Event("inserted")); // for the states of delivery, files and unread counts
+  return true;
+}
+
+const byId = (lines) => new Map([...lines.children].map((each) => [each.id, each]));
+
+// The read mark stays where it is while somebody watches the messages arrive.
+function show(lines, keepsMark) {
+  const [shown, old, mark] = [byId(list), byId(rendered), list.querySelector(":scope > #new")];
+  const marked = mark?.nextElementSibling?.id;
+  if (keepsMark || !byId(lines).has("new")) {
+    byId(lines).get("new")?.remove();
+    if (mark) byId(lines).get(marked)?.before(mark.cloneNode(true));
+  }
+  const renewed = byId(lines);
+  for (const [id, element] of shown) if (!renewed.has(id)) element.remove();
+  let next = list.firstElementChild;
+  for (const [id, element] of renewed) {
+    if (next?.id !== id) list.insertBefore(shown.get(id) ?? document.importNode(element, true), next);
+    else next = next.nextElementSibling;
+    if (shown.has(id)) patch(shown.get(id), old.get(id), element);
+  }
+  rendered = lines;
+}
+
+// Keeps the parts that are the same, so that a recording goes on playing when somebody reacts.
+function patch(shown, old, renewed) {
+  if (old.isEqualNode(renewed)) return;
+  if (!("parts" in shown.dataset) || shown.childElementCount !== renewed.childElementCount) {
+    return shown.replaceWith(document.importNode(renewed, true));
+  }
+  shown.className = renewed.className;
+  [...shown.children].forEach((part, place) => patch(part, old.children[place], renewed.children[place]));
+}
+
+const mayGrow = () => list.querySelector(":scope > #earlier") && Number(rendered.dataset.size) < most;
+const isNearTop = () => topOf(list) > topOf(scroller) - scroller.clientHeight;
+const isDue = () => !document.hidden && (wanted !== rendered.dataset.version || (isUnseen && isAtEnd()) || (!isAtEnd() && isNearTop() && mayGrow()));
+
+let isQueued = false;
+function update() {
+  if (isQueued || !isDue()) return;
+  isQueued = true;
+  inTurn(async () => {
+    isQueued = false;
+    const version = wanted;
+    if (!isDue()) return;
+    if (!(await refresh())) setTimeout(update, RETRY_MS);
+    else if (wanted === version) wanted = rendered.dataset.version;
+  });
+}
+
+scroller.addEventListener("answer", ({ target, detail }) => {
+  if (target !== scroller) return;
+  wanted = detail.version;
+  update();
+});
+scroller.addEventListener("scroll", () => {
+  down.hidden = isAtEnd();
+  fresh.hidden ||= isAtEnd();
+  update();
+});
+document.addEventListener("visibilitychange", () => {
+  wasHidden ||= document.hidden;
+  update();
+});
+down.addEventListener("click", () => (scroller.scrollTop = 0));
+
+list.addEventListener("click", (event) => {
+  const link = event.target.closest("a");
+  const quoted = link?.dataset.to && document.getElementById(link.dataset.to);
+  if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  if (quoted) {
+    quoted.scrollIntoView({ block: "center" });
+    quoted.classList.add("found");
+    setTimeout(() => quoted.classList.remove("found"), RETRY_MS);
+  } else if (link.dataset.answer && hasDrafts) {
+    link.closest("[popover]").togglePopover(false);
+    quote(link.dataset);
+  } else if (link.closest("#earlier") && mayGrow()) inTurn(() => refresh());
+  else return;
+  event.preventDefault();
+});
+
+// Reactions and deletions. The forms in the messages of other apps are not ours.
+list.addEventListener("submit", (event) => {
+  if (!event.target.closest(".chat-menu, .chat-reactions")) return;
+  event.preventDefault();
+  const body = new URLSearchParams(new FormData(event.target, event.submitter));
+  const line = event.target.closest("article");
+  event.target.closest("[popover]")?.togglePopover(false);
+  if (line.contains(document.activeElement)) line.querySelector(".chat-more").focus({ preventScroll: true });
+  inTurn(async () => {
+    const response = await ask(`${path}?part=1`, body);
+    if (!response) return tell("failed");
+    await explain(response);
+    await refresh();
+  });
+});
+
+// The composer
+
+const outbox = []; // messages that the peer has not confirmed, oldest first
+const isField = ([name, value]) => name !== "once" && typeof value === "string"; // no files
+const bodyOf = () => new URLSearchParams([...new FormData(form)].filter(isField));
+const isEmpty = () => !fields.text.value.trim() && !fields.attached.value.trim();
+const make = (tag, className, ...children) => {
+  const made = Object.assign(document.createElement(tag), { className });
+  made.append(...children);
+  return made;
+};
+let saved = hasDrafts && `${bodyOf()}`;
+let isTyped = false;
+let timer = null;
+let retry = null;
+
+function tell(state) {
+  status.textContent = status.dataset[state] ?? "";
+  status.classList.toggle("vh", !status.textContent || state === "kept");
+}
+
+// Shows why the peer has not accepted a form, and returns whether there was a reason.
+async function explain(response) {
+  const isRefused = response.type !== "opaqueredirect";
+  const answer = isRefused && (await parse(response));
+  const notices = answer && answer.getElementById("chat-notices")?.childNodes;
+  // Any other page says what is wrong in its first lines, such as that the session has ended.
+  const other = answer && answer.querySelector("main :is(.notice, .lede)")?.textContent;
+  const alert = Object.assign(make("p", "unsent", other || status.dataset.failed), { role: "alert" });
+  find("#chat-notices").replaceChildren(...(isRefused ? (notices ?? [alert]) : []));
+  return isRefused;
+}
+
+function quote({ answer = "", who = "", words = "" } = {}) {
+  const bar = form.querySelector("[data-answering]");
+  [fields.answers.value, bar.hidden] = [answer, !answer];
+  bar.querySelector("[data-who]").textContent = who;
+  bar.querySelector("[data-words]").textContent = words;
+  fields.text.focus();
+  saveSoon();
+}
+
+function fill(text, attached) {
+  [fields.text.value, fields.attached.value] = [text, attached];
+  form.dispatchEvent(new Event("renewed", { bubbles: true }));
+  grow();
+}
+
+function grow() {
+  if (CSS.supports("field-sizing", "content")) return;
+  fields.text.style.blockSize = "auto";
+  fields.text.style.blockSize = `${fields.text.scrollHeight + 2}px`;
+}
+
+function saveSoon(after_ms = SAVE_MS) {
+  clearTimeout(timer);
+  timer = setTimeout(inTurn, after_ms, saveDraft);
+}
+
+async function saveDraft() {
+  const body = bodyOf();
+  if (`${body}` === saved) return;
+  const state = await save(body);
+  if (state === "kept") saved = `${body}`;
+  else saveSoon(RETRY_MS);
+  tell(isEmpty() ? "" : state);
+}
+
+// The composer is free for the next message at once. Until the peer has this one, the browser keeps it.
+function send() {
+  if (isEmpty()) return;
+  const [body, bar] = [bodyOf(), form.querySelector("[data-answering]")];
+  const text = Object.assign(make("div", "voice", fields.text.value.trim() || pending.dataset.files), { dir: "auto" });
+  const note = make("footer", "", pending.dataset.sending);
+  const line = make("div", "chat-line mine", make("div", "chat-bubble", make("div", "chat-text", text), note));
+  const [who, words] = ["[data-who]", "[data-words]"].map((part) => bar.querySelector(part).textContent);
+  outbox.push({ body, line, note, quoted: { answer: fields.answers.value, who, words }, kept: remember(body) });
+  pending.append(line);
+  history.replaceState(null, "", path);
+  [fields.draft.value, fields.continues.value, before] = [crypto.randomUUID(), "", ""];
+  fill("", "");
+  quote();
+  find("#chat-notices").replaceChildren();
+  list.querySelector(":scope > #new")?.remove();
+  scroller.scrollTop = 0;
+  saved = `${bodyOf()}`;
+  inTurn(deliver);
+}
+
+// A message leaves the outbox together with a newer `since`. Sending it again before that publishes
+// it once; the next message, even with the same text, is published too.
+async function deliver() {
+  while (outbox.length) {
+    const { body, line, quoted, kept } = outbox[0];
+    const response = await ask(`${path}?part=1`, body);
+    const isRefused = response && (await explain(response));
+    if (!isRefused && !(response && (await refresh(() => line.remove())))) {
+      for (const { note } of outbox) note.textContent = pending.dataset.held;
+      clearTimeout(retry);
+      return (retry = setTimeout(inTurn, RETRY_MS, deliver));
+    }
+    outbox.shift();
+    await kept;
+    if (isRefused) await takeBack(body, line, quoted);
+    else {
+      fields.since.value = rendered.dataset.since;
+      for (const each of outbox) each.body.set("since", fields.since.value);
+    }
+    forget(body.get("draft"));
+  }
+}
+
+// Puts a refused message back into the composer, whose draft replaces its own.
+async function takeBack(body, line, quoted) {
+  const both = (name, between) => [body.get(name), fields[name].value].filter(Boolean).join(between);
+  line.remove();
+  fill(both("text", "\n"), both("attached", " "));
+  if (quoted.answer) quote(quoted);
+  await saveDraft();
+  await ask(`${path}/draft`, new URLSearchParams({ draft: body.get("draft") }));
+}
+
+if (form) {
+  const button = form.querySelector("[data-send]");
+  const hasKeyboard = () => !matchMedia("(pointer: coarse)").matches;
+  // On the window, so that the list of suggestions gets the key first.
+  addEventListener("keydown", (event) => {
+    const isComposing = event.isComposing || event.keyCode === 229;
+    if (event.target !== fields.text || event.defaultPrevented || isComposing) return;
+    if (event.key === "Escape") form.querySelector(".chat-answer:not([hidden]) button")?.click();
+    if (event.key !== "Enter" || event.shiftKey || event.altKey || !hasKeyboard()) return;
+    event.preventDefault();
+    button.click();
+  });
+  button.addEventListener("mousedown", (event) => event.preventDefault()); // a phone's keyboard stays open
+  fields.text.addEventListener("input", grow);
+  fields.text.selectionStart = fields.text.value.length;
+  if (hasKeyboard()) fields.text.focus({ preventScroll: true });
+  grow();
+}
+
+if (hasDrafts) {
+  fields.text.addEventListener("input", () => {
+    isTyped = true;
+    saveSoon();
+  });
+  form.addEventListener("submit", (event) => {
+    const act = event.submitter?.value;
+    if (act === "preview") return;
+    event.preventDefault();
+    if (act === "unanswer") quote();
+    else send();
+  });
+  addEventListener("pagehide", () => `${bodyOf()}` !== saved && saveOnLeaving(bodyOf()));
+  catchUp()
+    .then((word) => word && !isTyped && location.replace(`${path}?draft=${word}`))
+    .catch(() => null); // ignore drafts that are damaged or use another key
+}
+
+// The peer counts versions from its start, and may have missed a message.
+document.addEventListener("peer", ({ detail }) => detail.isAway || inTurn(deliver).then(() => inTurn(() => refresh())));
+
+// Safari does not shrink the page for its keyboard.
+visualViewport.addEventListener("resize", () => {
+  if (Math.abs(visualViewport.scale - 1) > 0.01) return;
+  document.body.style.setProperty("--visible", `${visualViewport.height}px`);
+  scrollTo(0, 0);
+});
