@@ -21,6 +21,7 @@ from lichen.feed.identity import generate_identity
 from lichen.node.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.peer import Peer
 from lichen.node.service import Service
+from lichen.sdk import delete_private, edit_private, react_privately
 
 WAIT_S_MAX = 60
 ME = generate_identity(b"\7" * 32)
@@ -84,7 +85,7 @@ def read(peer: Peer, key: Any) -> str | None:
 
 
 async def talk(peer: Peer, other: JsPeer, group: str) -> None:
-    """Let both write to a group, and read what the other wrote."""
+    """Let both write to a group, and read what the other wrote and changed."""
     theirs = await asyncio.to_thread(other.call, "publishTo", group, post("from JavaScript"))
     ours = await peer.groups.publish(post("from Lichen: Grüße"), group)
     await until(lambda: read(peer, theirs) == "from JavaScript")
@@ -98,6 +99,18 @@ async def talk(peer: Peer, other: JsPeer, group: str) -> None:
     await until(is_read)
     content = other.call("open", ours.key)
     assert content["recps"] == [group]
+    vote = {"type": "vote", "vote": {"link": ours.key, "value": 1, "expression": "Like"}}
+    await asyncio.to_thread(other.call, "publishTo", group, vote)
+    await until(lambda: peer.private.reactions([ours.key]) == {ours.key: {"": [other.feed]}})
+    changes: list[Any] = [
+        await react_privately(peer, theirs, "🌱"),
+        await edit_private(peer, ours.key, "changed"),
+        await delete_private(peer, ours.key),
+    ]
+    await until(lambda: other.received(peer.id) == peer.log.received(peer.id))
+    types = [other.call("open", each.message["key"])["type"] for each in changes]
+    assert types == ["vote", "edit", "drop-content-request"]
+    assert other.call("open", ours.key) == content
     assert set(other.call("members", group)) == {peer.id, other.feed}
     assert set((await until(lambda: peer.groups.get(group))).members) == {peer.id, other.feed}
 

@@ -45,6 +45,17 @@ def test_direct_messages_are_opened_by_the_other_peer(make_peer: MakePeer, kind:
         assert answered | {"timestamp": 0} == opened | {"timestamp": 0}
         assert list(answered["value"]) == list(opened["value"])
 
+    changes = [
+        lichen.call("social.vote", {"id": theirs["key"], "expression": "🌱"}),
+        lichen.call("social.edit", {"id": ours["key"], "text": "changed"}),
+        lichen.call("social.delete", {"id": ours["key"]}),
+    ]
+    other.wait_for({lichen.feed: 5}, SYNC_S_MAX)
+    read = [other.call("open", each["message"]["key"])["value"]["content"] for each in changes]
+    assert [each["type"] for each in read] == ["vote", "edit", "drop-content-request"]
+    assert read[0]["vote"] == {"link": theirs["key"], "value": 1, "expression": "🌱"}
+    assert other.call("open", ours["key"])["value"]["content"] == content
+
 
 TEXT_OF = ["value", "content", "text"]
 AUTHOR_OF, TYPE_OF = ["value", "author"], ["value", "content", "type"]

@@ -117,18 +117,32 @@ def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> st
     )
 
 
-def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
-    """Return a post of a conversation or group: time, author and short id, then its text."""
+async def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
+    """Return a post of a conversation or group: time, author and short id, text, and reactions."""
+    reactions = post.reactions or {}
+    await names.learn([post.author, *(feed for feeds in reactions.values() for feed in feeds)])
     head = (
         out.style(local_time(believable_ms(post.timestamp, post.received)), "dim"),
+        *([out.style(_("edited"), "dim")] if post.edited else []),
+        *([out.style(_("deleted by its author"), "dim")] if post.deleted else []),
         out.style(names.name(post.author), "bold"),
         out.style(short_id(post.key), "dim"),
     )
-    return "  ".join(head) + "\n" + indented(safe_block(post_text(post)).strip("\n")) + "\n"
+    lines = ["  ".join(head)]
+    if not post.deleted:
+        lines.append(indented(safe_block(post_text(post)).strip("\n")))
+    # Indented less than the text, which therefore cannot imitate them.
+    lines += [
+        f"  [{safe_line(expression) or _('Like')}] {', '.join(map(names.name, feeds))}"
+        for expression, feeds in reactions.items()
+    ]
+    return "\n".join(lines) + "\n"
 
 
 def post_text(post: "DecryptedPost") -> str:
     """Return the text of a private post, or the label and title of another app's message."""
+    if post.deleted:
+        return _("deleted by its author")
     return ": ".join(filter(None, (post.label and _(post.label), post.text)))
 
 

@@ -124,3 +124,4 @@ from lichen.sdk.private_changes import check_expression as check_expression
 from lichen.sdk.private_changes import delete_private as delete_private
 from lichen.sdk.private_changes import edit_private as edit_private
 from lichen.sdk.private_changes import react_privately as react_privately
+from lichen.sdk.private_changes import with_reactions as with_reactions

@@ -1,13 +1,17 @@
 """Checks of the members of a request, and of whether a content fits into a message."""
 
-from collections.abc import Callable
-
-from lichen.feed.canonical import JsonValue
+from lichen.feed.boxes.curves import KEY_BYTES
+from lichen.feed.boxes.envelope import box2
+from lichen.feed.boxes.groups import Group, Tips, encode_for_group
+from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
+from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
-from lichen.feed.message import MsgId
-from lichen.feed.refs import is_msg_id
+from lichen.feed.formats.publishable import check_publishable, group_of
+from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id, msg_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.words import N_, N_many, Phrase
@@ -47,14 +51,10 @@ def parse_warning(given: str) -> str:
     return line
 
 
-def check_encrypted_size(peer: Peer, seal: Callable[[], bytes]) -> None:
-    """Raise ApiError if a content cannot be encrypted, or would then be too long.
-
-    ``seal`` returns the JSON text of the content as it would be published, or raises
-    ``ContentError``.
-    """
+def check_encrypted_size(peer: Peer, content: dict[str, JsonValue]) -> None:
+    """Raise ApiError if a content cannot be encrypted for its ``recps``, or would be too long."""
     try:
-        sealed = seal()
+        sealed = _sample_box(content, peer.id)
     except ContentError as error:
         reason = Phrase(error.template, error.values)
         raise ApiError(
@@ -62,6 +62,19 @@ def check_encrypted_size(peer: Peer, seal: Callable[[], bytes]) -> None:
         ) from error
     excess = draft_units(sealed, peer.log.received(peer.id) + 1) - TEXT_UNITS_MAX
     check_excess(-(-3 * excess // 4))  # four characters of base64 hold three bytes
+
+
+def _sample_box(content: dict[str, JsonValue], own: FeedId) -> bytes:
+    """Encrypt a content with dummy keys, only to measure it. Raises ``ContentError``."""
+    group = group_of(content)
+    if group is None:
+        text = encode_compact(content).encode("utf-8", "surrogatepass")
+        return seal_content(text, own, bytes(SEAL_BYTES))
+    check_publishable(content, own)
+    keyed = Group(group, bytes(KEY_BYTES), msg_id_from_bytes(bytes(KEY_BYTES)))
+    plain = encode_for_group(content, keyed, Tips(()))
+    box = box2(plain, own, None, [keyed.recipient], message_key=bytes([1]) * KEY_BYTES)
+    return encode_boxed(Boxed(BoxKind.BOX2, box))
 
 
 def check_excess(count: int) -> None:

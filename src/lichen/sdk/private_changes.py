@@ -1,11 +1,10 @@
-"""Publishes edits, deletions and reactions of private messages, encrypted to the same readers."""
+"""Edits, deletions and reactions of private messages, encrypted to the readers of the original."""
 
 import asyncio
+from collections.abc import Iterable
 
-import msgspec
+from msgspec.structs import replace
 
-from lichen.feed.canonical import encode_compact
-from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import MsgId
 from lichen.feed.posts import TYPE
 from lichen.feed.revisions import DELETION, EDIT, Content
@@ -18,6 +17,7 @@ from lichen.people.mentions import Choices, linked_in, resolve
 from lichen.sdk.checks import check_encrypted_size
 from lichen.sdk.entries import message_json
 from lichen.sdk.mentions import AmbiguousNamesError, check_choices, describe_names
+from lichen.sdk.private_requests import DecryptedPost
 from lichen.sdk.requests import Published
 from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, clean_expression, plain_expression
 from lichen.words import N_
@@ -54,7 +54,7 @@ async def edit_private(
         share_files(peer.blobs, said.text)
     elif not result.already and (said.named or said.unknown):
         people, unknown = describe_names(said)
-        return msgspec.structs.replace(result, people=people, unknown=unknown)
+        return replace(result, people=people, unknown=unknown)
     return result
 
 
@@ -83,6 +83,13 @@ async def react_privately(
         wanted = None if expression is None else plain_expression(expression)
         content = encode_vote(Vote(key, int(expression is not None), expression or ""))
         return await _publish(peer, message, content, current == wanted, dry_run)
+
+
+async def with_reactions(peer: Peer, posts: Iterable[DecryptedPost]) -> list[DecryptedPost]:
+    """Return private posts with their ``reactions`` filled in."""
+    listed = [*posts]
+    found = await asyncio.to_thread(peer.private.reactions, [each.key for each in listed])
+    return [replace(each, reactions=found.get(each.key)) for each in listed]
 
 
 def check_expression(expression: str) -> None:
@@ -119,9 +126,7 @@ async def _publish(
     addressed = await peer.groups.addressed_like(original, content)
     if is_already:
         return Published(already=True, content=addressed)
-    if original.group is None:
-        text = encode_compact(addressed).encode("utf-8", "surrogatepass")
-        check_encrypted_size(peer, lambda: seal_content(text, peer.id, bytes(SEAL_BYTES)))
+    check_encrypted_size(peer, addressed)
     if dry_run:
         return Published(content=addressed)
     (stored,) = await peer.publish([addressed])

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Generic, Literal, Protocol, Sel
 import msgspec
 from msgspec import inspect
 
+from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.words import N_
@@ -97,7 +98,7 @@ class StreamRequest(BaseRequest[Result]):
             yield self._parse_result(item)
 
 
-class Published(msgspec.Struct, frozen=True, omit_defaults=True):
+class Published(Hidden, frozen=True, omit_defaults=True):
     """The result of a method that publishes."""
 
     message: dict[str, Json] | None = None

@@ -95,11 +95,15 @@ def _is_private(event: Event) -> bool:
 
 
 def _private_posts(peer: Peer, part: LogPage, oldest_ms: float) -> list[Opened]:
-    """Return others' recent private posts in a part of the log, except hidden people's."""
+    """Return others' recent private posts in a part of the log, except hidden and deleted ones."""
     left_out = network_of(peer, peer.id).hidden | {peer.id}
     opened = (
         peer.private.get(stored.key)
         for stored in peer.log.at_numbers(peer.private.numbers(part))
         if stored.author not in left_out and decode_row(stored).timestamp > oldest_ms
     )
-    return [each for each in opened if each and each.content.get("type") == "post"]
+    return [
+        each
+        for each in opened
+        if each and each.content.get("type") == "post" and not each.is_deleted
+    ]

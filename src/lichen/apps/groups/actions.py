@@ -7,12 +7,6 @@ from lichen.apps.groups.content import encode_name
 from lichen.apps.groups.queries import Group, active_members, causes_by_time, read_thread
 from lichen.apps.groups.rules import branch_of_answer
 from lichen.apps.groups.view import GroupsView
-from lichen.feed.boxes.curves import KEY_BYTES
-from lichen.feed.boxes.envelope import box2
-from lichen.feed.boxes.groups import Group as KeyedGroup
-from lichen.feed.boxes.groups import Tips, encode_for_group
-from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
-from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import FeedId
 from lichen.node.private.groups import INVITED_MAX
 from lichen.people.rules import NAME_CHARACTERS_MAX
@@ -22,10 +16,6 @@ from lichen.sdk.private_posts import Prepared, compose
 from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.text.lines import clean_line
 from lichen.words import N_
-
-NO_KEY = bytes(KEY_BYTES)
-"""A dummy key for measuring the size of a box. Such a box never leaves this module."""
-NO_ENTROPY = bytes([1]) * KEY_BYTES
 
 
 async def folded(peer: Peer) -> None:
@@ -117,13 +107,5 @@ async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prep
         place = thread, branch_of_answer(thread, causes_by_time(found.messages))
     members = [each for each in group.info.members if each != peer.id]
     prepared = await compose(peer, request, members, place, group.info.id)
-
-    def seal() -> bytes:
-        check_publishable({**prepared.content, "recps": [group.info.id]}, peer.id)
-        keyed = KeyedGroup(group.info.id, NO_KEY, group.info.root)
-        plain = encode_for_group(prepared.content, keyed, Tips(()))
-        box = box2(plain, peer.id, None, [keyed.recipient], message_key=NO_ENTROPY)
-        return encode_boxed(Boxed(BoxKind.BOX2, box))
-
-    check_encrypted_size(peer, seal)
+    check_encrypted_size(peer, {**prepared.content, "recps": [group.info.id]})
     return prepared

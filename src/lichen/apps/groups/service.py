@@ -10,7 +10,15 @@ from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.values import phrase_json
-from lichen.sdk import ApiError, Invitation, Peer, check_limit, check_message_id, method_table
+from lichen.sdk import (
+    ApiError,
+    Invitation,
+    Peer,
+    check_limit,
+    check_message_id,
+    method_table,
+    with_reactions,
+)
 from lichen.sdk.private_posts import PrivatePost
 from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.words import N_
@@ -39,7 +47,8 @@ async def _threads(peer: Peer, request: api.ListThreads) -> AsyncIterator[api.Gr
     while left:
         found = await asyncio.to_thread(queries.read_threads, peer, group, before)
         for thread in found.threads[:left]:
-            yield api.GroupThread(thread.key, thread.count, [*map(_message, thread.messages)])
+            messages = await with_reactions(peer, map(_message, thread.messages))
+            yield api.GroupThread(thread.key, thread.count, messages)
         before, left = found.older_before, max(0, left - len(found.threads))
         if before is None:
             return
@@ -51,8 +60,8 @@ async def _messages(peer: Peer, request: api.ReadGroupThread) -> AsyncIterator[D
         raise ApiError("usage", N_("root is the id of the message that began the thread."))
     limit, root = check_limit(request.limit, LIMIT_MAX), check_message_id(request.root)
     found = await asyncio.to_thread(queries.read_thread, peer, group, root, limit=limit)
-    for each in found.messages:
-        yield _message(each)
+    for each in await with_reactions(peer, map(_message, found.messages)):
+        yield each
 
 
 async def _create(peer: Peer, request: api.CreateGroup) -> api.GroupSummary:

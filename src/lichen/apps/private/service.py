@@ -6,18 +6,20 @@ from collections.abc import AsyncIterator
 from lichen.apps.private import api, queries
 from lichen.apps.private.queries import folded, place_in
 from lichen.apps.private.rules import OTHERS_MAX
-from lichen.feed.canonical import encode_compact
-from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.sdk import ApiError, JsonValue, Peer, check_limit, check_message_id, method_table
+from lichen.sdk import (
+    ApiError,
+    Peer,
+    check_limit,
+    check_message_id,
+    method_table,
+    with_reactions,
+)
 from lichen.sdk.checks import check_encrypted_size
 from lichen.sdk.private_posts import Prepared, compose
 from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.words import N_
-
-NO_ENTROPY = bytes(SEAL_BYTES)
-"""Dummy entropy for measuring the size of a box. Such a box never leaves this module."""
 
 
 async def _conversations(
@@ -38,8 +40,8 @@ async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[
     people, limit = _check_people(request.people), check_limit(request.limit, LIMIT_MAX)
     await queries.folded(peer)
     found = await asyncio.to_thread(queries.read_conversation, peer, people, limit=limit)
-    for each in found.messages:
-        yield _message(each)
+    for each in await with_reactions(peer, map(_message, found.messages)):
+        yield each
 
 
 async def _write(peer: Peer, request: api.WritePrivately) -> PublishedPrivately:
@@ -60,9 +62,7 @@ async def prepare(peer: Peer, request: api.WritePrivately) -> Prepared:
     await folded(peer)
     place = await asyncio.to_thread(place_in, peer, others, answers)
     prepared = await compose(peer, request, others, place)
-    content: JsonValue = {**prepared.content, "recps": [*prepared.recps(peer.id)]}
-    text = encode_compact(content).encode("utf-8", "surrogatepass")
-    check_encrypted_size(peer, lambda: seal_content(text, peer.id, NO_ENTROPY))
+    check_encrypted_size(peer, {**prepared.content, "recps": [*prepared.recps(peer.id)]})
     return prepared
 
 

@@ -66,9 +66,10 @@ class Post(PublishRequest):
 
 
 class Edit(PublishRequest):
-    """Replace the text of one of the owner's public posts, unless it was deleted.
+    """Replace the text of one of the owner's posts, unless it was deleted.
 
-    Publishes ``{type: "edit", original, text, mentions}``.
+    Publishes ``{type: "edit", original, text, mentions}``, for a private post encrypted to its
+    readers.
     """
 
     METHOD = "social.edit"
@@ -80,9 +81,10 @@ class Edit(PublishRequest):
 
 
 class Delete(PublishRequest):
-    """Ask everybody to hide one of the owner's public posts or articles.
+    """Ask everybody to hide one of the owner's posts or articles.
 
-    Publishes ``{type: "drop-content-request", sequence, hash}``.
+    Publishes ``{type: "drop-content-request", sequence, hash}``, for a private post encrypted to
+    its readers.
     """
 
     METHOD = "social.delete"
@@ -91,7 +93,7 @@ class Delete(PublishRequest):
 
 
 class Vote(PublishRequest):
-    """Like a public message, or withdraw the like."""
+    """Like a message, or withdraw the like. For a private one, this is encrypted to its readers."""
 
     METHOD = "social.vote"
     LOCK = "social.vote"

@@ -11,8 +11,9 @@ from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
+from lichen.feed.message import MsgId
 from lichen.people.view import NamesView
-from lichen.sdk import ApiError, Peer, Published, message_json
+from lichen.sdk import ApiError, Peer, Published, decode_row, message_json
 from lichen.sdk.checks import check_excess
 from lichen.words import N_, Phrase
 
@@ -29,6 +30,19 @@ def check_id(given: str | None, is_valid: Callable[[str], bool], kind: str) -> s
 async def folded(peer: Peer, *others: str) -> None:
     """Wait until this app's views, and ``others``, have caught up with the log."""
     await peer.folded("index", *VIEWS, *others)
+
+
+def is_encrypted(peer: Peer, key: MsgId, request: PublishRequest) -> bool:
+    """Return whether a request is about a private message, so that nothing public may follow.
+
+    Raises ApiError if it then has ``recps``, because the readers are those of the message.
+    """
+    stored = peer.log.get(key)
+    if stored is None or not isinstance(decode_row(stored).content, str):
+        return False
+    if request.recps is not None:
+        raise ApiError("usage", N_("Leave out recps: the readers are those of the message."))
+    return True
 
 
 async def publish(

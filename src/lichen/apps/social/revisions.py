@@ -5,9 +5,18 @@ from collections.abc import AsyncIterator
 
 from lichen.apps.social.api import Delete, Edit, History, Version
 from lichen.apps.social.posts import with_names
-from lichen.apps.social.publish import publish
+from lichen.apps.social.publish import is_encrypted, publish
 from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
-from lichen.sdk import EVERYTHING, ApiError, Peer, Published, link_text
+from lichen.sdk import (
+    EVERYTHING,
+    ApiError,
+    Peer,
+    Published,
+    delete_private,
+    edit_private,
+    link_text,
+)
+from lichen.sdk.mentions import parse_choices
 from lichen.sdk.web import Entry, find_entry, read_entry
 from lichen.words import N_
 
@@ -19,12 +28,14 @@ def check_revisable(peer: Peer, entry: Entry, kind: str) -> None:
     """Raise ApiError unless the owner may publish this ``kind`` of revision for a message."""
     if entry.author != peer.id:
         raise ApiError("refused", N_("Only the author can edit or delete a message."))
+    if entry.is_private:
+        raise ApiError("usage", N_("Edit or delete a private message in its chat."))
     if entry.type not in REVISES[kind]:
         raise ApiError(
             "usage",
-            N_("Only public posts can be edited.")
+            N_("Only posts can be edited.")
             if kind == EDIT
-            else N_("Only public posts and articles can be deleted."),
+            else N_("Only posts and articles can be deleted."),
         )
     if kind == EDIT and entry.change == "deleted":
         raise ApiError("refused", N_("This post was deleted, so it cannot be edited."))
@@ -36,6 +47,11 @@ async def edit(peer: Peer, request: Edit) -> Published:
         raise ApiError("usage", N_("A post needs text."))
     async with peer.lock("social.revision"):
         entry = await find_entry(peer, request.id)
+        if is_encrypted(peer, entry.key, request):
+            choices = parse_choices({**request.people})
+            return await edit_private(
+                peer, entry.key, request.text, choices, dry_run=request.dry_run
+            )
         check_revisable(peer, entry, EDIT)
         linked = await link_text(peer, request.text, request)
         content: Content = {"type": EDIT, "original": entry.key, "text": linked.text}
@@ -51,6 +67,8 @@ async def delete(peer: Peer, request: Delete) -> Published:
     """Publish a request to delete one of the owner's posts or articles. Raises ApiError."""
     async with peer.lock("social.revision"):
         entry = await find_entry(peer, request.id)
+        if is_encrypted(peer, entry.key, request):
+            return await delete_private(peer, entry.key, dry_run=request.dry_run)
         check_revisable(peer, entry, DELETION)
         content: Content = {"type": DELETION, "sequence": entry.sequence, "hash": entry.key}
         return await publish(peer, content, request, is_already=entry.change == "deleted")

@@ -8,11 +8,10 @@ from itertools import islice
 from lichen.apps.social import api, holds, names, revisions
 from lichen.apps.social import content as social
 from lichen.apps.social.posts import post
-from lichen.apps.social.publish import check_id, folded, publish
+from lichen.apps.social.publish import check_id, folded, is_encrypted, publish
 from lichen.apps.social.queries import threads
 from lichen.apps.social.queries.entries import Gap, later_title
 from lichen.apps.social.queries.reactions import own_vote
-from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
@@ -27,11 +26,13 @@ from lichen.sdk import (
     Json,
     Peer,
     Published,
+    check_expression,
     check_limit,
     check_message_id,
     message_json,
     method_table,
     network_of,
+    react_privately,
     to_json,
 )
 from lichen.sdk.blocks import unblock_contents
@@ -84,19 +85,14 @@ async def vote(peer: Peer, request: api.Vote) -> Published:
     value, expression = request.value, request.expression
     if value not in {0, 1}:
         raise ApiError("usage", N_("The value of a vote must be 1, or 0 to withdraw it."))
-    if clean_expression(expression) != expression:
-        most = EXPRESSION_CHARACTERS_MAX
-        words = N_(
-            "An expression must be a word or a symbol of at most {most} characters.", most=most
-        )
-        raise ApiError("usage", words)
-    if value and peer.private.get(key) is not None:
-        raise ApiError(
-            "usage", N_("The message {id} is private, and this reaction would be public.", id=key)
-        )
+    check_expression(expression)
     wanted = (1, expression) if value else (0, "")
     await folded(peer)
     current = own_vote(peer, peer.id, key)
+    # A like that was published before the message arrived can still be withdrawn.
+    if is_encrypted(peer, key, request) and (value or current is None or current[0] == 0):
+        wish = expression if value else None
+        return await react_privately(peer, key, wish, dry_run=request.dry_run)
     content = social.encode_vote(social.Vote(key, *wanted))
     # Without a vote, or after a withdrawal, there is nothing to withdraw.
     is_already = current == wanted or (value == 0 and (current is None or current[0] == 0))

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
-from typing import cast
 
 import orjson
 from msgspec.structs import replace
@@ -113,7 +112,8 @@ class PrivateMessages:
     def get(self, key: MsgId) -> Opened | None:
         """Decrypt a message and apply its author's edits or deletion. Thread-safe.
 
-        Returns None if it is missing, public or for others.
+        Returns None if it is missing, public or for others. For a post, this reads ``views`` and
+        so can raise ApiError.
         """
         opened = self._open(self._context.store.log.get(key))
         if opened is None or opened.content.get("type") not in (POST, EDIT):
@@ -132,43 +132,36 @@ class PrivateMessages:
         readers counts. Blocked people, deleted messages and those without reactions are left out.
         """
         marks = {message_mark(key).hex(): key for key in keys}
-        votes: dict[MsgId, list[tuple[bytes, int, str | None]]] = {}
-        for mark, *vote in self._tables().read(
-            "SELECT t.value, readers, author, expression FROM json_each(?) t"
-            " CROSS JOIN private_votes ON target = unhex(t.value) ORDER BY author, sequence",
+        voted = self._tables().read(
+            "SELECT value FROM json_each(?) t"
+            " WHERE EXISTS (SELECT 1 FROM private_votes WHERE target = unhex(t.value))",
             (orjson.dumps([*marks]).decode(),),
-        ):
-            votes.setdefault(marks[str(mark)], []).append(
-                cast("tuple[bytes, int, str | None]", vote)
-            )
-        return {key: found for key, rows in votes.items() if (found := self._counted(key, rows))}
+        )
+        keys = [marks[str(mark)] for (mark,) in voted]
+        return {key: found for key in keys if (found := self._reactions_to(key))}
 
     def changes(self) -> int:
         """Return a number that grows when an edit, deletion or reaction may have arrived."""
         return sum(map(self._tables().changes, _CHANGES))
 
-    def _counted(
-        self, key: MsgId, votes: Iterable[tuple[bytes, int, str | None]]
-    ) -> dict[str, list[FeedId]]:
+    def _reactions_to(self, key: MsgId) -> dict[str, list[FeedId]]:
         opened, context = self.get(key), self._context
         if opened is None or opened.is_deleted:
             return {}
-        readers, own = (
-            readers_of(opened.stored.author, opened.content, opened.group),
-            {context.keyring.id},
-        )
-        # Some programs omit the reader from ``recps``.
-        same = {*map(readers_mark, [readers] if opened.group else [readers | own, readers - own])}
+        readers = readers_of(opened.stored.author, opened.content, opened.group)
+        own = set() if opened.group else {context.keyring.id}  # some programs omit the reader
         found: dict[str, list[FeedId]] = {}
-        for author, expression in {by: said for to, by, said in votes if to in same}.items():
-            feed = context.store.log.feed_of(author)
+        for author, expression, _sequence in self._tables().read(
+            "SELECT author, expression, max(sequence) FROM private_votes"
+            " WHERE target = ? AND readers IN (?, ?) GROUP BY author",
+            (message_mark(key), readers_mark(readers | own), readers_mark(readers - own)),
+        ):
+            feed = context.store.log.feed_of(int(str(author)))
             if expression is not None and feed is not None and context.relation(feed) != BLOCK:
-                found.setdefault(expression, []).append(feed)
+                found.setdefault(str(expression), []).append(feed)
         return dict(sorted(found.items(), key=lambda item: (-len(item[1]), item[0])))
 
     def _last_revision(self, opened: Opened) -> Opened | None:
-        if PRIVATE_FILE not in self._context.store.extra_views:
-            return None
         rows = self._tables().read(_LAST_REVISION, (opened.stored.received_no,))
         found = self._context.store.log.at_numbers([int(str(number)) for (number,) in rows])
         return self._open(found[0]) if found else None

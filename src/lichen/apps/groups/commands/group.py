@@ -259,9 +259,8 @@ async def show_command(
             root, is_empty = MsgId(await resolve_id(client, thread, MESSAGE)), True
             async for message in api.ReadGroupThread(found.id, root, limit).stream(client):
                 is_empty = False
-                await names.learn([message.author])
                 if since.includes(message.timestamp):
-                    session.out.value(message, render_post(message, names, session.out))
+                    session.out.value(message, await render_post(message, names, session.out))
         if is_empty:
             session.out.info(_("Nothing is written there yet."))
         await warn_if_incomplete(session.out, client)
@@ -292,9 +291,8 @@ async def _show_threads(
         messages = thread.messages
         if since.ms is not None and not any(since.includes(each.timestamp) for each in messages):
             continue
-        await names.learn(each.author for each in messages)
         left_out = thread.count - len(messages)
-        parts = [render_post(each, names, session.out) for each in messages]
+        parts = [await render_post(each, names, session.out) for each in messages]
         if left_out > 0:
             words = WORDS.ngettext("{n} more message", "{n} more messages", left_out)
             ref = short_id(thread.root)

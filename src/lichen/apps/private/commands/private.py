@@ -97,8 +97,7 @@ async def _show_one(
         is_empty = False
         if not since.includes(_written_ms(message)):
             continue
-        await names.learn([message.author])
-        out.value(message, render_post(message, names, out))
+        out.value(message, await render_post(message, names, out))
     if is_empty:
         out.info(_("This conversation has no messages."))
     return not is_empty

@@ -17,6 +17,7 @@ COMMANDS = Commands(
             "post": ("posts", _("Publish a text.")),
             "edit": ("posts", _("Replace the text of your post.")),
             "delete": ("posts", _("Ask everybody to hide your post or article.")),
+            "react": ("posts", _("Like a message, or react with an emoji.")),
             "follow": ("people", _("Follow a feed.")),
             "unfollow": ("people", _("Unfollow or unblock a feed.")),
             "block": ("people", _("Block a feed.")),

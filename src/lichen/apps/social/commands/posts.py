@@ -1,10 +1,10 @@
-"""``post``, ``edit``, ``delete`` and ``history``."""
+"""``post``, ``edit``, ``delete``, ``react`` and ``history``."""
 
 from typing import Any
 
 import click
 
-from lichen.apps.social.api import Delete, Edit, History, Post
+from lichen.apps.social.api import Delete, Edit, History, Post, Vote
 from lichen.cli.mentions import publish_text, read_text
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -157,9 +157,10 @@ async def post_command(
 @encoding_option
 @dry_run_option
 async def edit_command(session: Session, message: str, **options: Any) -> None:
-    """Replace the text of one of your public posts; - reads it from standard input.
+    """Replace the text of one of your posts; - reads it from standard input.
 
-    Everybody can read the earlier texts with lichen history.
+    Everybody can read the earlier texts of a public post with lichen history. The edit of a private
+    post is encrypted to its readers.
     """
     typed = read_text(**options)
     async with session.client() as client:
@@ -172,15 +173,38 @@ async def edit_command(session: Session, message: str, **options: Any) -> None:
 @click.argument("message", metavar="ID")
 @dry_run_option
 async def delete_command(session: Session, message: str, is_dry_run: bool) -> None:
-    """Publish a request to delete one of your public posts or articles. This cannot be undone.
+    """Publish a request to delete one of your posts or articles. This cannot be undone.
 
     Lichen hides its text and history. The signed message stays in every log, because the feed
-    cannot be verified without it.
+    cannot be verified without it. For a private post, the request is encrypted to its readers.
+    Other apps keep showing the text.
     """
     async with session.client() as client:
         key = await resolve_id(client, message, MESSAGE)
         answer = await Delete(key, dry_run=is_dry_run).call(client)
     report_published(session.out, answer, _("Other apps may still show it."))
+
+
+@command(
+    "react",
+    examples=("lichen react %Kwa6Ey", "lichen react %Kwa6Ey 🌱", "lichen react %Kwa6Ey --undo"),
+    exits=REVISES,
+)
+@click.argument("message", metavar="ID")
+@click.argument("expression", metavar="[EMOJI]", default="")
+@click.option("--undo", "is_undo", is_flag=True, help=_("Take back your reaction."))
+@dry_run_option
+async def react_command(
+    session: Session, message: str, expression: str, is_undo: bool, is_dry_run: bool
+) -> None:
+    """Like a message, or react with an emoji or a word. This replaces your earlier reaction.
+
+    A reaction to a private message is encrypted to its readers. Any other is public.
+    """
+    async with session.client() as client:
+        key = await resolve_id(client, message, MESSAGE)
+        answer = await Vote(key, int(not is_undo), expression, dry_run=is_dry_run).call(client)
+    report_published(session.out, answer, "")
 
 
 @command("history", examples=("lichen history %Kwa6Ey",), exits=(*DATA_EXITS, Exit.NOT_FOUND))

@@ -31,8 +31,12 @@ def back_of(visit: Visit, key: MsgId) -> str:
     return back if _is_own_path(back) else f"/thread/{segment_of(key)}"
 
 
-async def show_reactions(visit: Visit, key: MsgId, error: ApiError | None = None) -> Shown:
-    """Show the reactions to a message, and the forms to add one."""
+async def show_reactions(visit: Visit, key: MsgId, error: ApiError | None = None) -> Answer:
+    """Show the reactions to a message, and the forms to add one. A private one has its own page."""
+    if private := await visit.peer.private.path_of(key):
+        if error:
+            raise error
+        return Moved(private)
     await visit.peer.folded()
     found = await asyncio.to_thread(reactions, visit.peer, visit.peer.id, [key])
     likes = found.get(key, ())

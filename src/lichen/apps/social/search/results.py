@@ -21,6 +21,7 @@ from weakref import WeakKeyDictionary
 
 import msgspec
 import orjson
+from msgspec.structs import replace
 
 from lichen.apps.social.api import Excerpt
 from lichen.apps.social.search.excerpts import excerpt_of
@@ -67,7 +68,8 @@ def private_index(private: PrivateMessages) -> Index:
 
     def read(stored: Stored) -> Entry:
         opened = private.get(stored.key)
-        return read_entry(stored, None if opened is None else opened.content)
+        entry = read_entry(stored, None if opened is None else opened.content)
+        return replace(entry, change="deleted") if opened and opened.is_deleted else entry
 
     return Index(private.views, PrivateSearchView, read)
 

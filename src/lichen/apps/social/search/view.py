@@ -44,17 +44,20 @@ SPAN_BITS = 12
 
 _TEXT_MEMBERS = frozenset(TEXT_MEMBERS)
 _PRIVATE_TYPES = frozenset(
-    {"post", "issue", "pull-request", "circle", "poll", "poll-resolution", "gathering"}
+    {"post", "issue", "pull-request", "circle", "poll", "poll-resolution", "gathering", *REVISES}
 )
 """The private types that are indexed. Others hold keys and the facts of apps."""
 _ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
 _ADD_NAME = "INSERT OR REPLACE INTO search_names(rowid, named) VALUES (?, ?)"
 _ADD_TIME = "INSERT OR REPLACE INTO {}_times(received_no, written_s, author) VALUES (?, ?, ?)"
 _SET_REVISED = """
-INSERT INTO search_revised VALUES (?, ?, ?) ON CONFLICT DO UPDATE
+INSERT INTO {}_revised VALUES (?, ?, ?) ON CONFLICT DO UPDATE
 SET is_deletion = excluded.is_deletion, sequence = excluded.sequence
 WHERE (excluded.is_deletion, excluded.sequence) >= (is_deletion, sequence)
 """
+_REVISED = "SELECT original FROM {}_revised WHERE original BETWEEN ? AND ?"
+_DROP_WORDS = "DELETE FROM {} WHERE rowid = ?"
+_DROP_TIME = "DELETE FROM {}_times WHERE received_no = ?"
 _WIDEN_SPAN = """
 INSERT INTO {}_spans(span, first_s, last_s) VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET
 first_s = min(first_s, excluded.first_s), last_s = max(last_s, excluded.last_s)
@@ -72,6 +75,9 @@ def _tables(table: str) -> str:
         author INTEGER NOT NULL) STRICT;
     CREATE TABLE {table}_spans(
         span INTEGER PRIMARY KEY, first_s INTEGER NOT NULL, last_s INTEGER NOT NULL) STRICT;
+    CREATE TABLE {table}_revised(
+        original INTEGER PRIMARY KEY, is_deletion INTEGER NOT NULL,
+        sequence INTEGER NOT NULL) STRICT;
     """  # noqa: S608 (constants of this program)
 
 
@@ -85,21 +91,20 @@ class SearchView:
     schema = f"""{_tables(table)}
     CREATE VIRTUAL TABLE search_names USING fts5(
         named, content='', contentless_delete=1, tokenize="{TOKENIZER}");
-    CREATE TABLE search_revised(
-        original INTEGER PRIMARY KEY, is_deletion INTEGER NOT NULL,
-        sequence INTEGER NOT NULL) STRICT;
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Index the current text of messages."""
         current = {row.received_no: row for row in rows if row.type not in REVISES}
         for (number,) in db.execute(
-            "SELECT original FROM search_revised WHERE original BETWEEN ? AND ?",
+            _REVISED.format(self.table),
             (min(current, default=0), max(current, default=0)),
         ):
             current.pop(number, None)
         for row in rows:
-            if row.original is not None and _replaces(db, row, row.original.received_no):
+            if row.original is not None and _replaces(
+                db, self.table, row, row.original.received_no
+            ):
                 content = revise(
                     cast("Content", row.original.content), cast("Content", row.content)
                 )
@@ -131,13 +136,13 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 5
+    version = 6
     table = "private_search"
     schema = _tables(table)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Index posts, issues, circles, questions and gatherings."""
-        self._add(db, [row for row in rows if row.type in _PRIVATE_TYPES or _describes(row)])
+        super().fold(db, [row for row in rows if row.type in _PRIVATE_TYPES or _describes(row)])
 
 
 def _describes(row: FoldRow) -> bool:
@@ -146,13 +151,13 @@ def _describes(row: FoldRow) -> bool:
     return is_msg_id(content.get("about")) and "name" not in content
 
 
-def _replaces(db: apsw.Connection, revision: FoldRow, original: int) -> bool:
+def _replaces(db: apsw.Connection, table: str, revision: FoldRow, original: int) -> bool:
     """Remove an original from the index, unless an overriding revision was folded before."""
-    db.execute(_SET_REVISED, (original, revision.type == DELETION, revision.sequence))
+    db.execute(_SET_REVISED.format(table), (original, revision.type == DELETION, revision.sequence))
     if not db.changes():
         return False
-    db.execute("DELETE FROM search WHERE rowid = ?", (original,))
-    db.execute("DELETE FROM search_times WHERE received_no = ?", (original,))
+    db.execute(_DROP_WORDS.format(table), (original,))
+    db.execute(_DROP_TIME.format(table), (original,))
     return True
 
 
