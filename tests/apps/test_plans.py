@@ -26,11 +26,13 @@ VIEW_PATHS: tuple[str, ...] = (
     "store/views/groups.py",
     "store/views/statements.py",
 )
-VIEW_PATHS += ("store/views/base.py", "store/current_log.py")
+VIEW_PATHS += ("store/views/base.py", "store/current_log.py", "node/private/messages.py")
 LOG_PATHS = ("store/log/reader.py",)
 FILLINGS = {
     "_direction(page)": "DESC",
     "direction": "DESC",
+    "order": "DESC",
+    "place": "received_no > ? AND received_no < ?",
     "marks": "?,?",
     "condition": "NOT IN",
     "_COLUMNS": _COLUMNS,
@@ -41,6 +43,7 @@ FILLINGS = {
     "rank": "0",
     "table": "search",
     "self.name": "circles",
+    "self.table": "search",
     "source": "search_times t WHERE t.received_no BETWEEN :bottom AND :top",
     "'search.rowid' if has_words else 't.received_no'": "t.received_no",
 }

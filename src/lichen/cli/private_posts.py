@@ -33,7 +33,7 @@ async def write_to_people(
             session, client, WritePrivately(feeds, root=key, **members), typed
         )
         await names.learn(sent.people)
-    with _reported(out, sent):
+    with _reported(out, sent, names):
         if sent.message:
             words = _("Encrypted and published as message {sequence} of your feed.")
             out.info(words.format(sequence=int(number_member(sent.message, "value", "sequence"))))
@@ -55,15 +55,28 @@ async def write_to_group(
         await names.learn(sent.people)
     count = len(sent.people) + 1  # with the owner
     people = WORDS.ngettext("{n} person", "{n} people", count).format(n=WORDS.number(count))
-    with _reported(session.out, sent):
+    with _reported(session.out, sent, names):
         words = _("To everyone in {group}, {people}")
         session.out.info(words.format(group=group_label(found, names), people=people))
 
 
 @contextmanager
-def _reported(out: Output, sent: PublishedPrivately) -> Iterator[None]:
+def _reported(out: Output, sent: PublishedPrivately, names: Names) -> Iterator[None]:
     """Print the id of a post or, after a dry run, its content. The block prints its readers."""
     out.value(sent, text_member(sent.message, "key") or encode_compact(sent.content))
     yield
+    unreachable = sent.unreachable or {}
+    # A group's members are not known to have joined until they write.
+    if not sent.group or len(unreachable) == len(sent.people):
+        words = {
+            "you-block": _("You block {name}, so your messages are not sent there."),
+            "blocks-you": _("{name} blocks you, so this will not arrive."),
+            "no-route": _(
+                "No route to {name} is known. Ask them to follow you, or send them a link: "
+                "lichen invite friend"
+            ),
+        }
+        for feed, obstacle in unreachable.items():
+            out.warning(words[obstacle].format(name=names.name(feed)))
     if not sent.message:
         out.info(_("Nothing was published."))

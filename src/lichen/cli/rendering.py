@@ -19,6 +19,7 @@ from lichen.people.rules import believable_ms
 from lichen.text.markdown import blocks_of
 
 if TYPE_CHECKING:
+    from lichen.node.delivery_state import Delivery
     from lichen.sdk.private_requests import DecryptedPost
 
 INDENT = "    "
@@ -120,13 +121,17 @@ def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> st
 async def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
     """Return a post of a conversation or group: time, author and short id, text, and reactions."""
     reactions = post.reactions or {}
-    await names.learn([post.author, *(feed for feeds in reactions.values() for feed in feeds)])
+    reached = post.delivery.reached if post.delivery else ()
+    await names.learn(
+        [post.author, *reached, *(feed for feeds in reactions.values() for feed in feeds)]
+    )
     head = (
         out.style(local_time(believable_ms(post.timestamp, post.received)), "dim"),
         *([out.style(_("edited"), "dim")] if post.edited else []),
         *([out.style(_("deleted by its author"), "dim")] if post.deleted else []),
         out.style(names.name(post.author), "bold"),
         out.style(short_id(post.key), "dim"),
+        *([out.style(_describe_delivery(post.delivery, names), "dim")] if post.delivery else []),
     )
     lines = ["  ".join(head)]
     if not post.deleted:
@@ -137,6 +142,17 @@ async def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
         for expression, feeds in reactions.items()
     ]
     return "\n".join(lines) + "\n"
+
+
+def _describe_delivery(delivery: "Delivery", names: Names) -> str:
+    if delivery.reached and delivery.pending:
+        return _("delivered to {some} of {all}: {people}").format(
+            some=WORDS.number(len(delivery.reached)),
+            all=WORDS.number(len(delivery.reached) + len(delivery.pending)),
+            people=", ".join(map(names.name, delivery.reached)),
+        )
+    states = {"waiting": _("waiting"), "on-its-way": _("on its way"), "delivered": _("delivered")}
+    return states[delivery.state]
 
 
 def post_text(post: "DecryptedPost") -> str:

@@ -81,6 +81,7 @@ from lichen.people.network import SocialNetwork as SocialNetwork
 from lichen.people.network import network_of as network_of
 
 # Private messages
+from lichen.node.delivery_state import Delivery as Delivery
 from lichen.node.private.facts import Facts as Facts
 from lichen.node.private.facts import FactsView as FactsView
 from lichen.node.private.groups import GroupInfo as GroupInfo
@@ -124,4 +125,4 @@ from lichen.sdk.private_changes import check_expression as check_expression
 from lichen.sdk.private_changes import delete_private as delete_private
 from lichen.sdk.private_changes import edit_private as edit_private
 from lichen.sdk.private_changes import react_privately as react_privately
-from lichen.sdk.private_changes import with_reactions as with_reactions
+from lichen.sdk.private_changes import with_details as with_details

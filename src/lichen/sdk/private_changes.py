@@ -1,7 +1,7 @@
 """Edits, deletions and reactions of private messages, encrypted to the readers of the original."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
@@ -85,11 +85,17 @@ async def react_privately(
         return await _publish(peer, message, content, current == wanted, dry_run)
 
 
-async def with_reactions(peer: Peer, posts: Iterable[DecryptedPost]) -> list[DecryptedPost]:
-    """Return private posts with their ``reactions`` filled in."""
-    listed = [*posts]
-    found = await asyncio.to_thread(peer.private.reactions, [each.key for each in listed])
-    return [replace(each, reactions=found.get(each.key)) for each in listed]
+def with_details(peer: Peer, posts: Sequence[DecryptedPost]) -> list[DecryptedPost]:
+    """Return private posts with their ``reactions`` and ``delivery``. Call it in a thread."""
+    reactions = peer.private.reactions(each.key for each in posts)
+    return [
+        replace(
+            each,
+            reactions=reactions.get(each.key),
+            delivery=peer.delivery(each.key) if each.author == peer.id else None,
+        )
+        for each in posts
+    ]
 
 
 def check_expression(expression: str) -> None:

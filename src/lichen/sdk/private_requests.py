@@ -4,6 +4,7 @@ import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.delivery_state import Delivery, Obstacle
 from lichen.sdk.requests import Json, Request
 
 LIMIT_DEFAULT = 30
@@ -34,6 +35,8 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     """Its author has deleted it; ``text`` is empty."""
     reactions: dict[str, list[FeedId]] | None = None
     """Who reacted, by expression; an empty one is a plain like. Absent in previews."""
+    delivery: Delivery | None = None
+    """Only for the owner's messages to others. Absent in previews."""
 
 
 class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
@@ -51,6 +54,8 @@ class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
     """In a dry run of a text with names: ``{name, id, isOpen, candidates}`` for each of them."""
     unknown: list[str] | None = None
     """With ``named``: the names that match nobody."""
+    unreachable: dict[FeedId, Obstacle] | None = None
+    """The readers to whom no route is known, each with the reason; absent if there are none."""
 
 
 class PrivatePostRequest(Request[PublishedPrivately], kw_only=True):

@@ -150,7 +150,10 @@ def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
         versions = await streamed(site, "social.history", {"id": theirs})
         assert [each["text"] for each in versions] == [f"v{n}" for n in range(20, -1, -1)]
         private = await site.call("private.write", {"people": [anna.id], "text": "secret"})
-        for key, why in ((theirs, "Only the author"), (private["message"]["key"], "Only public")):
+        about = await site.call("publish", {"type": "about", "about": site.own, "name": "Me"})
+        page = await site.get(f"/message/{segment_of(private['message']['key'])}/edit")
+        assert "Edit or delete a private message in its chat." in page.text
+        for key, why in ((theirs, "Only the author"), (about["key"], "Only posts")):
             for method in ("social.edit", "social.delete"):
                 with pytest.raises(ApiError, match=why):
                     await site.call(method, {"id": key, "text": "x"})
@@ -165,7 +168,7 @@ def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
         form["text"] = "newword"
         for path in (f"{kept}/edit", f"{gone}/delete") * 2:
             assert (await site.post(path, form)).status_code == 303
-        assert [each["type"] for each in site.own_messages()[3:]] == ["edit", DROP]
+        assert [each["type"] for each in site.own_messages()[4:]] == ["edit", DROP]
         assert site.service.store.local.drafts.all() == {}
         late = await site.post(f"{gone}/edit", form)
         assert (late.status_code, "newword</textarea>" in late.text) == (400, True)

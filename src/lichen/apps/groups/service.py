@@ -17,7 +17,7 @@ from lichen.sdk import (
     check_limit,
     check_message_id,
     method_table,
-    with_reactions,
+    with_details,
 )
 from lichen.sdk.private_posts import PrivatePost
 from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
@@ -47,7 +47,9 @@ async def _threads(peer: Peer, request: api.ListThreads) -> AsyncIterator[api.Gr
     while left:
         found = await asyncio.to_thread(queries.read_threads, peer, group, before)
         for thread in found.threads[:left]:
-            messages = await with_reactions(peer, map(_message, thread.messages))
+            messages = await asyncio.to_thread(
+                with_details, peer, [*map(_message, thread.messages)]
+            )
             yield api.GroupThread(thread.key, thread.count, messages)
         before, left = found.older_before, max(0, left - len(found.threads))
         if before is None:
@@ -60,7 +62,7 @@ async def _messages(peer: Peer, request: api.ReadGroupThread) -> AsyncIterator[D
         raise ApiError("usage", N_("root is the id of the message that began the thread."))
     limit, root = check_limit(request.limit, LIMIT_MAX), check_message_id(request.root)
     found = await asyncio.to_thread(queries.read_thread, peer, group, root, limit=limit)
-    for each in await with_reactions(peer, map(_message, found.messages)):
+    for each in await asyncio.to_thread(with_details, peer, [*map(_message, found.messages)]):
         yield each
 
 

@@ -14,7 +14,7 @@ from lichen.sdk import (
     check_limit,
     check_message_id,
     method_table,
-    with_reactions,
+    with_details,
 )
 from lichen.sdk.checks import check_encrypted_size
 from lichen.sdk.private_posts import Prepared, compose
@@ -40,7 +40,7 @@ async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[
     people, limit = _check_people(request.people), check_limit(request.limit, LIMIT_MAX)
     await queries.folded(peer)
     found = await asyncio.to_thread(queries.read_conversation, peer, people, limit=limit)
-    for each in await with_reactions(peer, map(_message, found.messages)):
+    for each in await asyncio.to_thread(with_details, peer, [*map(_message, found.messages)]):
         yield each
 
 

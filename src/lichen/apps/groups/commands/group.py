@@ -247,6 +247,8 @@ async def show_command(
     --json there is a line for each thread, as groups.threads gives it, or for each message of the
     one thread, as groups.messages does.
 
+    Your own messages are marked as waiting, on their way (another peer has them) or delivered.
+
     Code 4: there is no such group, or nothing is written there.
     """
     async with session.client() as client:

@@ -60,6 +60,8 @@ async def private_command(
     "anna" and "anna bert" are two; the one with your own id holds notes to yourself. Write with:
     lichen post --to NAME TEXT
 
+    Your own messages are marked as waiting, on their way (another peer has them) or delivered.
+
     With --json there is a line for each conversation, as private.conversations gives it, or for
     each message, as private.messages does. Code 4: this conversation has no messages.
     """

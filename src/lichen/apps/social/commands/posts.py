@@ -6,6 +6,7 @@ import click
 
 from lichen.apps.social.api import Delete, Edit, History, Post, Vote
 from lichen.cli.mentions import publish_text, read_text
+from lichen.cli.session import member
 from lichen.sdk.cli import (
     DATA_EXITS,
     MESSAGE,
@@ -182,7 +183,11 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     async with session.client() as client:
         key = await resolve_id(client, message, MESSAGE)
         answer = await Delete(key, dry_run=is_dry_run).call(client)
-    report_published(session.out, answer, _("Other apps may still show it."))
+    is_private = isinstance(member(answer.message, "value", "content"), str)
+    words = (
+        _("Other apps keep showing the text.") if is_private else _("Other apps may still show it.")
+    )
+    report_published(session.out, answer, words)
 
 
 @command(

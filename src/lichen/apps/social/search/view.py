@@ -55,7 +55,6 @@ INSERT INTO {}_revised VALUES (?, ?, ?) ON CONFLICT DO UPDATE
 SET is_deletion = excluded.is_deletion, sequence = excluded.sequence
 WHERE (excluded.is_deletion, excluded.sequence) >= (is_deletion, sequence)
 """
-_REVISED = "SELECT original FROM {}_revised WHERE original BETWEEN ? AND ?"
 _DROP_WORDS = "DELETE FROM {} WHERE rowid = ?"
 _DROP_TIME = "DELETE FROM {}_times WHERE received_no = ?"
 _WIDEN_SPAN = """
@@ -97,7 +96,7 @@ class SearchView:
         """Index the current text of messages."""
         current = {row.received_no: row for row in rows if row.type not in REVISES}
         for (number,) in db.execute(
-            _REVISED.format(self.table),
+            f"SELECT original FROM {self.table}_revised WHERE original BETWEEN ? AND ?",  # noqa: S608 (a constant)
             (min(current, default=0), max(current, default=0)),
         ):
             current.pop(number, None)
