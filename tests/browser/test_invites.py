@@ -6,6 +6,7 @@ from urllib.parse import quote
 import pytest
 from audit import audit_page
 from lichen_room import LichenRoom
+from peers import wait_until
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
 
@@ -29,10 +30,10 @@ def test_from_no_room_to_friends(
         page.get_by_role("link", name="Invite a friend").click()
         expect(page.get_by_text("There is no place to meet")).to_be_visible()
         audit_page(page)
-        page.get_by_label("Invite or peer address").fill(room.invite(days=-1))
+        page.get_by_label("Invite or address").fill(room.invite(days=-1))
         page.keyboard.press("Enter")
         expect(page.get_by_role("alert")).to_contain_text("expired")
-        page.get_by_label("Invite or peer address").fill(f"Here: {room.invite()} Have fun")
+        page.get_by_label("Invite or address").fill(f"Here: {room.invite()} Have fun")
         page.keyboard.press("Enter")
         expect(page.get_by_text("You have joined the room")).to_be_visible()
         page.get_by_label("Your name in the link").fill("<b>Host")
@@ -41,8 +42,12 @@ def test_from_no_room_to_friends(
         expect(page.get_by_alt_text("QR code")).to_be_visible()
         audit_page(page)
         link = page.get_by_label("Link", exact=True).input_value()
+        long = page.get_by_label("Long link").input_value()
         with page.expect_download() as download:
             page.get_by_role("link", name="Save as a file").click()
+
+        with room.browser() as preview:
+            assert "A friend invites you" in preview.get(link).text
 
         guest.go("/network")
         guest.page.get_by_text("I have it as a file").click()
@@ -51,18 +56,27 @@ def test_from_no_room_to_friends(
         expect(guest.page.get_by_text(NOTE)).to_be_visible()
         assert guest.peer.call("rooms.list") == []
         guest.page.get_by_role("button", name="Accept and follow").click()
+        number = guest.page.locator(".number").inner_text()
+        expect(page.locator(".number")).to_have_text(number)
+        audit_page(page)
+        host.go("/network/rooms")
+        audit_page(page)
+        page.get_by_role("link", name="waits for your answer").click()
+        page.get_by_role("button", name="Same number: confirm").click()
+        wait_until(lambda: guest.peer.call("invite.requests")[0]["state"] == "confirmed")
+        guest.page.get_by_role("link", name="Check again").click()
         expect(guest.page.get_by_text("now follow each other")).to_be_visible()
         expect(page.get_by_text("has used this link")).to_be_visible()
         expect(page.get_by_alt_text("QR code")).to_be_hidden()
 
-        host.go(f"/network/connect?address={quote(link)}")
+        host.go(f"/network/connect?address={quote(long)}")
         expect(page.get_by_role("heading", name="<b>Host invites you")).to_be_visible()
         audit_page(page)
         host.peer.wait_for({guest.peer.feed: 1})
         host.go("/network")
         audit_page(page)
         page.locator("#rooms a").first.click()
-        page.get_by_label("New alias").fill("host")
+        page.get_by_label("Name for a new web address").fill("host")
         page.keyboard.press("Enter")
         expect(page.locator("#aliases li")).to_contain_text(room.url)
         page.get_by_role("button", name="Sign in to its website").click()
@@ -85,7 +99,7 @@ def test_a_room_joined_on_welcome_is_confirmed_and_shown(
         window = open_window(make_web_peer(), java_script_enabled=False)
         page = window.page
         window.go("/welcome")
-        page.get_by_label("Invite or peer address").fill(room.invite())
+        page.get_by_label("Invite or address").fill(room.invite())
         page.keyboard.press("Enter")
         expect(page.get_by_text("You have joined the room")).to_be_visible()
         expect(page.locator("#nearby").get_by_role("link", name="See who is there")).to_be_visible()

@@ -4,10 +4,12 @@ import json
 import textwrap
 from base64 import b64encode
 from collections.abc import Callable
+from hashlib import blake2b
 from pathlib import Path
 from urllib.parse import urlencode
 
 import pytest
+from nacl.bindings import crypto_secretbox_easy
 
 from lichen.feed import invites
 from lichen.feed.identity import generate_identity
@@ -20,6 +22,7 @@ from lichen.feed.rooms import (
     sign_in_claim,
     tunnel_address,
 )
+from lichen.feed.short_links import ShortLink, box_link
 
 MEMBER, HOST = generate_identity(b"m" * 32), generate_identity(b"r" * 32).id
 SEED = bytes(range(200, 232))
@@ -84,6 +87,35 @@ def test_every_kind_is_found(dress: str) -> None:
 def test_files_in_any_encoding(encoding: str) -> None:
     data = f"Grüße\r\n{invites.encode_friend_link(FRIEND)}\r\n".encode(encoding)
     assert parse_invite(invites.text_of_file(data)) == FRIEND
+
+
+SHORT = ShortLink("https://room.example:8443", box_link("ssb:any")[0])
+
+
+def test_a_short_link_survives_messengers() -> None:
+    text = SHORT.text
+    damaged = [dress(text) for dress in DRESSES.values()]
+    damaged += [f"{text[:at]}\r\n> {text[at:]} see you" for at in range(len(text))]
+    damaged += [text.upper(), text.replace("#", "%23"), text.replace("#", "?fbclid=a1#")]
+    damaged += [text.replace("#", "#\u200b"), f"_{text}_", f"{text.partition('#')[0]} or {text}"]
+    assert {parse_invite(each) for each in damaged} == {SHORT}
+
+
+def test_a_short_link_without_its_whole_secret_says_so() -> None:
+    text = SHORT.text
+    for after in ("", ". Have a nice day with all of this, see you soon"):
+        cuts = range(text.index("#"), len(text))
+        assert {parse_invite(text[:end] + after) for end in cuts} == {Flaw.NO_SECRET}
+    assert parse_invite(text.replace("https", "http")) is Flaw.NOT_HTTPS
+
+
+def test_a_room_that_knows_the_secret_cannot_exchange_the_link() -> None:
+    key = blake2b(SHORT.secret.encode(), digest_size=32, person=b"box").digest()
+    true, forged = (
+        b64encode(crypto_secretbox_easy(text, bytes(24), key)).decode()
+        for text in (b"ssb:any", b"ssb:other")
+    )
+    assert [SHORT.unbox(each) for each in (true, forged, "é", "")] == ["ssb:any", "", "", ""]
 
 
 def test_a_code_is_not_sent_to_a_website_named_before_it() -> None:

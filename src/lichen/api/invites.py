@@ -6,16 +6,20 @@ import msgspec
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId
+from lichen.feed.invites import FriendLink
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.rooms import tunnel_address
+from lichen.feed.short_links import parse_code
 from lichen.node.app import Method, answer
 from lichen.node.invites import join as joining
 from lichen.node.invites import rendezvous
-from lichen.node.invites.friend_links import IssuedLink
+from lichen.node.invites.friend_links import NAME_CHARACTERS_MAX, IssuedLink
+from lichen.node.invites.own_requests import own_requests
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.service import Service
 from lichen.node.values import finish, to_json
 from lichen.people.network import BLOCKS, FOLLOWS
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 REASONS = {
@@ -44,6 +48,36 @@ class Attendant(msgspec.Struct, frozen=True):
     peer: FeedId
     address: str
     reason: str
+
+
+class RequestRow(msgspec.Struct, frozen=True):
+    """A request made with a short link, to the owner (``asks``) or by the owner."""
+
+    code: str
+    state: str
+    """``asks``; or ``waiting``, ``confirmed`` or ``refused``."""
+    peer: FeedId
+    name: str
+    """What the other side calls itself."""
+    asked_s: float
+    circle: MsgId | None
+    link: FeedId | None = None
+    """The id of the owner's link."""
+
+
+def requests_of(service: Service) -> list[RequestRow]:
+    """Return the requests to the owner, then the owner's own, each with the newest first."""
+    rows = [
+        RequestRow(each.code, "asks", each.peer, each.name, each.asked_s, link.circle, link.id)
+        for link, each in service.friend_links.requests()
+    ]
+    for own in own_requests(service.context):
+        name = clean_line(own.link.name, NAME_CHARACTERS_MAX)
+        circle = own.link.circle.id if own.link.circle else None
+        rows.append(
+            RequestRow(own.code, own.state, own.link.friend.peer, name, own.asked_s, circle)
+        )
+    return sorted(rows, key=lambda row: (row.link is None, -row.asked_s))
 
 
 def room_state(service: Service, room: JoinedRoom) -> RoomState:
@@ -86,10 +120,50 @@ async def join(call: OwnCall) -> JsonValue:
 
     A circle link is a plain friend link, unless the second argument is true: then the peer also
     follows the creator that the link names, and asks to join the circle as soon as it can.
+
+    A short link returns the kind ``waiting`` and a ``code``. The rest happens when its maker has
+    confirmed that code; see ``invite.requests``.
     """
     invite, joins_circle = joining.read_invite(_text(call)), call.arg(1) is True
     # An invite works once, so this goes on even if the caller leaves.
     return to_json(await finish(joining.join(call.service, invite, joins_circle=joins_circle)))
+
+
+async def preview(call: OwnCall) -> JsonValue:
+    """Return ``{peer, name, note, circle}`` of a friend link without using it, or null.
+
+    A short link is fetched from its room. ``circle`` is ``{id, creator, group, name}`` or null.
+    """
+    link = await joining.open_invite(call.service, joining.read_invite(_text(call)))
+    if not isinstance(link, FriendLink):
+        return None
+    return to_json(
+        {"peer": link.friend.peer, "name": link.name, "note": link.note, "circle": link.circle}
+    )
+
+
+async def list_requests(call: OwnCall) -> JsonValue:
+    """Return the requests that were made with short friend links, to this peer and by it.
+
+    Each is ``{code, state, peer, name, asked_s, circle, link}``. ``state`` is ``asks`` for a
+    request to this peer, where ``link`` is the id of the link. For its own requests it is
+    ``waiting``, ``confirmed`` or ``refused``. Only ``code`` tells who asks.
+    """
+    return to_json(requests_of(call.service))
+
+
+async def confirm(call: OwnCall) -> JsonValue:
+    """Confirm the request with a code, and follow its peer. Returns ``{code, peer, name}``."""
+    request = await finish(call.service.friend_links.answer(_text(call), confirms=True))
+    return {"code": request.code, "peer": request.peer, "name": request.name}
+
+
+async def refuse(call: OwnCall) -> JsonValue:
+    """Refuse the request with a code, or drop this peer's own. Returns ``{code, peer}``."""
+    if own := await call.service.approvals.forget(parse_code(_text(call))):
+        return {"code": own.code, "peer": own.link.friend.peer}
+    request = await call.service.friend_links.answer(_text(call), confirms=False)
+    return {"code": request.code, "peer": request.peer}
 
 
 async def invite_friend(call: OwnCall) -> JsonValue:
@@ -105,9 +179,10 @@ async def invite_friend(call: OwnCall) -> JsonValue:
 async def list_links(call: OwnCall) -> JsonValue:
     """Return the friend links and invite codes of this peer, newest first.
 
-    Each is ``{id, link, note, created_s, expires_s, used_by, uses_left, circle, awaits,
-    state}``. ``awaits`` is what must still arrive from the user of a circle link: ``follows``,
-    ``request`` or null.
+    Each is ``{id, link, short_link, note, created_s, expires_s, used_by, uses_left, circle,
+    awaits, state}``. The user of ``link`` is followed at once. ``short_link`` is the ``https``
+    form, whose user must be confirmed, or empty. ``awaits`` is what must still arrive from the user
+    of a circle link: ``follows``, ``request`` or null.
     """
     return [_describe(each) for each in reversed(call.service.friend_links.given.values())]
 
@@ -191,7 +266,9 @@ def _about(room: FeedId, alias: str, action: str) -> dict[str, JsonValue]:
 
 
 def _describe(given: IssuedLink) -> JsonValue:
-    return {**msgspec.structs.asdict(given), "state": given.state(time.time())}
+    members = msgspec.structs.asdict(given)
+    del members["short"]
+    return {**members, "short_link": given.short_link, "state": given.state(time.time())}
 
 
 def _room(call: OwnCall) -> JoinedRoom:
@@ -208,6 +285,10 @@ METHODS: dict[str, Method] = {
     "invite.friend": answer(invite_friend),
     "invite.list": answer(list_links, reads="always"),
     "invite.revoke": answer(revoke_link),
+    "invite.preview": answer(preview),
+    "invite.requests": answer(list_requests, reads="always"),
+    "invite.confirm": answer(confirm),
+    "invite.refuse": answer(refuse),
     "rooms.list": answer(list_rooms, reads="always"),
     "rooms.find": answer(find_rooms, reads="always"),
     "rooms.attendants": answer(attendants),

@@ -19,11 +19,14 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX, strip_punctuation
 from lichen.feed.refs import RefError, is_cloaked_id, is_feed_id, is_msg_id
 from lichen.feed.rooms import alias_claim, is_alias, is_challenge, is_signed, room_of
+from lichen.feed.short_links import ShortLink, find_short_link
 from lichen.feed.texts import find_encoding
 from lichen.feed.uris import ActionUri, AddressUri, encode_uri, parse_uri
 
 ROOM_SEED = "SSB+Room+PSK3TLYC2T86EHQCUHBUHASCASE18JBV24="
 """The seed in every code of an open room. It is not used."""
+LOOPBACK_HOSTS = frozenset({"localhost", "127.0.0.1", "::1"})
+"""A room at one of these needs no HTTPS."""
 BEGINNINGS_MAX = 32
 """Words of one text that are tried as the start of an invite."""
 LINK_CHARACTERS_MAX = 1_000
@@ -47,6 +50,7 @@ class Flaw(Enum):
     """Why a text cannot be used, the most informative reason first."""
 
     FORGED = auto()
+    NO_SECRET = auto()
     INCOMPLETE = auto()
     UNSUPPORTED = auto()
     NOT_HTTPS = auto()
@@ -124,14 +128,28 @@ class FriendLink(msgspec.Struct, frozen=True):
     circle: LinkedCircle | None = None
 
 
-Invite = FriendLink | PubInvite | OpenRoom | RoomInvite | Alias | SignIn | PeerAddress | WebLink
+Invite = (
+    FriendLink
+    | ShortLink
+    | PubInvite
+    | OpenRoom
+    | RoomInvite
+    | Alias
+    | SignIn
+    | PeerAddress
+    | WebLink
+)
 
 
 def parse_invite(text: str) -> Invite | Flaw:
     """Return the invite in a pasted text, or why there is none."""
     text = text[:PASTED_CHARACTERS_MAX].replace("](", ") (")  # a link in Markdown
+    short = find_short_link(text)
+    if short is not None and short.secret:
+        return link if isinstance(link := parse_link(short.website), Flaw) else short
     words = [word.strip("*") for word in text.split() if word.strip(">*")]
-    return min(map(_parse, _candidates(words)), key=_rank, default=Flaw.UNKNOWN)
+    found = [*map(_parse, _candidates(words)), *([Flaw.NO_SECRET] if short else [])]
+    return min(found, key=_rank, default=Flaw.UNKNOWN)
 
 
 def text_of_file(data: bytes) -> str:
@@ -216,9 +234,9 @@ def _is_apart(before: str, word: str) -> bool:
 def _rank(found: Invite | Flaw) -> int:
     """Rank the findings in one text: a link to some website ranks below a damaged invite."""
     if isinstance(found, Flaw):
-        return found.value + (2 if found in {Flaw.FORGED, Flaw.INCOMPLETE} else 5)
+        return found.value + (2 if found.value <= Flaw.INCOMPLETE.value else 5)
     if isinstance(found, WebLink):
-        return 1 if re.search(r"[?&](?:invite|token)=", found.url) else 5
+        return 1 if re.search(r"[?&](?:invite|token)=", found.url) else 6
     return 2 if isinstance(found, PeerAddress) else 0
 
 
@@ -241,14 +259,15 @@ def _parse(text: str) -> Invite | Flaw:
 
 
 def parse_link(text: str) -> WebLink | Flaw:
-    """Read a text that must be one HTTPS link."""
+    """Read a text that must be one HTTPS link, or an HTTP link to this computer."""
     try:
         url = urlsplit(text)
     except ValueError:
         return Flaw.INCOMPLETE
     if not url.hostname or not text.isprintable() or " " in text or len(text) > LINK_CHARACTERS_MAX:
         return Flaw.INCOMPLETE
-    return WebLink(text) if url.scheme == "https" else Flaw.NOT_HTTPS
+    is_local = url.scheme == "http" and url.hostname in LOOPBACK_HOSTS
+    return WebLink(text) if url.scheme == "https" or is_local else Flaw.NOT_HTTPS
 
 
 def _parse_action(uri: ActionUri) -> Invite | Flaw:

@@ -36,6 +36,7 @@ from lichen.node.home import (
     network_key_default,
     open_identity,
 )
+from lichen.node.invites.approvals import Approvals
 from lichen.node.invites.circle_links import CircleLinks
 from lichen.node.invites.friend_links import FriendLinks
 from lichen.node.invites.guests import Guests
@@ -101,6 +102,7 @@ class Service:
     rooms: Rooms
     friend_links: FriendLinks
     circle_links: CircleLinks
+    approvals: Approvals
 
     def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
         context = self.context = Context(home, settings, self)
@@ -183,6 +185,7 @@ class Service:
         await self.listeners.open()
         self.blob_quota.watch()
         self.circle_links.start()
+        self.approvals.start()
         self._monitor = NetworkMonitor(self._on_machine_event, self.shell.remote_hosts)
         self._monitor.start()
         self.candidates.start()
@@ -202,6 +205,7 @@ class Service:
             await self.listeners.close()
         if self._blob_sharing is not None:
             await self._blob_sharing.close()
+        await self.approvals.close()
         await self.circle_links.close()
         await self.blob_quota.close()
         await self.circle_feeds.close()
@@ -413,6 +417,7 @@ class Service:
         self.circle_links = CircleLinks(
             self.context, self.friend_links, self.groups, lambda: self.peer_for("").circles
         )
+        self.approvals = Approvals(self.context, self.rooms, self.circle_links)
         self.shell.guests = Guests(self.friend_links)
         self.circle_feeds = CircleFeeds(self.context, self.peer_for(""))
         if is_online:

@@ -41,6 +41,7 @@ QUOTAS = {
 }
 ROOM_QUOTAS = ("aliases", "tunnels", "kilobytes")
 """The quotas that do not apply to a pub."""
+ROOM_SETTINGS = (*ROOM_QUOTAS, "download")
 QUOTA_MAX = 1_000_000
 _Quota = Annotated[int, msgspec.Meta(ge=0, le=QUOTA_MAX)]
 
@@ -57,6 +58,8 @@ class Policy(msgspec.Struct, frozen=True):
     aliases: _Quota = 3
     tunnels: _Quota = 128
     kilobytes: _Quota = 0
+    download: str = ""
+    """Where newcomers get Lichen, as one line of Markdown."""
 
     def is_member(self, role: Role | None) -> bool:
         """Return whether a role counts as a member. In an open room, everybody does."""
@@ -69,7 +72,7 @@ class Policy(msgspec.Struct, frozen=True):
     def changed(self, changes: Mapping[str, object]) -> "Policy":
         """Return a copy with changed values. Numbers may be strings. Raises ApiError."""
         values = msgspec.structs.asdict(self) | dict(changes)
-        values |= {key: parse_line(values[key]) for key in ("name", "description")}
+        values |= {key: parse_line(values[key]) for key in ("name", "description", "download")}
         try:
             return msgspec.convert(values, Policy, strict=False)
         except msgspec.ValidationError as error:

@@ -56,7 +56,7 @@ class Pub(Server):
         """Follow a feed for an invite."""
         await self.use(key, feed)
 
-    async def use(self, key: FeedId, feed: FeedId) -> bytes:
+    async def use(self, key: FeedId, feed: FeedId, _options: object = None) -> bytes:
         """Follow a feed for an invite. Return the contact message, or ``true`` if none is new."""
         async with self._service.lock("pub"):
             await self.db.write(self.db.invites.claim, key, feed)

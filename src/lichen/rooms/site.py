@@ -6,6 +6,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address, make_net_address
+from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_id_from_bytes
 from lichen.node.errors import ApiError
@@ -13,7 +14,6 @@ from lichen.words import N_
 
 ROOM, PUB = "room", "pub"
 _OPEN_SEED = "SSB+Room+PSK3TLYC2T86EHQCUHBUHASCASE18JBV24="
-_LOOPBACK = {"localhost", "127.0.0.1", "::1"}
 
 
 class Site(msgspec.Struct, frozen=True):
@@ -53,7 +53,7 @@ def parse_url(text: str) -> str:
     scheme = scheme or "https"
     host, port = parse_place(place.removesuffix("/"))
     if scheme != "https" and not (
-        scheme == "http" and (host in _LOOPBACK or host.endswith(".onion"))
+        scheme == "http" and (host in LOOPBACK_HOSTS or host.endswith(".onion"))
     ):
         raise ApiError("usage", N_("Apps accept invites over HTTPS only. Begin with https://."))
     name = f"[{host}]" if ":" in host else host

@@ -26,16 +26,6 @@ _WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
 
 _EVERYDAY_PAGES = everyday(
     Page("/network", network.show_network),
-    Page("/network/connect", invites.show_join),
-    Page("/network/connect", invites.add_peer, "POST"),
-    Page("/network/invite", invites.show_inviting),
-    Page("/network/invite", invites.invite_friend, "POST"),
-    Page("/network/invite/{link}", invites.show_link),
-    Page("/network/invite/{link}/code.svg", invites.send_code),
-    Page("/network/invite/{link}/invite.txt", invites.send_file),
-    Page("/network/invite/{link}/revoke", invites.revoke_link, "POST"),
-    Page("/network/room/{room}", invites.show_room),
-    Page("/network/room/{room}", invites.act_in_room, "POST"),
     _button("/network/disconnect", "conn.disconnect", "peer"),
     _button("/network/forget", "conn.forget", "address"),
     Page("/guide", status.show_guide),
@@ -50,6 +40,7 @@ _EVERYDAY_PAGES = everyday(
 )
 PAGES = (
     *_EVERYDAY_PAGES,
+    *invites.PAGES,
     Page("/network/lan", network.allow_lan, "POST"),
     Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/publishing", status.allow_publishing, "POST"),
@@ -68,8 +59,6 @@ PAGES = (
 )
 WATCHES = everyday(
     Watch("web.network", network.watch_network, is_polled=True),
-    Watch("web.invite", invites.watch_link),
-    Watch("web.room", invites.watch_room),
     Watch("web.sync", network.watch_sync),
     Watch("web.views", status.watch_views),
     Watch("web.files", watch_files),
@@ -81,7 +70,12 @@ WEB_APP = App(
     package="lichen.web",
     pages=PAGES,
     private_pages=("/settings/data", "/settings/devices", "/settings/devices/code.svg"),
-    watches=(*FRAME_WATCHES, *WATCHES, Watch("web.devices", devices.watch_devices, is_polled=True)),
+    watches=(
+        *FRAME_WATCHES,
+        *WATCHES,
+        *invites.WATCHES,
+        Watch("web.devices", devices.watch_devices, is_polled=True),
+    ),
     places=(
         NavItem("/network", N_("Network"), "network", 70),
         NavItem("/settings", N_("Settings"), "sliders", 80),

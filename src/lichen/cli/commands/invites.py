@@ -1,23 +1,25 @@
-"""``join`` and ``invite``: use invites, and create, list and revoke friend links."""
+"""``join`` and ``invite``: use invites, and create and confirm friend links."""
 
 import shutil
 import sys
 from pathlib import Path
 
 import click
+import msgspec
 
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.publishing import read_stdin
-from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import Flaw, FriendLink, LinkedCircle, SignIn, parse_invite, text_of_file
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
+from lichen.feed.short_links import ShortLink
 from lichen.node.errors import ApiError
 from lichen.text.lines import clean_line
 
@@ -29,12 +31,19 @@ _STATES = {
     "revoked": _("revoked"),
     "expired": _("expired"),
 }
+_REQUEST_STATES = {
+    "asks": _("if your friend tells you this number: lichen invite confirm {code}"),
+    "waiting": _("tell your friend this number"),
+    "confirmed": _("confirmed"),
+    "refused": _("not confirmed; ask for a new link"),
+}
 
 
 @command(
     "join",
     examples=(
         "lichen join 'https://room.example/join?invite=CODE'",
+        "lichen join 'https://room.example/join/me#SECRET'",
         "lichen join https://anna.room.example",
         "lichen join invite.txt",
         "wl-paste | lichen join -",
@@ -49,6 +58,9 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, 
 
     Quotes, line breaks and other words around it do no harm. With a friend link or the invite of a
     pub you follow each other, which is public. The peer must be running.
+
+    For a friend link that begins with https, a number is printed. Tell it to your friend, who
+    confirms it; you follow each other after that.
     """
     from lichen.node.invites.join import outcome  # noqa: PLC0415 (slow, and not for --help)
 
@@ -59,20 +71,26 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, 
             _("This link signs a browser in to a room's website, in your name."),
             _("If you copied it from your own browser, add --sign-in."),
         )
-    if isinstance(invite, FriendLink) and invite.note:
-        session.out.info(_("Note: {note}").format(note=clean_line(invite.note, 600)))
-    circle = invite.circle if isinstance(invite, FriendLink) else None
-    if isinstance(invite, FriendLink) and circle:
-        await _confirm_circle(session, circle, invite.friend.peer, is_sure=yes)
+    is_friends = isinstance(invite, FriendLink | ShortLink)
+    link = await session.call("invite.preview", text) if is_friends else None
+    if note := text_member(link, "note"):
+        session.out.info(_("Note: {note}").format(note=clean_line(note, 600)))
+    circle = msgspec.convert(member(link, "circle"), LinkedCircle | None)
+    if circle:
+        await _confirm_circle(session, circle, FeedId(text_member(link, "peer")), is_sure=yes)
     session.out.info(_("Connecting…"))
     async with session.client() as client:
         answer = await client.call("lichen.join", text, circle is not None)
         peer, names = text_member(answer, "peer"), Names(client)
         await names.learn([peer])
     name = clean_line(text_member(answer, "name"), 80) or names.name(peer)
-    session.out.value(answer, peer)
+    code = text_member(answer, "code")
+    session.out.value(answer, code or peer)
     session.out.info(WORDS.translate(outcome(text_member(answer, "kind"), name)))
-    if circle:
+    if code:
+        told = _("Tell your friend the number {code}. To see the answer: lichen invite requests")
+        session.out.info(told.format(code=code))
+    elif circle:
         session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
 
 
@@ -136,22 +154,34 @@ def _read(given: str) -> str:
     is_flag=True,
     help=_("Let your friend read everything that was ever written in a private circle."),
 )
+@click.option(
+    "--long", is_flag=True, help=_("Give the ssb: link, which needs no confirmation by you.")
+)
 @click.option("--qr", is_flag=True, help=_("Also print a QR code."))
 @click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
 @click.option("--file", type=_FILE, help=_("Write the link to this file."))
 async def friend_command(
-    session: Session, qr: bool, svg: Path | None, file: Path | None, **options: JsonValue
+    session: Session,
+    long: bool,
+    qr: bool,
+    svg: Path | None,
+    file: Path | None,
+    **options: JsonValue,
 ) -> None:
     """Make a link with which a friend connects to you. You then follow each other.
 
     The link works once, and only while both peers are running. Whoever has it can use it, so send
     it privately. Manyverse cannot use it: send the link of lichen rooms alias instead.
+
+    Through a Lichen room it is a short https link, whose page explains Lichen. You confirm whoever
+    uses it, with lichen invite confirm. Older versions of Lichen need --long.
     """
     from lichen.node.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
 
     options["shareHistory"] = options.pop("share_history")
     answer = await session.call("invite.friend", options)
-    link, out = text_member(answer, "link"), session.out
+    short = "" if long else text_member(answer, "short_link")
+    link, out = short or text_member(answer, "link"), session.out
     if qr and not out.is_json:
         lines = qr_lines(link)
         out.raw("\n".join([*lines, ""]).encode())
@@ -164,6 +194,8 @@ async def friend_command(
         _write(file, link)
     words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
     out.info(words.format(time=WORDS.moment(number_member(answer, "expires_s"))))
+    if short:
+        out.info(_("When your friend has used it, confirm them: lichen invite requests"))
 
 
 def _write(file: Path, text: str) -> None:
@@ -208,6 +240,54 @@ async def revoke_command(session: Session, link: str) -> None:
     session.out.value(answer, text_member(answer, "id"))
 
 
+@command("requests", examples=("lichen invite requests",))
+async def requests_command(session: Session) -> None:
+    """List who waits for your confirmation, and whose you wait for. With --json, one per line.
+
+    Anybody can claim any name. Ask your friend for the number, and confirm only that one.
+    """
+
+    def row(each: JsonValue, names: Names) -> list[str]:
+        name = text_member(each, "name") or names.name(text_member(each, "peer"))
+        state = _REQUEST_STATES[text_member(each, "state")].format(code=text_member(each, "code"))
+        return [
+            text_member(each, "code"),
+            name,
+            WORDS.moment(number_member(each, "asked_s")),
+            state,
+        ]
+
+    header, empty = [_("NUMBER"), _("NAME"), _("TIME"), _("STATE")], _("Nobody is waiting.")
+    await list_rows(session, "invite.requests", header=header, row=row, empty=empty)
+
+
+_number = click.argument("number", nargs=-1, required=True)
+
+
+@command(
+    "confirm", examples=("lichen invite confirm 123-456",), exits=(*DATA_EXITS, Exit.NOT_FOUND)
+)
+@_number
+async def confirm_command(session: Session, number: tuple[str, ...]) -> None:
+    """Confirm and follow the person who has used your link, by the number that they tell you."""
+    answer = await session.call("invite.confirm", "".join(number))
+    peer = text_member(answer, "peer")
+    session.out.value(answer, peer)
+    words = _("You follow {name}. They follow you as soon as you are both online.")
+    session.out.info(words.format(name=text_member(answer, "name") or peer))
+
+
+@command("refuse", examples=("lichen invite refuse 123-456",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@_number
+async def refuse_command(session: Session, number: tuple[str, ...]) -> None:
+    """Refuse a request; your friend can still use the link. Your own number stops your wait."""
+    answer = await session.call("invite.refuse", "".join(number))
+    session.out.value(answer, text_member(answer, "peer"))
+
+
 invite_command = command_group(
-    "invite", _("Invite a friend with a link."), friend_command, list_command, revoke_command
+    "invite",
+    _("Invite a friend with a link."),
+    *(friend_command, list_command, revoke_command),
+    *(requests_command, confirm_command, refuse_command),
 )

@@ -52,6 +52,7 @@ async def find_command(session: Session) -> None:
             "To run your own on a server: lichen room --help"
         )
     )
+    session.out.info(_("Without a room, on the same Wi-Fi: lichen invite friend --local"))
 
 
 @command("who", examples=("lichen rooms who",), exits=NETWORK_EXITS)

@@ -26,9 +26,10 @@ from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.since import Since, since_option
 from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.words import WORDS, _
+from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.feed.texts import TextError, decode_text
 from lichen.rooms import limits
-from lichen.rooms.policy import NOTICES, QUOTA_MAX, QUOTAS, ROOM_QUOTAS, Mode, Role, parse_feed
+from lichen.rooms.policy import NOTICES, QUOTA_MAX, QUOTAS, ROOM_SETTINGS, Mode, Role, parse_feed
 from lichen.store.lock import is_locked
 
 if TYPE_CHECKING:
@@ -175,6 +176,8 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str) -> None:
         words = _("A reverse proxy must pass {url} on to {listening}.")
         out.info(words.format(url=site.url, listening=listening))
     start = shlex.join(["lichen", *session.named_home, site.kind])
+    if site.host in LOOPBACK_HOSTS:
+        out.info(_("To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1."))
     out.info(_("Invite somebody: {command}").format(command=f"{start} invite"))
     out.info(_("Open the admin page: {command}").format(command=f"{start} admin"))
 
@@ -222,6 +225,11 @@ def _quotas(function: Callable[..., None]) -> Callable[..., None]:
 @command("set", examples=("set --mode restricted --members 200",), exits=EXITS, sets=HOME)
 @_name
 @click.option("--description", help=_("Description on the front page."))
+@click.option(
+    "--download",
+    metavar="TEXT",
+    help=_("Where newcomers get Lichen: an address or a sentence, for the page of friend links."),
+)
 @_mode
 @_quotas
 def set_command(session: Session, **changes: object) -> None:
@@ -229,7 +237,7 @@ def set_command(session: Session, **changes: object) -> None:
     with open_server_database(session) as db:
         policy = msgspec.to_builtins(db.settings.change(_given(**changes)))
     if current_kind() == "pub":
-        policy = {key: value for key, value in policy.items() if key not in ROOM_QUOTAS}
+        policy = {key: value for key, value in policy.items() if key not in ROOM_SETTINGS}
     if session.out.is_json:
         session.out.line_of_json(policy)
     else:
@@ -401,7 +409,7 @@ _COMMANDS = (
     *(ban_command, unban_command, bans_command),
 )
 pub_command = _server_group(
-    "pub", _("Run a pub, which stores its members' messages."), _COMMANDS, without=ROOM_QUOTAS
+    "pub", _("Run a pub, which stores its members' messages."), _COMMANDS, without=ROOM_SETTINGS
 )
 room_command = _server_group(
     "room",

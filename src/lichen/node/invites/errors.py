@@ -18,7 +18,13 @@ NOT_ACCEPTED = "handshake-not-accepted"
 
 ASK_FOR_NEW = N_("Ask for a new invite.")
 TRY_LATER = N_("Check your network connection, or try again later.")
+FRIEND_OFFLINE = N_("Your friend's Lichen must be running. Use the link again when it is.")
 _FLAWS = {
+    Flaw.NO_SECRET: (
+        "usage",
+        N_("The end of this link is missing or damaged: the part after # is its secret."),
+        N_("Copy the whole link from your friend's message, not from a preview of it."),
+    ),
     Flaw.FORGED: (
         "invalid",
         N_("The signature of this alias is invalid."),

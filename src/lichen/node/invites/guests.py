@@ -4,6 +4,7 @@ The protocol is that of ssb-invite. A guest never reaches the core, so it learns
 """
 
 import asyncio
+from collections.abc import Mapping
 from typing import Protocol
 
 from lichen.feed.message import FeedId
@@ -17,6 +18,8 @@ from lichen.wire.packets import missing_method
 
 INVITE_USE = ("invite", "use")
 _MANIFEST = b'{"manifest":"sync","invite":{"use":"async"}}'
+Options = Mapping[str, object]
+"""The argument of ``invite.use``."""
 
 
 class Host(Protocol):
@@ -25,7 +28,7 @@ class Host(Protocol):
     def expects(self, key: FeedId) -> bool:
         """Return whether a key belongs to an invite, even a used or expired one."""
 
-    async def use(self, key: FeedId, feed: FeedId) -> bytes:
+    async def use(self, key: FeedId, feed: FeedId, options: Options, /) -> bytes:
         """Follow a feed for an invite, and return the answer as JSON.
 
         Raises ApiError, whose message is sent to the guest.
@@ -55,7 +58,8 @@ class Guests(LinkOwner):
         if not isinstance(event, CallReceived):
             return
         name = event.name if event.kind is CallKind.ASYNC else ()
-        feed = first_option(event.args).get("feed")
+        options = first_option(event.args)
+        feed = options.get("feed")
         if name == ("manifest",):
             link.perform(Answer(event.call, BodyType.JSON, _MANIFEST))
         elif name != INVITE_USE or link in self._uses:
@@ -63,12 +67,13 @@ class Guests(LinkOwner):
         elif not is_feed_id(feed):
             link.perform(EndCall(event.call, "feed to follow is missing"))
         else:
-            self._uses[link] = asyncio.create_task(self._use(link, event.call, feed))
+            self._uses[link] = asyncio.create_task(self._use(link, event.call, feed, options))
 
-    async def _use(self, link: Link, call: int, feed: FeedId) -> None:
+    async def _use(self, link: Link, call: int, feed: FeedId, options: Options) -> None:
         assert link.peer is not None, "a handshake ends with a peer"
         try:
-            link.perform(Answer(call, BodyType.JSON, await self.host.use(link.peer, feed)))
+            answer = await self.host.use(link.peer, feed, options)
+            link.perform(Answer(call, BodyType.JSON, answer))
         except ApiError as error:
             link.perform(EndCall(call, str(error.message)))
         finally:

@@ -1,18 +1,21 @@
 """Chooses the room or address for a friend link, and finds rooms that friends use."""
 
 import asyncio
+import os
 from contextlib import suppress
+from functools import partial
 from ipaddress import ip_address
 
 import msgspec
 
 from lichen.feed.addresses import parse_net_address
-from lichen.feed.invites import LinkedCircle, PeerAddress, parse_direct_address
+from lichen.feed.invites import FriendLink, LinkedCircle, PeerAddress, parse_direct_address
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
+from lichen.node.invites import friend_links
 from lichen.node.invites.friend_links import IssuedLink
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.invites.websites import link_in
@@ -25,7 +28,7 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 DAYS_MAX = 365
-NAME_CHARACTERS_MAX = 60
+NAME_CHARACTERS_MAX = friend_links.NAME_CHARACTERS_MAX
 TEXT_BYTES_MAX = 600
 """Name and note together, in UTF-8. Escaped, they fill most of the largest QR code."""
 ALIAS_MESSAGES_MAX = 1_000
@@ -78,9 +81,9 @@ async def invite_friend(service: Service, options: LinkOptions) -> IssuedLink:
         address = tunnel_address(room.id, own)
     else:
         address = _direct_address(service, options)
-    return await service.friend_links.make(
-        address, place, invite, name=name, note=note, days=options.days, circle=circle
-    )
+    link = FriendLink(PeerAddress(address, own), os.urandom(32), place, invite, name, note, circle)
+    shorten = partial(service.rooms.store_link, place.peer, days=options.days) if place else None
+    return await service.friend_links.make(link, options.days, shorten)
 
 
 async def _linked_circle(service: Service, options: LinkOptions) -> LinkedCircle:

@@ -12,8 +12,9 @@ from urllib.parse import urlencode, urlsplit
 
 import msgspec
 
+from lichen.feed import short_links
 from lichen.feed.addresses import parse_net_address
-from lichen.feed.invites import PeerAddress, SignIn
+from lichen.feed.invites import PeerAddress, RoomInvite, SignIn, parse_invite
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import is_alias, is_challenge, room_of
 from lichen.gossip import events
@@ -112,6 +113,25 @@ class Rooms:
         name = self._context.shell.core.room(room.peer).metadata.name
         return self._change(room.peer, name=clean_line(name, NAME_CHARACTERS_MAX))
 
+    async def claim(self, invite: RoomInvite) -> PeerAddress:
+        """Become a member of a room, and return its address for ``join``."""
+        room = await websites.claim(self._http, invite, self._context.keyring.id)
+        await self._http.require_public(room.address)
+        if room.peer in self.joined:
+            # A room decides at the handshake whether a connection is a member's.
+            self._context.shell.deliver(events.PeerDismissed(room.peer))
+        return room
+
+    async def join_invited(self, room: PeerAddress, invite_link: str) -> None:
+        """Join a friend's room: as a member if its invite works, otherwise as a guest."""
+        website = ""
+        if invite_link and not self._context.shell.core.room(room.peer).metadata.membership:
+            with suppress(ApiError):
+                invite = await websites.look_up(self._http, invite_link)
+                if isinstance(invite, RoomInvite) and (await self.claim(invite)).peer == room.peer:
+                    website = websites.origin_of(invite.post_to)
+        await self.join(room, website)
+
     async def enter(self, room: JoinedRoom) -> None:
         """Connect to a joined room, and wait until we are present in it."""
         await self._enter(PeerAddress(room.address, room.id))
@@ -184,6 +204,18 @@ class Rooms:
                 return websites.link_in(await self._relays.ask(room.id, ("room", "createInvite")))
             if "httpInvite" in features:
                 return await websites.create_invite(self._http, _website(room))
+        return ""
+
+    async def store_link(self, room: FeedId, full: str, days: int) -> str:
+        """Leave a friend link with a room; return the short link, or "" if it stores none."""
+        if short_links.FEATURE in (self._context.shell.core.room(room).metadata.features or ()):
+            secret, box = short_links.box_link(full)
+            key = short_links.ShortLink("", secret).key
+            with suppress(ApiError), room_errors(""):
+                answer = await self._relays.ask(room, ("room", "storeLink"), key, box, days)
+                if website := websites.link_in(answer):
+                    short = short_links.ShortLink(websites.origin_of(website), secret)
+                    return short.text if parse_invite(short.text) == short else ""
         return ""
 
     async def sign_in_link(self, room: JoinedRoom) -> str:

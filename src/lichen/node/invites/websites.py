@@ -10,14 +10,17 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import (
     Alias,
     Flaw,
+    FriendLink,
     PeerAddress,
     RoomInvite,
     WebLink,
     parse_alias,
     parse_direct_address,
+    parse_invite,
     parse_link,
 )
 from lichen.feed.message import FeedId
+from lichen.feed.short_links import PATH, ShortLink
 from lichen.node.errors import ApiError
 from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_error, quoted
 from lichen.node.net.http import HttpClient
@@ -25,8 +28,9 @@ from lichen.words import N_
 
 
 def origin_of(url: str) -> str:
-    """Return ``https://HOST[:PORT]`` of a valid link."""
-    return f"https://{urlsplit(url).netloc.lower().removesuffix(':443')}"
+    """Return ``SCHEME://HOST[:PORT]`` of a valid link."""
+    parts = urlsplit(url)
+    return f"{parts.scheme}://{parts.netloc.lower().removesuffix(':443')}"
 
 
 def link_in(answer: JsonValue) -> str:
@@ -66,6 +70,25 @@ async def claim(http_client: HttpClient, invite: RoomInvite, own: FeedId) -> Pee
     if room is None:
         raise _not_a_room()
     return room
+
+
+async def open_link(http_client: HttpClient, short: ShortLink) -> FriendLink:
+    """Fetch and decrypt the friend link behind a short link. The room does not get the secret."""
+    box = (await _post_key(http_client, short)).get("box")
+    link = parse_invite(short.unbox(box)) if isinstance(box, str) else None
+    if not isinstance(link, FriendLink):
+        raise ApiError("invalid", N_("The room has changed this invite."), ASK_FOR_NEW)
+    return link
+
+
+async def enter_with_link(http_client: HttpClient, short: ShortLink, own: FeedId) -> None:
+    """Have a room admit this peer as a guest, which a restricted one otherwise would not."""
+    await _post_key(http_client, short, id=own)
+
+
+async def _post_key(http_client: HttpClient, short: ShortLink, **more: str) -> dict[str, JsonValue]:
+    body: JsonValue = {"key": short.key, **more}
+    return _fields(*await http_client.request_json(short.website + PATH, method="POST", body=body))
 
 
 async def create_invite(http_client: HttpClient, website: str) -> str:

@@ -2,7 +2,8 @@
 
 A pasted link or a server's answer may name any host. So names that resolve to this machine or a
 private network are refused, exactly the checked addresses are dialled, and only HTTPS is used. With
-a proxy, names are not resolved here and are checked as written. Only tests allow loopback.
+a proxy, names are not resolved here and are checked as written. Loopback, where HTTP will do, must
+be allowed when the peer is started.
 """
 
 import asyncio
@@ -27,6 +28,7 @@ from lichen.feed.addresses import (
     parse_addresses,
 )
 from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
@@ -41,6 +43,7 @@ ANSWER_BYTES_MAX = 1 << 20  # invites and aliases are answered in a few hundred 
 READ_BYTES = 16 * 1024  # parsed at a time, so that an answer in tiny chunks delays nobody
 HTTPS_PORT = 443
 
+_PORTS = {"https": HTTPS_PORT, "http": 80}
 _REDIRECTS = frozenset({301, 302, 303, 307, 308})
 _SEE_OTHER = 303
 _LOCAL_ENDINGS = (".local", ".localdomain", ".internal", ".lan", ".home", ".home.arpa")
@@ -84,18 +87,20 @@ class HttpClient:
         self, url: str, *, method: str = "GET", body: JsonValue = None
     ) -> tuple[int, JsonValue]:
         """Return the status and the JSON body, None if it is not JSON. Raises ApiError."""
-        host, port, target = _parse_url(url)
+        scheme, host, port, target = _parse_url(url)
         authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
         data = b"" if body is None else orjson.dumps(body)
         request = Request(method, host, authority, target, data)
         async with _request_errors(host):
-            context = await tls_context()
+            context = await tls_context() if scheme == "https" else None
             sockets = await self._find_public(host, port)
+            if context is None and not all(map(_is_loopback, sockets)):
+                raise _not_https()
             for _ in range(REDIRECTS_MAX + 1):
                 response = await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
                 if response.status not in _REDIRECTS or not response.location:
                     return response.status, _parse_json(response.body)
-                request = _follow(request, port, response)
+                request = _follow(request, scheme, port, response)
             raise ValueError("redirect-loop")
 
     async def require_public(self, address: str) -> None:
@@ -115,10 +120,13 @@ class HttpClient:
         sockets = await self._route.find(host, port)
         hosts, own = [each.target.sockaddr[0] for each in sockets], interface_addresses()
         if not all(is_public(each, own, allows_loopback=self._allows_loopback) for each in hosts):
+            is_trial = host in LOOPBACK_HOSTS and not self._allows_loopback
             raise ApiError(
                 "refused",
                 N_("{host} is an address of this computer or of a private network.", host=host),
-                N_("Invites and aliases must lead to a public server."),
+                N_("To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1.")
+                if is_trial
+                else N_("Invites and aliases must lead to a public server."),
             )
         return sockets[: limits.ENDPOINTS_MAX]
 
@@ -167,30 +175,38 @@ async def _request_errors(host: str) -> AsyncIterator[None]:
         raise ApiError("unreachable", words, hint) from error
 
 
-def _parse_url(url: str) -> tuple[str, int, str]:
-    """Return host, port, and path with query. Raises ApiError."""
+def _is_loopback(sock: Socket) -> bool:
+    return sock.proxy is None and ip_address(sock.target.sockaddr[0]).is_loopback
+
+
+def _not_https() -> ApiError:
+    return ApiError("refused", N_("Only links that begin with https:// are used."), _ASK_AGAIN)
+
+
+def _parse_url(url: str) -> tuple[str, str, int, str]:
+    """Return scheme, host, port, and path with query. Raises ApiError."""
     wrong = ApiError("usage", N_("This is not a valid link to a web server."), _ASK_AGAIN)
     try:
         parts = urlsplit(url)
         host = (parts.hostname or "").encode("idna").decode()
-        port = HTTPS_PORT if parts.port is None else parts.port
+        port = _PORTS.get(parts.scheme) if parts.port is None else parts.port
         target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
         target = quote(target, safe="%/?:@!$&'()*+,;=")
     except ValueError as error:
         raise wrong from error
-    if parts.scheme != "https":
-        raise ApiError("refused", N_("Only links that begin with https:// are used."), _ASK_AGAIN)
+    if parts.scheme != "https" and not (parts.scheme == "http" and host in LOOPBACK_HOSTS):
+        raise _not_https()
     if not is_host(host) or "%" in host or not port or parts.username is not None:
         raise wrong
-    return host, port, target
+    return parts.scheme, host, port, target
 
 
-def _follow(request: Request, port: int, response: Response) -> Request:
+def _follow(request: Request, scheme: str, port: int, response: Response) -> Request:
     """Return the request that a redirect asks for. Raises ApiError if it leaves the origin."""
     with suppress(ApiError, ValueError):
-        url = urljoin(f"https://{request.authority}{request.target}", response.location)
-        next_host, next_port, target = _parse_url(url)
-        if (next_host, next_port) == (request.host, port):
+        url = urljoin(f"{scheme}://{request.authority}{request.target}", response.location)
+        next_scheme, next_host, next_port, target = _parse_url(url)
+        if (next_scheme, next_host, next_port) == (scheme, request.host, port):
             if response.status <= _SEE_OTHER:  # as browsers do
                 return request._replace(target=target, method="GET", body=b"")
             return request._replace(target=target)
@@ -206,7 +222,9 @@ def _parse_json(body: bytes) -> JsonValue:
     return value
 
 
-async def exchange(sock: socket.socket, context: ssl.SSLContext, request: Request) -> Response:
+async def exchange(
+    sock: socket.socket, context: ssl.SSLContext | None, request: Request
+) -> Response:
     """Send a request, read the response and close. Raises OSError, or ValueError with a reason."""
     import h11  # noqa: PLC0415 (slow, and only needed for invites)
 
@@ -217,7 +235,7 @@ async def exchange(sock: socket.socket, context: ssl.SSLContext, request: Reques
     if request.body or request.method != "GET":
         headers.append(("Content-Length", str(len(request.body))))
     reader, writer = await asyncio.open_connection(
-        sock=sock, ssl=context, server_hostname=request.host.rstrip(".")
+        sock=sock, ssl=context, server_hostname=request.host.rstrip(".") if context else None
     )
     http = h11.Connection(h11.CLIENT)
     status, location, body, bytes_left = 0, b"", bytearray(), ANSWER_BYTES_MAX

@@ -56,7 +56,12 @@ class Members:
         """Return whether a feed may connect."""
         if self.role(feed) is not None:
             return True
-        return self._settings.policy.mode is not Mode.RESTRICTED and not self.is_banned(feed)
+        is_open = self._settings.policy.mode is not Mode.RESTRICTED
+        return (is_open or self._has_link(feed)) and not self.is_banned(feed)
+
+    def _has_link(self, feed: FeedId) -> bool:
+        sql = "SELECT 1 FROM guests JOIN links ON key = link WHERE id = ? AND expires > unixepoch()"
+        return bool(self._db.one(sql, feed))
 
     def count(self) -> int:
         """Return how many members there are."""
@@ -117,6 +122,8 @@ class Members:
         self._db.run("DELETE FROM members WHERE id = ?", feed)
         self._db.run("DELETE FROM aliases WHERE owner = ?", feed)
         self._db.run("DELETE FROM sessions WHERE owner = ?", feed)
+        self._db.run("DELETE FROM links WHERE maker = ?", feed)
+        self._db.run("DELETE FROM guests WHERE id = ?", feed)
         self._db.run("UPDATE invites SET is_revoked = 1 WHERE maker = ?", feed)
 
     def _refuse_own(self, feed: FeedId) -> None:

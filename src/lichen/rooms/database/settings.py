@@ -53,6 +53,7 @@ class Settings:
             self.put("policy", policy)
             if policy.mode is not Mode.OPEN:
                 self._db.run("UPDATE invites SET is_revoked = 1 WHERE maker = ''")
+                self._db.run("DELETE FROM links WHERE maker = ''")
         return policy
 
 

@@ -1,6 +1,7 @@
 """The muxrpc methods of a room. Specs: ssb-room, Rooms 2, SSB HTTP Authentication.
 
-``room.createInvite`` is Lichen's own; ``room.metadata`` lists it for those who may call it.
+``room.createInvite`` and ``room.storeLink`` are Lichen's own; ``room.metadata`` lists their
+features for those who may call them.
 """
 
 import time
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
+from lichen.feed import short_links
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.exchange.ping import PingCall
 from lichen.gossip.payloads import first_option
@@ -67,7 +69,7 @@ def _metadata(room: "Room", visitor: Visitor, _event: CallReceived) -> object:
     if policy.mode is not Mode.RESTRICTED:
         features.append("alias")
     if policy.may_invite(room.db.members.role(visitor.id)):
-        features.append("createInvite")
+        features += ["createInvite", short_links.FEATURE]
     return {"name": room.db.settings.name, "membership": visitor.is_member, "features": features}
 
 
@@ -129,6 +131,15 @@ async def _create_invite(room: "Room", visitor: Visitor, _event: CallReceived) -
     return room.site.invite_link(await room.db.write(room.db.invites.create, visitor.id))
 
 
+async def _store_link(room: "Room", visitor: Visitor, event: CallReceived) -> str:
+    try:
+        key, box, days = msgspec.json.decode(event.args, type=tuple[str, str, int])
+    except (msgspec.MsgspecError, ValueError):
+        key, box, days = "", "", 0
+    await room.db.write(room.db.links.store, visitor.id, key, box, days)
+    return room.site.url
+
+
 def _send_solution(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     return visitor.is_member and room.challenges.solve(visitor.id, *_texts(event, 3))
 
@@ -156,6 +167,7 @@ METHODS: dict[tuple[str, ...], Method] = {
     ("room", "revokeAlias"): Method("async", _revoke_alias, is_costly=True),
     ("room", "listAliases"): Method("async", _list_aliases, is_costly=True),
     ("room", "createInvite"): Method("async", _create_invite, is_costly=True),
+    ("room", "storeLink"): Method("async", _store_link, is_costly=True),
     ("httpAuth", "sendSolution"): Method("async", _send_solution, is_costly=True),
     ("httpAuth", "invalidateAllSolutions"): Method("async", _sign_out, is_costly=True),
 }

@@ -9,6 +9,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import FileResponse, JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
+from lichen.feed import short_links
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.rooms.limits import TokenBucket
@@ -25,7 +26,7 @@ _HEADERS = {
     "referrer-policy": "same-origin",
     "cache-control": "no-store",
 }
-_FOR_APPS = (public.claim, public.create_invite)
+_FOR_APPS = (public.claim, public.create_invite, public.open_link)
 """These accept a POST from any origin, and so never use the browser's session."""
 
 
@@ -41,6 +42,8 @@ class Website:
             ("GET", "/", public.home),
             ("GET", "/join", public.join),
             ("GET", "/join/", public.join),
+            ("GET", short_links.PATH, public.friend),
+            ("POST", short_links.PATH, public.open_link),
             ("POST", public.CLAIM_PATH, public.claim),
             ("POST", "/create-invite", public.create_invite),
             ("GET", "/notice/{name}", public.notice),

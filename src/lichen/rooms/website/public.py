@@ -12,6 +12,7 @@ from lichen.node.errors import ApiError
 from lichen.rooms.database.invites import key_of
 from lichen.rooms.database.settings import choose_notice
 from lichen.rooms.policy import parse_feed
+from lichen.rooms.site import ROOM
 from lichen.rooms.website.visit import Visit, no_page, successful
 from lichen.words import N_
 
@@ -21,6 +22,11 @@ CLAIM_PATH = "/invite/consume"
 class _Claim(msgspec.Struct):
     id: str
     invite: str
+
+
+class _LinkRequest(msgspec.Struct):
+    key: str
+    id: str = ""
 
 
 def action_uri(action: str, **parameters: str) -> str:
@@ -51,6 +57,28 @@ async def claim(visit: Visit) -> Response:
         raise ApiError("usage", N_("Send a JSON object with id and invite.")) from error
     await visit.server.admit(key_of(sent.invite), parse_feed(sent.id))
     return successful(multiserverAddress=visit.site.address)
+
+
+async def friend(visit: Visit) -> Response:
+    """Show the page of short friend links. It is the same for all: browsers keep the fragment."""
+    if visit.site.kind != ROOM:
+        raise no_page()
+    if visit.wants_json:
+        words = N_("This link needs a newer Lichen. Update it, or ask for the long link.")
+        raise ApiError("usage", words)
+    return await visit.show("friend.html")
+
+
+async def open_link(visit: Visit) -> Response:
+    """Return an encrypted friend link; with an id, also let that peer connect as a guest."""
+    try:
+        sent = msgspec.json.decode(visit.body, type=_LinkRequest)
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        raise ApiError("usage", N_("Send a JSON object with a key.")) from error
+    box = visit.db.links.box(sent.key)
+    if sent.id:
+        await visit.db.write(visit.db.links.add_guest, sent.key, parse_feed(sent.id))
+    return successful(box=box)
 
 
 async def create_invite(visit: Visit) -> Response:

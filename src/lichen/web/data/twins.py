@@ -143,7 +143,7 @@ def _members(value: object) -> Mapping[str, object] | None:
     """Return the members of a value that becomes a JSON object, or None for any other."""
     if isinstance(value, IssuedLink):
         # The owner follows anybody who uses the link, so it grants more than read access.
-        return msgspec.structs.asdict(value) | {"link": None}
+        return msgspec.structs.asdict(value) | {"link": None, "short": None}
     if isinstance(value, msgspec.Struct):
         return msgspec.structs.asdict(value)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):

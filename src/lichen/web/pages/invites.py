@@ -5,7 +5,7 @@ from contextlib import suppress
 from urllib.parse import urlencode
 
 from lichen.api.client import OfflineClient
-from lichen.api.invites import REASONS, attendants_of, room_state
+from lichen.api.invites import REASONS, attendants_of, requests_of, room_state
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.canonical import JsonValue
@@ -13,11 +13,11 @@ from lichen.feed.message import MsgId
 from lichen.feed.refs import RefError
 from lichen.node.errors import ApiError
 from lichen.node.invites import join, rendezvous
-from lichen.node.invites.friend_links import IssuedLink
+from lichen.node.invites.friend_links import IssuedLink, request_notice
 from lichen.node.invites.pending_circles import PendingCircle
 from lichen.node.invites.qr import qr_svg
 from lichen.node.invites.rooms import JoinedRoom
-from lichen.node.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
+from lichen.node.page import Answer, Moved, OwnVisit, Page, Sent, Shown, Watch, digest_of, everyday
 from lichen.node.paths import message_of, segment_of
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
@@ -50,9 +50,12 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         return Shown("web/join.html", data)
     try:
         invite = join.read_invite(text)
-        question = await _question(visit, invite)
-        if not may_act or (question and not visit.form.get("confirmed")):
-            return Shown("web/join.html", data | question)
+        if not (may_act and visit.form.get("confirmed")):
+            # Only a form makes this peer ask a room, not an address that the browser was led to.
+            opened = await join.open_invite(visit.service, invite) if may_act else invite
+            question = await _question(visit, opened)
+            if question or not may_act:
+                return Shown("web/join.html", data | question | {"is_short": opened is not invite})
         joined = await finish(join.join(visit.service, invite, joins_circle=True))
     except ApiError as error:
         for app in visit.service.apps:
@@ -60,6 +63,8 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
                 if page.retry_invite and page.path == back_of(visit):
                     return await page.retry_invite(visit.for_app(app.name), text, error)
         return Shown("web/join.html", data | {"fault": error}, 400)
+    if joined.kind == "waiting":
+        return Moved("/network/requests")
     if isinstance(invite, invites.FriendLink) and invite.circle:
         return Moved(f"/network/connect?circle={segment_of(invite.circle.id)}")
     query = {"circle": circle} if (circle := visit.form.get("back-circle")) else {}
@@ -136,21 +141,74 @@ async def _pending_words(visit: OwnVisit, pending: PendingCircle) -> str:
     )
 
 
-async def show_inviting(visit: OwnVisit, error: ApiError | None = None) -> Answer:
-    """Show the form for a friend link, or explain that there is no place to meet yet."""
-    service, circle = visit.service, _circle_named(visit)
+async def show_requests(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show who waits for the owner's confirmation, and whose the owner waits for."""
+    rows, given = requests_of(visit.service), visit.service.friend_links.given
+    data = {
+        "requests": rows,
+        "notes": {row.code: given[row.link].note for row in rows if row.link},
+        "version": _requests_version(visit),
+        "fault": error,
+        "faces": await visit.peer.faces(row.peer for row in rows),
+    }
+    return Shown("web/requests.html", data, 400 if error else 200)
+
+
+async def answer_request(visit: OwnVisit) -> Answer:
+    """Confirm or refuse a request, or drop one of the owner's."""
+    code, confirms = visit.form.get("code", ""), visit.form.get("act") == "confirm"
+    link = next((each.link for each in requests_of(visit.service) if each.code == code), None)
+    try:
+        await OfflineClient(visit.service).call(
+            "invite.confirm" if confirms else "invite.refuse", code
+        )
+    except ApiError as error:
+        return await show_requests(visit, error)
+    return Moved(f"/network/invite/{segment_of(link)}" if link else "/network")
+
+
+async def watch_requests(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes when a request is made or answered."""
+    return {"version": _requests_version(visit)}
+
+
+def _requests_version(visit: OwnVisit) -> str:
+    return digest_of(requests_of(visit.service))
+
+
+async def watch_asking(visit: OwnVisit) -> JsonValue:
+    """Return the notice on requests that every page shows, or null."""
+    text = request_notice(visit.service.context, visit.service.friend_links, visit.words)
+    return {"text": text} if text else None
+
+
+async def show_rooms(visit: OwnVisit) -> Answer:
+    """Explain rooms, how to find or run one, and what works without."""
+    return Shown("web/rooms.html", await _places(visit))
+
+
+async def _places(visit: OwnVisit) -> dict[str, object]:
+    """Return where this peer can meet others, and the rooms that followed people have named."""
+    service = visit.service
     suggested = await rendezvous.friends_aliases(service)
     joined = join.joined_in(visit.query, dict(visit.peer.status().rooms))
-    named = [each.peer for each in (*suggested, joined) if each]
-    data = {
+    return {
         "joined": joined,
         "outcome": join.outcome,
         "rooms": rendezvous.best_rooms(service),
         "is_public": bool(rendezvous.own_addresses(service, is_local=False)),
         "is_local": bool(rendezvous.own_addresses(service, is_local=True)),
         "suggested": suggested,
-        "faces": await visit.peer.faces(named),
-        "circle": await service.circle_links.describe(circle) if circle else None,
+        "faces": await visit.peer.faces(each.peer for each in (*suggested, joined) if each),
+    }
+
+
+async def show_inviting(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show the form for a friend link, or explain that there is no place to meet yet."""
+    circle = _circle_named(visit)
+    data = {
+        **await _places(visit),
+        "circle": await visit.service.circle_links.describe(circle) if circle else None,
         "warning": rendezvous.HISTORY_WARNING,
         "typed": dict(visit.form),
         "fault": error,
@@ -180,7 +238,9 @@ async def show_link(visit: OwnVisit) -> Answer:
     """Show a friend link, or what became of it."""
     given = _given(visit)
     circle = await asyncio.to_thread(visit.peer.circles.get, given.circle) if given.circle else None
+    rows = [each for each in requests_of(visit.service) if each.link == given.id]
     data = {
+        "requests": rows,
         "given": given,
         "circle": circle,
         "fault": visit.service.circle_links.faults.get(given.id) if given.awaits else None,
@@ -206,11 +266,10 @@ async def watch_link(visit: OwnVisit) -> JsonValue:
 async def _link_version(visit: OwnVisit) -> str:
     given = _given(visit)
     faces = await visit.peer.faces([given.used_by] if given.used_by else [])
-    names, faults = (
-        sorted(face.name or "" for face in faces.values()),
-        visit.service.circle_links.faults,
-    )
-    return digest_of((given.state(visit.now), given.awaits, given.id in faults, names))
+    names = sorted(face.name or "" for face in faces.values())
+    has_fault = given.id in visit.service.circle_links.faults
+    state = given.state(visit.now), given.awaits, has_fault
+    return digest_of((state, names, _requests_version(visit)))
 
 
 async def send_code(visit: OwnVisit) -> Answer:
@@ -236,7 +295,8 @@ def _given(visit: OwnVisit) -> IssuedLink:
 
 
 def _open_link(visit: OwnVisit) -> str:
-    link = _given(visit).link
+    given = _given(visit)
+    link = given.short_link or given.link
     if not link:
         raise ApiError("not-found", N_("This link does not work any more."))
     return link
@@ -304,3 +364,26 @@ def _room_version(visit: OwnVisit) -> str:
 
 def _room(visit: OwnVisit) -> JoinedRoom:
     return visit.service.rooms.find(feed_named(visit, "room"))
+
+
+PAGES = everyday(
+    Page("/network/connect", show_join),
+    Page("/network/connect", add_peer, "POST"),
+    Page("/network/invite", show_inviting),
+    Page("/network/invite", invite_friend, "POST"),
+    Page("/network/invite/{link}", show_link),
+    Page("/network/invite/{link}/code.svg", send_code),
+    Page("/network/invite/{link}/invite.txt", send_file),
+    Page("/network/invite/{link}/revoke", revoke_link, "POST"),
+    Page("/network/requests", show_requests),
+    Page("/network/requests", answer_request, "POST"),
+    Page("/network/rooms", show_rooms),
+    Page("/network/room/{room}", show_room),
+    Page("/network/room/{room}", act_in_room, "POST"),
+)
+WATCHES = everyday(
+    Watch("web.invite", watch_link),
+    Watch("web.requests", watch_requests),
+    Watch("web.asking", watch_asking),
+    Watch("web.room", watch_room),
+)

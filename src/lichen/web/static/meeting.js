@@ -25,8 +25,8 @@ for (const notice of document.querySelectorAll("[data-pending]")) {
 }
 
 // An invite works once, so a second click must not send the form again.
-document.addEventListener("submit", ({ target: form }) => {
-  if (!form.dataset.busy) return;
+addEventListener("submit", ({ target: form, defaultPrevented }) => {
+  if (!form.dataset.busy || defaultPrevented) return;
   const button = form.querySelector("button");
   const label = [...button.childNodes];
   Object.assign(button, { disabled: true, textContent: form.dataset.busy });

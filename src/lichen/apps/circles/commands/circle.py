@@ -307,9 +307,11 @@ async def invite_command(
             return
         asked = {"circle": one.id, "shareHistory": share_history, **place}
         made: Any = await client.call("invite.friend", asked)
-    out.value(made, made["link"])
+    out.value(made, made["short_link"] or made["link"])
     words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
     out.info(words.format(time=WORDS.moment(made["expires_s"])))
+    if made["short_link"]:
+        out.info(_("When your friend has used it, confirm them: lichen invite requests"))
 
 
 def _warn_of_history(out: Output, *, is_sure: bool) -> None:

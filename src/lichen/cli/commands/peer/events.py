@@ -23,6 +23,7 @@ WAITING_MAX = 1000
 SUM_S = 1.0
 WARNINGS = {
     "lan-failed",
+    "friend-request",
     "fork",
     "taken-back",
     "store-failed",
@@ -203,6 +204,9 @@ def _line_of(topic: str) -> str | None:
         "disconnected": _("disconnected from {name}: {reason}"),
         "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
         "nearby-gone": _("{name} is no longer nearby"),
+        "friend-request": _("somebody has used your friend link; see: lichen invite requests"),
+        "friend-confirmed": _("{name} has confirmed you; you now follow each other"),
+        "friend-refused": _("{name} has not confirmed you; ask for a new link"),
         "lan-failed": "{reason}",
         "paused": "{reason}",
         "refused": _("rejected message {sequence} of {name}: {reason}"),

@@ -1,0 +1,108 @@
+"""Short friend links: a room stores the full link encrypted, and the short one holds its secret.
+
+The secret is a hash of the full link, so a room that has learnt it still cannot exchange the link.
+docs/reference/messages.md describes the format.
+"""
+
+import re
+from base64 import b32encode, b64decode, b64encode
+from contextlib import suppress
+from hashlib import blake2b
+
+import msgspec
+from nacl.bindings import crypto_secretbox_easy, crypto_secretbox_open_easy
+from nacl.exceptions import CryptoError
+
+from lichen.feed.message import FeedId
+
+PATH = "/join/me"
+"""The room's page. It has a slash, so it is no alias."""
+FEATURE = "shortLinks"
+"""What ``room.metadata`` lists if the room stores links."""
+SECRET_CHARACTERS = 26
+"""130 bits in base32, which has no character that a messenger reads as markup or punctuation."""
+CHECK_CHARACTERS = 2
+"""They tell a complete secret from one that was cut off and runs into the next word."""
+
+_NONCE = bytes(24)  # a key encrypts one text only
+_find_links = re.compile(
+    rf"(https?://[\w.:\[\]-]{{1,260}}){PATH}(?:/?(?:\?[^#]{{0,500}}?)?(?:#|%23)"
+    rf"([a-z2-7]{{{SECRET_CHARACTERS}}})([a-z2-7]{{{CHECK_CHARACTERS}}}))?",
+    re.IGNORECASE | re.ASCII,
+).finditer
+_drop_breaks = re.compile(r"[\s>\u00ad\u200b-\u200f\u2060\ufeff]+").sub
+
+
+class ShortLink(msgspec.Struct, frozen=True):
+    """The origin of a room's website, and the secret; that is empty if it was damaged."""
+
+    website: str
+    secret: str
+
+    @property
+    def text(self) -> str:
+        """Return the link as it is sent."""
+        return f"{self.website}{PATH}#{self.secret}{_check_of(self.secret)}"
+
+    @property
+    def key(self) -> str:
+        """Return the name under which the room stores the full link."""
+        return _hash("name", self.secret).hex()
+
+    def unbox(self, box: str) -> str:
+        """Return the full link; empty if the box is not the one that the secret was made for."""
+        with suppress(CryptoError, ValueError):
+            key = _hash("box", self.secret)
+            full = crypto_secretbox_open_easy(b64decode(box), _NONCE, key).decode()
+            return full if _secret_of(full) == self.secret else ""
+        return ""
+
+
+def box_link(full: str) -> tuple[str, str]:
+    """Return the secret and the box of a full link. Its random seed makes the secret random."""
+    secret = _secret_of(full)
+    box = crypto_secretbox_easy(full.encode(), _NONCE, _hash("box", secret))
+    return secret, b64encode(box).decode()
+
+
+def find_short_link(text: str) -> ShortLink | None:
+    """Return the short link in a text, even if it is wrapped; a complete one comes first."""
+    damaged = None
+    for found in _find_links(_drop_breaks("", text)):
+        website, secret, check = (part.lower() for part in found.groups(""))
+        if check == _check_of(secret):
+            return ShortLink(website, secret)
+        # An alias or an invite may be followed by words that only look like the path.
+        if PATH in text.lower() or secret:
+            damaged = ShortLink(website, "")
+    return damaged
+
+
+def commitment_to(nonce: str) -> str:
+    """Return what a newcomer sends before the inviter chooses the other nonce."""
+    return _hash("commitment", nonce).hex()
+
+
+def code_of(inviter: FeedId, newcomer: FeedId, inviters_nonce: str, newcomers_nonce: str) -> str:
+    """Return the six digits that both people compare. Neither side can choose them."""
+    digest = _hash("code", f"{inviter} {newcomer} {inviters_nonce} {newcomers_nonce}")
+    return parse_code(f"{int.from_bytes(digest) % 10**6:06}")
+
+
+def parse_code(text: str) -> str:
+    """Return a code as it is shown, from digits of any script with anything between them."""
+    digits = "".join(str(int(each)) for each in text if each.isdecimal())
+    return f"{digits[:3]}-{digits[3:]}"
+
+
+def _secret_of(full: str) -> str:
+    return b32encode(_hash("secret", full)).decode().lower()[:SECRET_CHARACTERS]
+
+
+def _check_of(secret: str) -> str:
+    return b32encode(_hash("check", secret)).decode().lower()[:CHECK_CHARACTERS]
+
+
+def _hash(purpose: str, text: str) -> bytes:
+    data = text.encode("utf-8", "surrogatepass")
+    return blake2b(data, digest_size=32, person=purpose.encode()).digest()
