@@ -1,8 +1,10 @@
-"""Each of the owner's messages shows how many peers have it, and the number updates live."""
+"""Each of the owner's messages shows who has it, and that updates live."""
 
 from playwright.sync_api import expect
 from scenes import befriend
 from windows import MakeWebPeer, OpenWindow
+
+from lichen.apps.private.pages.paths import path_of
 
 
 def test_the_count_grows_on_an_open_page(
@@ -15,10 +17,37 @@ def test_the_count_grows_on_an_open_page(
     window = open_window(own)
     window.go("/")
     count = window.page.locator(".copies")
-    expect(count).to_have_text("No peer has confirmed it yet")
+    expect(count).to_have_text("No copy on another computer yet")
     own.connect(friend.address)
-    expect(count).to_have_text("1 peer has it")
+    expect(count).to_have_text("Copied to 1 other computer")
     own.wait_for({friend.feed: 2})
     window.go("/")
     expect(window.page.get_by_role("article")).to_have_count(2)
-    expect(count).to_have_text(["1 peer has it"])
+    expect(count).to_have_text(["Copied to 1 other computer"])
+
+
+def test_an_open_chat_follows_a_message_to_its_reader(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    own, bystander, cleo = make_web_peer(), make_web_peer(), make_web_peer()
+    befriend(own, bystander)
+    befriend(own, cleo)
+    own.call("private.write", {"people": [cleo.feed], "text": "The ferry is late."})
+    window = open_window(own)
+    window.go(path_of([cleo.feed]))
+    status, warning = window.page.locator(".copies"), window.page.locator(".route")
+
+    def expect_state(state: str, text: str) -> None:
+        expect(status.locator("summary")).to_have_text(text)
+        expect(status.locator("[data-state]:visible")).to_have_attribute("data-state", state)
+
+    expect_state("waiting", "Waiting")
+    expect(warning).to_contain_text("Lichen knows no way to reach")
+    own.connect(bystander.address)
+    expect_state("on-its-way", "On its way")
+    status.locator("summary").press("Enter")
+    expect(status.get_by_text("may already have it")).to_be_visible()
+    own.connect(cleo.address)
+    expect_state("delivered", "Delivered")
+    expect(status).to_contain_text("Delivered to")
+    expect(warning).to_be_hidden()

@@ -40,7 +40,7 @@ def test_a_neighbour_comes_and_goes_without_a_reload(
 
     there.connect(here.address)
     for window in (network, home):
-        expect(window.page.locator(".bar-state")).to_have_text("1 peer connected, up to date")
+        expect(window.page.locator(".bar-state")).to_have_text("1 connection, up to date")
     expect(network.page.get_by_role("heading", name="One connected peer")).to_be_visible()
     expect(network.page.get_by_role("table")).to_contain_text("incoming")
     expect(home.page.locator("#near")).to_contain_text("connected")
@@ -95,11 +95,11 @@ def test_catching_up_says_how_far_it_is(
     os.kill(carrier.pid, signal.SIGSTOP)
     told = window.page.locator("[data-watch='web.sync'] [data-text]")
     expect(told).to_have_text(re.compile(r"^[\d,]{3,} of about 2,0\d\d messages\."))
-    expect(window.page.locator(".bar-state")).to_have_text("1 peer connected, catching up")
+    expect(window.page.locator(".bar-state")).to_have_text("1 connection, catching up")
     os.kill(carrier.pid, signal.SIGCONT)
     reader.wait_for({author.id: IMPORTED + 1})
     expect(window.page.locator("[data-watch='web.sync']")).to_be_hidden()
-    expect(window.page.locator(".bar-state")).to_have_text("1 peer connected, up to date")
+    expect(window.page.locator(".bar-state")).to_have_text("1 connection, up to date")
     expect(window.page.locator("[data-watch^='social.fresh']")).to_have_text("99 new and more")
 
 
@@ -178,7 +178,7 @@ def test_somebody_nearby_is_connected_only_when_asked(
     assert here.connected() == []
     audit_page(window.page)
     nearby.get_by_role("button", name="Connect", exact=True).click()
-    expect(window.page.locator(".bar-state")).to_contain_text("1 peer connected")
+    expect(window.page.locator(".bar-state")).to_contain_text("1 connection")
     assert here.connected() == [there.feed]
     assert urlsplit(window.page.url).path == page
 

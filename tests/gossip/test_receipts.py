@@ -52,7 +52,7 @@ def asked(core: Any) -> list[int]:
 
 @pytest.mark.parametrize(
     ("notes", "saved", "told"),
-    [(has(3), 3, []), (has(900), 3, []), ({0: -1}, 0, []), ({}, 3, [])],
+    [(has(3), 3, []), (has(900), 3, []), ({0: -1}, 0, []), ({0: -1}, 2, []), ({}, 3, [])],
 )
 def test_nobody_is_asked_without_need(core: Any, notes: Any, saved: int, told: Any) -> None:
     meet(core, notes, saved)

@@ -1,0 +1,102 @@
+"""What pages, watches and commands say about the delivery of own messages."""
+
+import time
+from typing import Any
+
+import pytest
+from running_peers import WAIT_S_MAX
+
+from lichen.apps.private.pages.paths import path_of
+from lichen.gossip import effects, events
+from lichen.node.page import Visit
+from lichen.node.shell import Shell
+from lichen.sdk import ApiError
+from lichen.sdk.testing import peers
+from lichen.web import delivery
+from lichen.web.data.readonly import PublicScriptPeer
+from lichen.words import words_for
+
+POST: Any = {"type": "post", "text": "The ferry is late."}
+
+
+def asking(site: Any, **query: str) -> Visit:
+    peer = site.service.peer_for("")
+    return Visit(peer=peer, words=words_for("en"), now=0, path={}, query=query, form={})
+
+
+def test_the_watch_answers_only_for_own_messages_to_others(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        bert, cleo, peer = writer(1), writer(2), site.service.peer_for("")
+        for _ in range(9):
+            bert.write(type="about", about=bert.id, name="<b>Bert")
+        cleo.write(type="about", about=cleo.id, name="Cleo")
+        await site.receive(bert, cleo)
+        await peer.publish([POST])
+        await peer.private.publish(POST, [])
+        sent = await peer.private.publish(POST, [bert.id, cleo.id])
+        site.service.shell.copies.save(bert.id, 3)
+        told: Any = await delivery.watch_copies(asking(site, of=f"1,2,3,9,0,-1,x,{'9' * 30}"))
+        assert told == {
+            "0": None,
+            "1": {"text": "Copied to 1 other computer", "mayChange": True},
+            "2": None,
+            "3": {
+                "state": "on-its-way",
+                "text": "Delivered to 1 of 2",
+                "title": "Delivered to <b>Bert. Cleo may already have it.",
+                "mayChange": True,
+            },
+            "9": None,
+        }
+        page = (await site.get(path_of([bert.id, cleo.id]))).text
+        assert "Delivered to 1 of 2" in page
+        assert "Lichen knows no way to reach" in page
+        assert "<b>Bert" not in page
+
+        script = PublicScriptPeer(site.service, site.service.apps[0])
+        assert script.delivery(sent.key) is None
+        with pytest.raises(ApiError):
+            script.unreachable([cleo.id])
+
+    visit(scene)
+
+
+def test_a_group_is_warned_only_if_nobody_is_reached(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        people = [writer(seed) for seed in range(1, delivery.NAMES_MAX + 3)]
+        to = ",".join([site.own, "nonsense", *(each.id for each in people)])
+        told: Any = await delivery.watch_route(asking(site, to=to, group="1"))
+        assert "and 2 others, so this may never arrive" in told["text"]
+        people[0].write(type="contact", contact=site.own, following=True)
+        people[1].write(type="contact", contact=site.own, blocking=True)
+        await site.receive(*people)
+        assert await delivery.watch_route(asking(site, to=to, group="1")) is None
+        told = await delivery.watch_route(asking(site, to=to))
+        assert told["text"].startswith(f"You are blocked by {people[1].id[:8]}")
+        assert people[0].id[:8] not in told["text"]
+
+    visit(scene)
+
+
+def test_opening_a_chat_reaches_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+    with peers(3) as (anna, _bert, cleo), cleo.offline():
+        anna.call("private.write", {"people": [cleo.id], "text": "The ferry is late."})
+        deadline = time.monotonic() + WAIT_S_MAX
+        while "On its way" not in anna.get(path_of([cleo.id])).text:
+            assert time.monotonic() < deadline, "no receipt"
+        seen: list[object] = []
+        deliver, perform = Shell.deliver, Shell._perform
+        with monkeypatch.context() as patch:
+            patch.setattr(Shell, "deliver", lambda *args: (seen.append(args[1]), deliver(*args)))
+            patch.setattr(Shell, "_perform", lambda *args: (seen.append(args[1]), perform(*args)))
+            assert "may already have it" in anna.get(path_of([cleo.id])).text
+        assert {*map(type, seen)} <= {events.HopsChanged, events.Woke, effects.WakeAt}
+
+
+def test_commands_show_the_state_and_warn(writer: Any) -> None:
+    with peers(1) as (anna,):
+        stranger = writer(1).id
+        assert "No route to" in anna.run("post", "--to", stranger, "Hello").stderr
+        assert "waiting" in anna.run("private", stranger).stdout
+        trial = anna.call("private.write", {"people": [stranger], "text": "Hi", "dryRun": True})
+        assert trial["unreachable"] == {stranger: "no-route"}
