@@ -194,7 +194,7 @@ class Peer:
         Returns None for any other message, and for a note to oneself. It asks nobody.
         """
         opened = self.private.get(key)
-        return opened and self._deliveries.of(opened, self.groups)
+        return None if opened is None else self._deliveries.of(opened, self.groups)
 
     def unreachable(self, feeds: Iterable[FeedId]) -> dict[FeedId, Obstacle]:
         """Return those people whom the owner's messages are not known to reach. It asks nobody.

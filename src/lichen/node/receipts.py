@@ -28,7 +28,7 @@ class Copies:
         self._store, self._core, self._own = store, core, own
         saved = store.local.setting(SETTING)
         pairs = saved.items() if isinstance(saved, dict) else ()
-        held = {FeedId(peer): sequence for peer, sequence in pairs if isinstance(sequence, int)}
+        held = {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
         # After a repair or restore the own feed may be shorter, and its sequences be used again.
         last = store.log.received(own)
         self._held = {peer: min(sequence, last) for peer, sequence in held.items()}
@@ -64,7 +64,7 @@ class Copies:
             self._store.local.set_setting(COMPARED, [*sorted(self._compared)])
         self.on_change()
 
-    def _drop_one(self, held: dict[FeedId, int]) -> None:
+    def _drop_one(self, held: dict[str, int]) -> None:
         """Drop the lowest receipt of a stranger or, if there is none, of a friend of a friend.
 
         Who receives private messages must not matter here: a saved receipt changes what is asked.
@@ -72,7 +72,7 @@ class Copies:
         core, hops = self._core, self._core.hops()
         others = [
             peer
-            for peer in held
+            for peer in map(FeedId, held)
             if core.graph.value(self._own, peer) != FOLLOW
             and not (core.is_member(peer) or core.is_fellow(peer))
         ]
