@@ -36,12 +36,12 @@ def test_a_neighbour_comes_and_goes_without_a_reload(
     home.go("/")
     for window in (network, home):
         expect(window.page.locator(".bar-state")).to_have_text("Not connected")
-    expect(network.page.get_by_role("heading", name="No connected peers")).to_be_visible()
+    expect(network.page.get_by_role("heading", name="Nobody is connected")).to_be_visible()
 
     there.connect(here.address)
     for window in (network, home):
         expect(window.page.locator(".bar-state")).to_have_text("1 connection, up to date")
-    expect(network.page.get_by_role("heading", name="One connected peer")).to_be_visible()
+    expect(network.page.get_by_role("heading", name="Connected to one computer")).to_be_visible()
     expect(network.page.get_by_role("table")).to_contain_text("incoming")
     expect(home.page.locator("#near")).to_contain_text("connected")
 
