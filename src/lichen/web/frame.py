@@ -11,6 +11,7 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
+from lichen.node.invites.friend_links import request_notice
 from lichen.node.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
@@ -82,7 +83,9 @@ class FrameBuilder:
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = self._service.predecessors.fork_warning() if path else None
         pause = self._service.store.pause if path else None
+        asking = request_notice(self._service.context, self._service.friend_links, visit.words)
         notices = {
+            "asking": asking if path else None,
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
