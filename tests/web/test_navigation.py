@@ -103,7 +103,7 @@ def test_a_place_appears_once_the_owner_uses_it(visit: Play, writer: Any, use: s
         method, request = {
             "offer": ("market.add", {"side": "need", "title": "A ladder"}),
             "deal": ("market.accept", {"offer": offer}),
-            "account": ("market.accounts.propose", {"people": [anna.id], "limit": "5 eggs"}),
+            "account": ("market.accounts.propose", {"people": [anna.id], "limit": "5 kg"}),
             "repository": ("git.create", {"name": "mine"}),
             "private repository": ("git.create", {"name": "mine", "recps": [site.own]}),
         }[use]

@@ -77,7 +77,7 @@ def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) ->
             assert refused.value.slug == "refused"
         with pytest.raises(ApiError) as refused:
             await site.call("mirror.add", {"ids": [C, B]})
-        assert refused.value.message.startswith(B)
+        assert refused.value.message.startswith(f"No copy of {B} ")
         anna.write(type="mirror", feeds=dict.fromkeys([A, B, bo.id]))
         await site.receive(anna)
         former = sum(len(message.data) for message in bo.messages)

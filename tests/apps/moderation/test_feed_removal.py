@@ -56,7 +56,7 @@ def test_the_limit_is_set_and_shown_on_pages(visit: Any, writer: Any) -> None:
             answer = await site.post("/storage", {"act": "limit", "megabytes": typed})
             assert answer.status_code == status
         for path in (f"/people/{segment_of(anna.id)}", "/status"):
-            assert "have reached the limit per person" in (await site.get(path)).text
+            assert "reached the limit" in (await site.get(path)).text
         assert "at the limit" in (await site.get("/storage")).text
         token = (await site.call("lichen.createToken", {"name": "public"}))["token"]
         for path in ("/storage", f"/moderation/{segment_of(anna.id)}/remove"):

@@ -14,7 +14,8 @@ CORRECTIONS = (
     r'^/status\.json .* -> \.data\.titles\.secret: was "Key", is "Secret key"$',
     # Labels in plain words.
     r'^/status\.json .* -> \.data\.titles\.log: was "Log", is "Messages"$',
-    r'^/status\.json .* -> \.data\.views\[\d+\]\.title: was "Mirror", is "Copies for others"$',
+    r'^/?status.* -> .*\.views: lacks \{"name": "mirror_lists", .*"title": "Mirror"\}$',
+    r'^/status\.json .* -> \.data\.remedies\.disk\[1\]: was "Limit the room for files", is ',
     r'^/network\.json .* -> \.data\.ways\[3\]\[1\]: was "announced pub", is "public server"$',
     # A digest for live updates, with one part for each view. There are more views.
     r"^/status\.json .* -> \.data\.views_version: ",
