@@ -192,6 +192,7 @@ def test_the_page_of_the_computer_follows_the_phone(
     computer.go("/settings/devices")
     computer.page.get_by_role("button", name="Show a code").click()
     code = computer.page.locator(".pair-code").inner_text()
+    computer.page.get_by_text("The fingerprint of the certificate").click()
     audit_page(computer.page)
     settings = {"ignore_https_errors": True, "java_script_enabled": False}
     phone = open_window(anna, is_let_in=False, **settings).page

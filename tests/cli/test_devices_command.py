@@ -1,0 +1,90 @@
+"""``devices`` against a running peer, with a phone that speaks real TLS."""
+
+import json
+import os
+import pty
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import httpx
+from commanding import run_command
+from reader_terminals import read_until
+
+from lichen.cli.exits import Exit
+
+ON_LOOPBACK = ("--host", "127.0.0.1", "--port", "0", "--web-port", "0", "--no-lan", "--no-pubs")
+
+
+@contextmanager
+def started(
+    home: Path, *arguments: str, terminal: int | None = None
+) -> Iterator[subprocess.Popen[str]]:
+    command = [sys.executable, "-m", "lichen", *arguments, "--home", str(home)]
+    with subprocess.Popen(
+        command, stdin=terminal, stdout=subprocess.PIPE, stderr=terminal, text=True
+    ) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def read_terminal(terminal: int, marker: str) -> str:
+    text = b""
+    while marker.encode() not in text:
+        text += os.read(terminal, 4096)
+    return text.decode()
+
+
+def enter(phone: httpx.Client, origin: str, code: str, name: str) -> str:
+    sent = phone.post(
+        f"{origin}/pair", data={"code": code, "name": name}, headers={"origin": origin}
+    )
+    return re.findall(r'id="number"[^>]*>(\d+)<', sent.text)[0]
+
+
+def test_pair_restart_revoke_and_restore(tmp_path: Path) -> None:
+    home, (keyboard, terminal) = tmp_path / "home", pty.openpty()
+    phone = httpx.Client(verify=False, follow_redirects=True)  # noqa: S501 (self-signed)
+    assert run_command(home, "devices", "pair").returncode == Exit.UNREACHABLE
+    with phone, started(home, "start", *ON_LOOPBACK) as peer:
+        read_until(peer, "Web app")
+        with started(home, "devices", "pair", terminal=terminal) as pairing:
+            assert pairing.stdout is not None
+            warning = read_terminal(keyboard, "Waiting for the device")
+            shown = read_until(pairing, "Code")
+            assert "▀" in shown
+            assert "will warn" in warning
+            origin, code = re.findall(r"Address +(\S+)", shown)[0], shown.split()[-1]
+            number = enter(phone, origin, code, "Pocket\x1b[2J")
+            asked = read_terminal(keyboard, "[y/N]")
+            assert number in asked
+            assert "\x1b[2J" not in asked
+            os.write(keyboard, b"y\n")
+            assert pairing.wait() == 0
+        assert phone.get(f"{origin}/people").status_code == 200
+
+        phone.cookies.clear()
+        code = json.loads(run_command(home, "devices", "pair", "--json").stdout)["pairing"]["code"]
+        number = enter(phone, origin, code, "Tablet")
+        assert run_command(home, "devices", "confirm", "x").returncode == Exit.NOT_FOUND
+        assert run_command(home, "devices", "confirm", number).stdout == "Paired: Tablet\n"
+        refused = run_command(home, "devices", "address", "--url", "http://anna.example.org")
+        assert refused.returncode == Exit.USAGE
+        assert origin in run_command(home, "devices", "address").stdout
+        assert (
+            run_command(home, "backup", "--with-secret", str(tmp_path / "backup")).returncode == 0
+        )
+    os.close(keyboard)
+    os.close(terminal)
+
+    # The peer was killed.
+    assert run_command(home, "devices", "revoke", "tablet").returncode == 0
+    assert json.loads(run_command(home, "devices", "list", "--json").stdout)["name"] == "Pocket[2J"
+    restored = tmp_path / "restored"
+    assert run_command(restored, "restore", str(tmp_path / "backup")).returncode == 0
+    assert "No devices" in run_command(restored, "devices", "list").stderr
