@@ -60,6 +60,7 @@ def test_from_no_room_to_friends(
         expect(page.locator(".number")).to_have_text(number)
         audit_page(page)
         host.go("/network/rooms")
+        expect(page.get_by_role("heading", name="Run your own room")).to_be_visible()
         audit_page(page)
         page.get_by_role("link", name="waits for your answer").click()
         page.get_by_role("button", name="Same number: confirm").click()

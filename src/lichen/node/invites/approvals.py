@@ -70,8 +70,10 @@ class Approvals:
             theirs = (await self._call(link, commitment=commitment_to(nonce))).nonce
             code = code_of(link.friend.peer, self._context.keyring.id, theirs, nonce)
             await self._call(link, nonce=nonce, name=name)
-            await self._save(link, OwnRequest(link, nonce, code, time.time()))
-        self.start()
+            try:
+                await self._save(link, OwnRequest(link, nonce, code, time.time()))
+            finally:
+                self.start()  # a request that the disk refuses stays in memory
         return code
 
     async def forget(self, code: str) -> OwnRequest | None:

@@ -27,7 +27,7 @@ _FLAWS = {
     ),
     Flaw.FORGED: (
         "invalid",
-        N_("The signature of this alias is invalid."),
+        N_("The signature of this web address is invalid."),
         N_("The link is damaged, or the room has changed it. Ask its owner for a friend link."),
     ),
     Flaw.INCOMPLETE: (

@@ -162,7 +162,7 @@ def _direct_address(service: Service, options: LinkOptions) -> str:
         return ";".join(found)
     if options.local:
         hint = N_("Connect to a Wi-Fi, without a proxy, or join a room.")
-        raise ApiError("unreachable", N_("This peer cannot be reached on a local network."), hint)
+        raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
     raise ApiError(
         "unreachable",
         N_("There is no place to meet: you are in no room and have no public address."),

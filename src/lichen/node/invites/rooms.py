@@ -179,10 +179,10 @@ class Rooms:
         """Register an alias; return its link."""
         if not is_alias(alias):
             hint = N_("Use 1 to 63 letters from a to z, digits and hyphens.")
-            raise ApiError("usage", N_("This name cannot be an alias."), hint)
+            raise ApiError("usage", N_("This name cannot be part of a web address."), hint)
         await self._require(room, "alias")
         signature = self._context.keyring.sign_alias(room.id, alias)
-        with room_errors(N_("Try another name. Only members can have an alias.")), _hyphens(alias):
+        with room_errors(N_("Try another name. Only members can have a web address in the room.")), _hyphens(alias):
             answer = await self._relays.ask(room.id, ("room", "registerAlias"), alias, signature)
         link = websites.link_in(answer) or f"https://{alias}.{room.host}"
         self._change(room.id, aliases={**self.find(room.id).aliases, alias: link})
@@ -298,6 +298,6 @@ def _hyphens(alias: str) -> Iterator[None]:
             raise
         raise ApiError(
             "refused",
-            N_("This room allows only letters from a to z and digits in an alias."),
+            N_("This room allows only letters from a to z and digits in a web address."),
             N_("Try it without hyphens: {name}", name=alias.replace("-", "")),
         ) from error

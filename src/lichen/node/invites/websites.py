@@ -126,6 +126,6 @@ def _same_origin_link(url: str, answer: JsonValue) -> str:
 def _not_a_room() -> ApiError:
     return ApiError(
         "not-found",
-        N_("This link leads to no invite, alias or open room."),
+        N_("This link leads to no invite, person or open room."),
         N_("Check that it is complete. If it is, ask for a new invite."),
     )
