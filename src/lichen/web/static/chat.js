@@ -37,7 +37,8 @@ const isAbove = (element) => element.getBoundingClientRect().bottom < topOf(scro
 
 // Returns whether the peer has answered. `then` runs in the same frame as the change.
 async function refresh(then, size = rendered.dataset.size - articles().filter(isAbove).length + Number(page)) {
-  const isSeen = isWatched();
+  const [isSeen, keepsMark] = [isWatched(), isWatched() && !wasHidden];
+  wasHidden = false;
   const query = new URLSearchParams({ part: 1, size, read, before, ...(isSeen && { seen: 1 }) });
   const response = await ask(`${path}?${query}`);
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
@@ -45,11 +46,11 @@ async function refresh(then, size = rendered.dataset.size - articles().filter(is
   const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));
   if (anchor && !byId(lines).has(anchor.id) && size < most) return refresh(then, Number(most));
   const [newest, top] = [articles().at(-1), anchor && topOf(anchor)];
-  show(lines, isSeen && !wasHidden);
+  show(lines, keepsMark);
   then?.();
   if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
   else scroller.scrollTop = 0;
-  [isUnseen, wasHidden] = [!isSeen, false];
+  isUnseen = !isSeen;
   if (anchor && articles().at(-1)?.id !== newest.id) fresh.hidden = false;
   if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = lines.dataset.since;
   document.dispatchEvent(new Event("inserted")); // for the states of delivery, files and unread counts
@@ -115,7 +116,7 @@ scroller.addEventListener("scroll", () => {
   update();
 });
 document.addEventListener("visibilitychange", () => {
-  wasHidden ||= document.hidden;
+  wasHidden = true;
   update();
 });
 down.addEventListener("click", () => (scroller.scrollTop = 0));
@@ -224,7 +225,7 @@ async function saveDraft() {
 function send() {
   if (isEmpty()) return;
   const [body, bar] = [bodyOf(), form.querySelector("[data-answering]")];
-  const text = Object.assign(make("div", "voice", fields.text.value.trim() || pending.dataset.files), { dir: "auto" });
+  const text = Object.assign(make("div", "voice", fields.text.value.trim() || pending.dataset.attachment), { dir: "auto" });
   const note = make("footer", "", pending.dataset.sending);
   const line = make("div", "chat-line mine", make("div", "chat-bubble", make("div", "chat-text", text), note));
   const [who, words] = ["[data-who]", "[data-words]"].map((part) => bar.querySelector(part).textContent);
