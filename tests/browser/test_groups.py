@@ -13,9 +13,7 @@ LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstell
 
 def send(page: Page, text: str) -> None:
     """Post in the open group."""
-    page.get_by_role("textbox", name="Start a thread").or_(
-        page.get_by_role("textbox", name="Your reply")
-    ).fill(text)
+    page.get_by_label("Your text").fill(text)
     page.get_by_role("button", name="Send encrypted").click()
     expect(page.get_by_role("article").filter(has_text=text)).to_be_visible()
 
@@ -49,8 +47,7 @@ def test_two_people_share_a_group(
     ada.page.get_by_label("Name of the group").fill("Harbour")
     ada.page.get_by_role("checkbox", name="Bo").check()
     ada.page.get_by_role("button", name="Start the group").click()
-    expect(ada.page.get_by_text("To everyone in Harbour, 2 people")).to_be_visible()
-    ada.page.get_by_role("link", name="Start a thread").click()
+    expect(ada.page.get_by_text("2 members can read this.")).to_be_visible()
     send(ada.page, "The heron is back.")
 
     groups = bo.page.get_by_role("navigation").get_by_role("link", name="Circles")
@@ -64,18 +61,14 @@ def test_two_people_share_a_group(
     expect(bo.page.get_by_text("Ada invites you.")).to_be_visible()
     bo.page.get_by_role("button", name="Accept").click()
     until_there(bo, "The heron is back.")
-    bo.page.get_by_role("main").get_by_role("link", name="Reply").click()
     send(bo.page, "Where does she stand?")
 
-    if has_scripts:
-        ada.page.get_by_role("link", name="1 new message").click()
-    else:
+    if not has_scripts:
         until_there(ada, "Where does she stand?")
     expect(ada.page.get_by_role("article")).to_have_count(2)
     sealed = [text for _key, text in ada.peer.messages(ada.peer.feed) if "heron" in text]
     assert sealed == []
 
-    bo.page.get_by_role("link", name="Harbour").click()
     bo.page.get_by_role("link", name="2 members").click()
     bo.page.get_by_role("link", name="Leave the group").click()
     expect(bo.page.get_by_text("Leaving is final")).to_be_visible()
@@ -129,15 +122,12 @@ def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     audit_page(page)
     page.get_by_role("button", name="Start the group").click()
     audit_page(page)
-    page.get_by_role("link", name="Start a thread").click()
-    page.get_by_label("Start a thread").fill(f"{LONG * 5}\n\n```\n{'code ' * 99}\n```")
-    page.get_by_role("button", name="Preview").click()
-    expect(page.get_by_role("heading", name="As they will see it")).to_be_visible()
-    audit_page(page)
+    page.get_by_label("Your text").fill(f"{LONG * 5}\n\n```\n{'code ' * 99}\n```")
     page.get_by_role("button", name="Send encrypted").click()
+    line = page.get_by_role("article").get_attribute("id") or ""
     audit_page(page)
-    group = page.url.partition("?")[0]
-    page.get_by_role("main").get_by_role("link", name="Reply").click()
+    group = page.url
+    page.goto(f"{group}/thread/{line.removeprefix('m-')}")
     audit_page(page)
     for name in ("people", "invite", "leave"):
         page.goto(f"{group}/{name}")
@@ -162,13 +152,8 @@ def test_a_group_is_created_and_written_to_by_keyboard(window: Window) -> None:
     page.keyboard.press("Tab")
     expect(page.get_by_role("button", name="Start the group")).to_be_focused()
     page.keyboard.press("Enter")
-    page.get_by_role("link", name="Start a thread").focus()
-    page.keyboard.press("Enter")
-    page.get_by_label("Start a thread").focus()
+    expect(page.get_by_label("Your text")).to_be_focused()
     page.keyboard.type("All by keys")
-    for _stop in ("files", "preview", "send"):
-        page.keyboard.press("Tab")
-    expect(page.get_by_role("button", name="Send encrypted")).to_be_focused()
     page.keyboard.press("Enter")
     expect(page.get_by_role("article").filter(has_text="All by keys")).to_be_visible()
 
@@ -185,5 +170,9 @@ def test_a_group_among_circles_with_long_words(window: Window) -> None:
     window.reload()
     audit_page(page)
     page.get_by_role("link", name=LONG).first.click()
-    expect(page.get_by_role("heading", name="Posts")).to_be_visible()
+    expect(page.get_by_role("heading", name="Chat")).to_be_visible()
+    peer.publish({"type": "post", "text": "Supper at eight", **to})
+    expect(page.get_by_role("link", name="Supper at eight")).to_be_visible()
     audit_page(page)
+    page.get_by_role("link", name="Open the chat").click()
+    expect(page.get_by_role("article").last).to_contain_text("Supper at eight")

@@ -4,13 +4,19 @@ from pathlib import Path
 
 import pytest
 from audit import audit_page
-from playwright.sync_api import Page, expect
+from peers import wait_until
+from playwright.sync_api import Locator, Page, Route, expect
 from village import Person, bring
-from windows import MakeWebPeer, OpenWindow, WebPeer, Window
+from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window
 
 from lichen.node.paths import segment_of
+from lichen.sdk.chat import PAGE_SIZE
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"
+SET_HIDDEN = """(value) => {
+  Object.defineProperty(document, "hidden", { value, configurable: true });
+  document.dispatchEvent(new Event("visibilitychange"));
+}"""
 
 
 def send(page: Page, text: str) -> None:
@@ -18,6 +24,13 @@ def send(page: Page, text: str) -> None:
     page.get_by_label("Your text").fill(text)
     page.get_by_role("button", name="Send encrypted").click()
     expect(page.get_by_role("article").filter(has_text=text)).to_be_visible()
+
+
+def choose(page: Page, text: str) -> Locator:
+    """Open the menu of the first message with a text, and return that message."""
+    line = page.get_by_role("article").filter(has_text=text).first
+    line.get_by_role("button", name="Options for this message").click()
+    return line
 
 
 def until_there(window: Window, text: str) -> None:
@@ -46,10 +59,10 @@ def test_two_people_write_to_each_other(
     bo.go("/people")
     ada.go(f"/people/{segment_of(bo.peer.feed)}")
     ada.page.get_by_role("link", name="Write privately").click()
-    expect(ada.page.get_by_text("To Bo", exact=True)).to_be_visible()
+    expect(ada.page.get_by_text("Only you two can read this.")).to_be_visible()
     send(ada.page, "The heron is back.")
 
-    private = bo.page.get_by_role("navigation").get_by_role("link", name="Private")
+    private = bo.page.get_by_role("navigation").get_by_role("link", name="Chats")
     if has_scripts:
         expect(private.first).to_contain_text("1")
     else:
@@ -57,14 +70,29 @@ def test_two_people_write_to_each_other(
         until_there(bo, "The heron is back.")
     private.first.click()
     bo.page.get_by_role("main").get_by_role("link", name="Ada", exact=True).click()
-    if has_scripts:
-        ada.page.get_by_label("Your text").blur()
+    choose(bo.page, "heron").get_by_role("link", name="Reply").click()
     send(bo.page, "Where does she stand?")
-    if has_scripts:
-        ada.page.get_by_role("link", name="1 new message").click()
-    else:
-        until_there(ada, "Where does she stand?")
+
+    def arrives(window: Window, text: str) -> None:
+        if not has_scripts:
+            until_there(window, text)
+        expect(window.page.get_by_role("log").get_by_text(text).first).to_be_visible()
+
+    arrives(ada, "Where does she stand?")
     expect(ada.page.get_by_role("article")).to_have_count(2)
+    choose(ada.page, "Where").get_by_role("button", name="😮").click()
+    choose(ada.page, "heron").get_by_role("link", name="Edit").click()
+    expect(ada.page.get_by_label("Your text")).to_have_value("The heron is back.")
+    ada.page.get_by_label("Your text").fill("The heron is gone.")
+    ada.page.get_by_role("button", name="Save").click()
+    arrives(bo, "The heron is gone.")
+    expect(bo.page.get_by_role("link", name="In reply to Ada The heron is gone.")).to_be_visible()
+    expect(bo.page.get_by_role("button", name="😮 1 Ada")).to_be_visible()
+    line = choose(ada.page, "heron")
+    line.get_by_text("Delete", exact=True).click()
+    line.get_by_role("button", name="Delete this message").click()
+    arrives(bo, "This message was deleted.")
+    assert "heron" not in bo.page.content()
     sealed = [text for _key, text in ada.peer.messages(ada.peer.feed) if "heron" in text]
     assert sealed == []
 
@@ -104,12 +132,15 @@ def test_each_page_with_many_people_and_long_words(window: Window) -> None:
         box.uncheck()
     page.get_by_role("button", name="Write to them").click()
     page.get_by_label("Your text").fill(f"{LONG * 5}\n\n```\n{'code ' * 99}\n```")
+    page.get_by_role("button", name="More to send").click()
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_role("heading", name="As they will see it")).to_be_visible()
     audit_page(page)
     page.get_by_role("button", name="Send encrypted").click()
-    page.get_by_role("link", name="Reply").click()
-    expect(page.get_by_text("Replying to your own message:")).to_be_visible()
+    line = choose(page, LONG)
+    audit_page(page)
+    line.get_by_role("link", name="Reply").click()
+    expect(page.get_by_text("In reply to You")).to_be_visible()
     audit_page(page)
     window.go("/private")
     audit_page(page)
@@ -147,8 +178,8 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     page.get_by_label("Your text").fill("half a thought")
     expect(page.get_by_text("Draft saved in this browser, encrypted,")).to_be_visible()
     page.get_by_role("button", name="Send encrypted").click()
-    expect(page.get_by_text("so this has not been sent yet")).to_be_visible()
-    expect(page.get_by_label("Your text")).to_have_value("half a thought")
+    expect(page.get_by_text("Not sent yet.")).to_be_visible()
+    expect(page.get_by_role("log")).to_contain_text("half a thought")
     # The window is closed, and somebody who is not signed in uses this browser.
     kept = page.evaluate("Object.entries(localStorage).flat().join()")
     assert "private" in kept
@@ -165,6 +196,90 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     window.go(path)
     expect(page.get_by_label("Your text")).to_have_value("half a thought")
     assert page.evaluate("localStorage.length") == 0
+
+
+def test_each_message_is_sent_once_and_a_refused_one_comes_back(
+    window: Window, tmp_path: Path
+) -> None:
+    page, peer, twins = window.page, window.peer, [Person(n, "Anna") for n in (240, 241)]
+    bring(peer, tmp_path / "twins.jsonl", *twins)
+    for twin in twins:
+        peer.follow(twin.id)
+    window.go(f"/private/{segment_of(twins[0].id)}")
+    text, lines = page.get_by_label("Your text"), page.get_by_role("article")
+    count = peer.received(peer.feed)
+
+    def lose_response(route: Route) -> None:
+        route.fetch(max_redirects=0)
+        route.abort()
+
+    page.route("**/*?part=1", lose_response, times=1)
+    page.keyboard.type("ok\nok\none")
+    page.keyboard.press("Shift+Enter")
+    page.keyboard.type("two")
+    text.dispatch_event("keydown", {"key": "Enter", "isComposing": True, "bubbles": True})
+    expect(lines).to_have_count(2)
+    expect(text).to_have_value("one\ntwo")
+    expect(text).to_be_focused()
+    assert peer.received(peer.feed) == count + 2
+
+    window.go(f"/private/{segment_of(Person(242).id)}")
+    page.keyboard.type("Ask @Anna now\n")
+    page.get_by_role("radio").first.check()
+    expect(text).to_have_value("Ask @Anna now")
+    text.press("Enter")
+    expect(lines.get_by_role("link", name="@Anna")).to_be_visible()
+    expect(page.get_by_role("radio")).to_have_count(0)
+
+
+def test_on_a_phone_nothing_moves_while_one_reads_further_up(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    ada, bo = make_web_peer(), make_web_peer()
+    ada.follow(bo.feed)
+    bo.connect(ada.address)
+
+    def write(text: str) -> None:
+        bo.call("private.write", {"people": [ada.feed], "text": text})
+
+    def unread() -> int:
+        return int(ada.call("private.conversations")[0]["unread"])
+
+    for number in range(PAGE_SIZE + 20):
+        bo.publish({"type": "post", "text": f"Number {number}.", "recps": [ada.feed, bo.feed]})
+    ada.wait_for({bo.feed: PAGE_SIZE + 20})
+    window = open_window(ada, has_touch=True, is_mobile=True)
+    page, lines = window.page, window.page.get_by_role("article")
+    page.set_viewport_size(NARROW)
+    window.go(f"/private/{segment_of(bo.feed)}")
+    expect(lines.last).to_be_in_viewport()
+    read = lines.filter(has_text="Number 20.")
+    top = read.evaluate("(line) => (line.scrollIntoView(), line.getBoundingClientRect().top)")
+    expect(lines).to_have_count(PAGE_SIZE + 20)
+    write("Are you there?")
+    button = page.get_by_role("button", name="New messages")
+    expect(button).to_be_visible()
+    assert abs(read.evaluate("(line) => line.getBoundingClientRect().top") - top) < 2
+    assert unread() == 1
+    button.tap()
+    expect(lines.last).to_be_in_viewport()
+    wait_until(lambda: unread() == 0)
+
+    page.evaluate(SET_HIDDEN, True)
+    write("Hello?")
+    wait_until(lambda: unread() == 1)
+    page.evaluate(SET_HIDDEN, False)
+    expect(page.locator("#new + article")).to_contain_text("Hello?")
+    wait_until(lambda: unread() == 0)
+
+    page.set_viewport_size({**NARROW, "height": 380})  # with its keyboard
+    page.get_by_label("Your text").tap()
+    page.keyboard.type("Yes\nI am")
+    page.get_by_role("button", name="Send encrypted").tap()
+    expect(lines.last).to_contain_text("Yes I am")
+    expect(lines.last).to_be_in_viewport()
+    expect(page.get_by_label("Your text")).to_be_in_viewport(ratio=1)
+    expect(page.get_by_label("Your text")).to_be_focused()
 
 
 def test_going_back_after_signing_out_shows_nothing_private(
@@ -198,4 +313,4 @@ def test_a_conversation_is_created_by_keyboard(window: Window) -> None:
     page.keyboard.press("Tab")
     expect(page.get_by_role("button", name="Write to them")).to_be_focused()
     page.keyboard.press("Enter")
-    expect(page.get_by_text(f"To 3 {LONG}")).to_be_visible()
+    expect(page.get_by_role("heading", name=f"3 {LONG}")).to_be_visible()
