@@ -212,7 +212,8 @@ class Prepared(Hidden, frozen=True):
     async def answer(self, peer: Peer, request: PrivatePostRequest) -> PublishedPrivately:
         """Send it, unless its request is a dry run, and return the result. Raises ApiError."""
         check_choices(parse_choices(request.mentions), self.said)
-        result = PublishedPrivately(group=self.group, people=self.people)
+        unreachable = await asyncio.to_thread(peer.unreachable, self.people) or None
+        result = PublishedPrivately(group=self.group, people=self.people, unreachable=unreachable)
         if not request.dry_run:
             return replace(result, message=message_json(peer, await self.send(peer)))
         result = replace(result, content={**self.content, "recps": [*self.recps(peer.id)]})

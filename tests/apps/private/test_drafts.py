@@ -113,7 +113,7 @@ def test_drafts_of_another_identity_are_unreadable(visit: Visit) -> None:
         private = site.service.peer_for("private").private
         private.drafts.save("private a", {"text": HALF}, 1.0)
         ((place, kept),) = site.service.store.local.drafts.all().items()
-        site.service.store.local.drafts.save(place, "A" + kept.text[1:], 2.0)
+        site.service.store.local.drafts.save(place, "AAAA" + kept.text, 2.0)
         assert private.drafts.all() == []
         assert private.drafts.get("private a") is None
         site.service.store.local.drafts.save(place, "no base64", 2.0)
