@@ -46,7 +46,7 @@ def test_direct_messages_are_opened_by_the_other_peer(make_peer: MakePeer, kind:
         assert list(answered["value"]) == list(opened["value"])
 
     changes = [
-        lichen.call("social.vote", {"id": theirs["key"], "expression": "🌱"}),
+        lichen.call("social.vote", {"id": theirs["key"], "expression": "🌱", "allowPrivate": True}),
         lichen.call("social.edit", {"id": ours["key"], "text": "changed"}),
         lichen.call("social.delete", {"id": ours["key"]}),
     ]

@@ -48,7 +48,7 @@ def test_changes_count_only_with_the_key_of_the_same_group(visit: Visit, member:
         last = (await site.call("groups.list"))[0]["last"]
         assert (last["text"], last["deleted"]) == ("", True)
         with pytest.raises(ApiError, match="not in this group"):
-            await site.call("social.vote", {"id": whispered})
+            await site.call("social.vote", {"id": whispered, "allowPrivate": True})
 
     visit(scene)
 
@@ -58,7 +58,7 @@ def test_own_changes_go_to_the_group_until_it_is_left(visit: Visit) -> None:
         group = (await site.call("groups.create", {"name": "Kin"}))["id"]
         key = (await site.call("groups.write", {"group": group, "text": "heron"}))["message"]["key"]
         for method in ("social.edit", "social.vote"):
-            done = await site.call(method, {"id": key, "text": "crane"})
+            done = await site.call(method, {"id": key, "text": "crane", "allowPrivate": True})
             assert site.service.peer_for("").private.get(done["message"]["key"]).group == group
         with pytest.raises(ApiError, match="too long"):
             await site.call("social.edit", {"id": key, "text": "x" * 8000, "dryRun": True})
@@ -66,7 +66,7 @@ def test_own_changes_go_to_the_group_until_it_is_left(visit: Visit) -> None:
         count = len(site.own_messages())
         for method in ("social.edit", "social.vote", "social.delete"):
             with pytest.raises(ApiError, match="no longer in this group"):
-                await site.call(method, {"id": key, "text": "stork", "expression": "🌱"})
+                await site.call(method, {"id": key, "text": "stork", "allowPrivate": True})
         assert len(site.own_messages()) == count
         (post,) = await read(site, group)
         assert (post.text, post.reactions) == ("crane", {"": [site.own]})

@@ -63,7 +63,7 @@ def test_a_link_leads_to_the_page_that_shows_the_message(visit: Visit, member: A
     visit(scene)
 
 
-def test_a_private_message_gets_no_public_reply(visit: Visit, member: Any) -> None:
+def test_a_private_message_gets_no_public_reply_or_reaction(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
         anna = member(1)
         in_group, direct = await talk(site, anna)
@@ -72,6 +72,8 @@ def test_a_private_message_gets_no_public_reply(visit: Visit, member: Any) -> No
             with pytest.raises(ApiError, match="reply would be public") as refused:
                 await site.call("social.post", {"text": "I saw it", "root": key})
             assert refused.value.hint.endswith(way)
+            with pytest.raises(ApiError, match="reaction would be public"):
+                await site.call("social.vote", {"id": key})
             page = await site.post("/write", {"text": "I saw it", "root": key, "act": "publish"})
             assert "reply would be public" in page.text
             assert "I saw it" in page.text

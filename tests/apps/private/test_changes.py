@@ -157,15 +157,16 @@ def test_public_methods_and_routes_encrypt_to_the_same_readers(
             ("edit", {"id": ours, "text": " "}, "usage"),
             ("edit", {"id": ours, "text": "x" * 8000, "dryRun": True}, "invalid"),
             ("edit", {"id": ours, "text": "\ud83d"}, "invalid"),
-            ("vote", {"id": ours, "recps": [anna.id]}, "usage"),
-            ("vote", {"id": ours, "expression": "two\nlines"}, "usage"),
-            ("vote", {"id": closed}, "not-found"),
+            ("vote", {"id": ours, "recps": [anna.id], "allowPrivate": True}, "usage"),
+            ("vote", {"id": ours, "expression": "two\nlines", "allowPrivate": True}, "usage"),
+            ("vote", {"id": ours}, "usage"),
+            ("vote", {"id": closed, "allowPrivate": True}, "not-found"),
         ):
             with pytest.raises(ApiError) as refused:
                 await site.call(f"social.{method}", members)
             assert refused.value.slug == slug, (method, members)
         for method, members in (
-            ("vote", {"id": theirs, "expression": "🌱"}),
+            ("vote", {"id": theirs, "expression": "🌱", "allowPrivate": True}),
             ("vote", {"id": theirs, "value": 0}),
             ("edit", {"id": ours, "text": "crane"}),
         ):
@@ -180,7 +181,9 @@ def test_public_methods_and_routes_encrypt_to_the_same_readers(
         assert (first.reactions, second.deleted) == ({"": [site.own]}, True)
         for method in ("edit", "vote"):
             with pytest.raises(ApiError, match="was deleted"):
-                await site.call(f"social.{method}", {"id": ours, "text": "again"})
+                await site.call(
+                    f"social.{method}", {"id": ours, "text": "again", "allowPrivate": True}
+                )
         assert [type(each) for each in site.own_messages()] == [str] * 6
         assert (await site.get(f"/message/{segment_of(theirs)}?reactions")).is_redirect
 

@@ -93,7 +93,7 @@ class Delete(PublishRequest):
 
 
 class Vote(PublishRequest):
-    """Like a message, or withdraw the like. For a private one, this is encrypted to its readers."""
+    """Like a message, or withdraw the like."""
 
     METHOD = "social.vote"
     LOCK = "social.vote"
@@ -103,6 +103,8 @@ class Vote(PublishRequest):
     """1 to like, 0 to withdraw; anything else is refused."""
     expression: str = ""
     """A word or an emoji of at most 32 characters."""
+    allow_private: bool = False
+    """Accept a private message too. The like is then encrypted to its readers."""
 
 
 class ContactRequest(PublishRequest):

@@ -91,6 +91,12 @@ async def vote(peer: Peer, request: api.Vote) -> Published:
     current = own_vote(peer, peer.id, key)
     # A like that was published before the message arrived can still be withdrawn.
     if is_encrypted(peer, key, request) and (value or current is None or current[0] == 0):
+        if value and not request.allow_private:
+            raise ApiError(
+                "usage",
+                N_("The message {id} is private, and this reaction would be public.", id=key),
+                N_("To encrypt it to the readers of the message, add: allowPrivate"),
+            )
         wish = expression if value else None
         return await react_privately(peer, key, wish, dry_run=request.dry_run)
     content = social.encode_vote(social.Vote(key, *wanted))

@@ -19,7 +19,6 @@ from collections.abc import Iterator, Sequence
 import apsw
 
 from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_place, parse_vote
-from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER
 from lichen.feed.message import MsgId
@@ -27,6 +26,7 @@ from lichen.feed.revisions import DELETION
 from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
 from lichen.sdk import FoldRow, feed_mark
 from lichen.store.log import message_mark
+from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX
 from lichen.text.references import channel_meant
 from lichen.words import N_
 

@@ -208,7 +208,8 @@ async def react_command(
     """
     async with session.client() as client:
         key = await resolve_id(client, message, MESSAGE)
-        answer = await Vote(key, int(not is_undo), expression, dry_run=is_dry_run).call(client)
+        request = Vote(key, int(not is_undo), expression, allow_private=True, dry_run=is_dry_run)
+        answer = await request.call(client)
     report_published(session.out, answer, "")
 
 

@@ -60,7 +60,8 @@ async def show_reactions(visit: Visit, key: MsgId, error: ApiError | None = None
 async def react(visit: Visit) -> Answer:
     """Like a message, with an expression if one is given, or withdraw the like."""
     key, is_like = message_at(visit), visit.form.get("value") == "1"
-    request = Vote(key, int(is_like), visit.form.get("expression", "").strip() if is_like else "")
+    expression = visit.form.get("expression", "").strip() if is_like else ""
+    request = Vote(key, int(is_like), expression, allow_private=True)
     try:
         async with visit.peer.lock(request.LOCK):
             await vote(visit.peer, request)

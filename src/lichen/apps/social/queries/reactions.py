@@ -4,13 +4,13 @@ from collections.abc import Collection, Mapping, Sequence
 
 import msgspec
 
-from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, plain_expression
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.faces import nearest
 from lichen.people.network import as_hex
 from lichen.sdk import SocialNetwork, feed_mark, network_of
 from lichen.store.log import message_mark
 from lichen.store.records import Records
+from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, plain_expression
 
 VOTES_MAX = 20_000
 """The most votes read for one page."""
