@@ -57,7 +57,7 @@ def test_a_link_leads_to_the_page_that_shows_the_message(visit: Visit, member: A
         for key in (in_group, direct, last.key, replies[0], replies[-1]):
             moved = await site.browser.get(f"/thread/{segment_of(key)}")
             path, _sign, anchor = moved.headers["location"].partition("#")
-            assert ("before=" in path) == (key in {direct, replies[0]})
+            assert ("before=" in path) == (key in {in_group, direct, replies[0]})
             assert f'id="{anchor}"' in (await site.browser.get(path)).text
 
     visit(scene)
