@@ -1,7 +1,8 @@
 """A form for writing a text, with drafts, attachments, mentions, a preview and errors.
 
 Its template is ``web/text_form.html``. Each form gets a random id, so that two windows keep their
-texts apart. A field is saved as the draft ``form PURPOSE ID FIELD``.
+texts apart. A field is saved as the draft ``form PURPOSE ID FIELD``, and ``writer`` in place
+of the field identifies the rendered form that saved it last.
 """
 
 import re
@@ -18,6 +19,7 @@ from lichen.people.mentions import Resolved
 from lichen.sdk.mentions import Options, choices_in, resolve_names
 from lichen.store.errors import DraftRefused, StoreError
 
+_WRITER = "writer"
 _is_word = re.compile(r"[0-9a-f]{16}").fullmatch
 
 
@@ -56,7 +58,7 @@ class TextForm(msgspec.Struct, frozen=True):
         """Return the drafts by form id, the most recently saved first."""
         found: dict[str, FormState] = {}
         for key, kept in self.visit.peer.drafts.all().items():
-            if key.startswith(f"form {self.purpose} "):
+            if key.startswith(f"form {self.purpose} ") and not key.endswith(f" {_WRITER}"):
                 word, name = key.split(" ")[2:]
                 empty = FormState(self.purpose, word, dict.fromkeys(self.blank, ""), kept.saved_ms)
                 found.setdefault(word, empty).fields[name] = kept.text
@@ -123,18 +125,30 @@ class TextForm(msgspec.Struct, frozen=True):
     def _submitted(self) -> FormState:
         form = self.visit.form
         fields = {name: form.get(name, "") for name in self.blank}
+        writer = self._writer()
+        for key, saved in self.visit.peer.drafts.all().items():
+            if saved.text == writer and key.startswith(f"form {self.purpose} "):
+                return FormState(self.purpose, key.split(" ")[2], fields)
         word = form.get("draft", "").rpartition(" ")[2]
         kept = self.drafts().get(word)
-        # Without JavaScript, another window may have saved this draft in the meantime.
+        # Another window or device may have saved this draft in the meantime.
         is_taken = kept and kept.fields != fields and form.get("was", kept.was) != kept.was
         if is_taken or not _is_word(word):
             word = secrets.token_hex(8)
         return FormState(self.purpose, word, fields)
 
+    def _writer(self) -> str:
+        form = self.visit.form
+        return (
+            digest_of([form.get(name) for name in ("once", "draft", "was")])
+            if "was" in form
+            else ""
+        )
+
     def _save(self, word: str, fields: Mapping[str, str]) -> None:
         if self.is_private:
             return
         drafts, now_ms = self.visit.peer.drafts, self.visit.now * 1000
-        for name, value in fields.items():
+        for name, value in {**fields, _WRITER: self._writer()}.items():
             text = "" if fields == self.blank else value
             drafts.save(f"form {self.purpose} {word} {name}", text, now_ms)

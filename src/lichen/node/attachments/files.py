@@ -309,10 +309,15 @@ async def prepare_pages(data: bytes, kind: str = "picture") -> bytes:
     if result.code in {None, TOO_LARGE}:
         raise ApiError("usage", N_("This picture is too large."), N_("Make it smaller first."))
     if result.code != 0:
-        raise ApiError(
-            "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
-        )
+        raise not_a_picture()
     return result.output
+
+
+def not_a_picture() -> ApiError:
+    """Return the error for a file that should be a picture."""
+    return ApiError(
+        "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
+    )
 
 
 def refuse_unsupported(data: bytes) -> None:

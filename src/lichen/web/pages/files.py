@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.attachments.files import attach_files, open_file
+from lichen.node.attachments.files import attach_files, not_a_picture, open_file
 from lichen.node.attachments.kinds import OTHER, is_shown, media_type
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Sent
@@ -69,12 +69,14 @@ async def add_files(visit: OwnVisit) -> Answer:
     """Store the files that the user attaches while writing, and return their Markdown.
 
     The composer's script gets ``{markdown}``, or ``{fault}`` with an error message. ``located``
-    lists the recordings that contain a location.
+    lists the recordings that contain a location. With ``picture``, any other file is refused.
     """
     is_private = bool(visit.form.get("private"))
     result: dict[str, JsonValue]
     try:
         made = await attach_files(visit, is_private=is_private)
+        if "picture" in visit.form and not made.text.startswith("![]("):
+            raise not_a_picture()
         result = {"markdown": made.text}
         if made.located:
             result["located"] = list(made.located)

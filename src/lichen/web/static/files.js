@@ -3,7 +3,7 @@
 //
 // A file is uploaded at once, and the peer returns its Markdown. The only state is that Markdown,
 // in the field "attached" or within the text: the thumbnails are derived from it, and edits in them
-// are written back to it.
+// are written back to it. A box with data-single has one picture, whose link is the field "image".
 
 const FILE = /(!?)\[((?:\\.|[^\]\\])*)\]\((&[A-Za-z0-9+/]{43}=\.sha256(?:\?unbox=[^)\s]*)?)\)/g;
 const PLAYED = /^(audio|video):/;
@@ -15,7 +15,9 @@ const ANSWER_MS = 180_000; // the peer may scale other pictures first
 
 const boxOf = (element) => element.closest?.("form")?.querySelector("[data-files]");
 const textOf = (box) => box.closest("form").elements.text ?? box.closest("form").elements.description;
-const attachedOf = (box) => box.querySelector("[name=attached]");
+const isSingle = (box) => "single" in box.dataset;
+const attachedOf = (box) => box.querySelector("[name=attached], [name=image]");
+const pickerOf = (box) => box.closest("form").querySelector(".files-pick > input");
 const isPicture = ([, sign, label]) => sign === "!" && !PLAYED.test(label);
 const filesIn = (text) => [...text.matchAll(FILE)];
 
@@ -44,12 +46,13 @@ function pathOf(link) {
   return query ? `${path}?unbox=${encodeURIComponent(query)}` : path;
 }
 
-// Drafts and the size counter listen to the text.
-const changed = (box) => textOf(box).dispatchEvent(new Event("input", { bubbles: true }));
+// Drafts and the size counter listen for this.
+const changed = (box) => (isSingle(box) ? attachedOf(box) : textOf(box)).dispatchEvent(new Event("input", { bubbles: true }));
 
 // Replaces the Markdown of a file, wherever it is.
 function rewrite(box, link, markdown) {
-  for (const field of [textOf(box), attachedOf(box)]) {
+  if (isSingle(box)) attachedOf(box).value = "";
+  for (const field of isSingle(box) ? [] : [textOf(box), attachedOf(box)]) {
     const value = field.value.replace(FILE, (all, _sign, _label, other) => (other === link ? markdown : all));
     if (value !== field.value) field.value = value.trim() && value;
   }
@@ -70,8 +73,8 @@ function call(item, name) {
 function list(box) {
   const shown = box.querySelector("[data-list]");
   const kept = new Map([...shown.children].map((item) => [item.dataset.link, item]));
-  const text = textOf(box).value;
-  const files = new Map(filesIn(`${text} ${attachedOf(box).value}`).map((file) => [file[3], file]));
+  const [text, attached] = [textOf(box).value, attachedOf(box).value];
+  const files = new Map(filesIn(isSingle(box) ? `![](${attached})` : `${text} ${attached}`).map((file) => [file[3], file]));
   const items = [...files].map(([link, file]) => {
     const item = kept.get(link) ?? itemOf(box, file);
     const field = item.querySelector("input");
@@ -84,7 +87,7 @@ function list(box) {
   const isSame = items.length === shown.children.length && items.every((item, place) => item === shown.children[place]);
   if (!isSame) shown.replaceChildren(...items);
   const warning = box.querySelector("[data-located]");
-  warning.hidden = !warning.dataset.located.split(" ").some((link) => files.has(link));
+  if (warning) warning.hidden = !warning.dataset.located.split(" ").some((link) => files.has(link));
 }
 
 function itemOf(box, file) {
@@ -113,6 +116,7 @@ function send(box, file, bar, signal) {
   if (signal.aborted || file.size > most) return { fault: large };
   const [body, request] = [new FormData(), new XMLHttpRequest()];
   body.append("files", file);
+  if (isSingle(box)) body.append("picture", "1");
   if ("private" in box.dataset) body.append("private", "1");
   let timer;
   const wait = (ms) => (clearTimeout(timer), (timer = setTimeout(() => request.abort(), ms)));
@@ -163,21 +167,23 @@ function upload(box, file) {
       [bar.hidden, retry.hidden, why.textContent] = [true, !mayRetry, fault];
       return hold(form);
     }
-    box.querySelector("[data-located]").dataset.located += ` ${located.join(" ")}`;
-    if (!box.querySelector(`[data-link="${filesIn(markdown)[0][3]}"]`)) attachedOf(box).value += ` ${markdown}`;
-    if (item.contains(document.activeElement)) textOf(box).focus();
+    const [[, , , link]] = filesIn(markdown);
+    if (located.length) box.querySelector("[data-located]").dataset.located += ` ${link}`;
+    if (isSingle(box)) attachedOf(box).value = link;
+    else if (!box.querySelector(`[data-link="${link}"]`)) attachedOf(box).value += ` ${markdown}`;
+    if (item.contains(document.activeElement)) pickerOf(box).focus();
     drop();
     changed(box);
-    state.textContent = `${box.dataset.added} ${markdown.startsWith("![](") ? box.dataset.asks : ""}`;
+    state.textContent = `${box.dataset.added} ${markdown.startsWith("![](") && !isSingle(box) ? box.dataset.asks : ""}`;
   });
   return item;
 }
 
-const add = (box, files) => files.forEach((file) => upload(box, file));
+const add = (box, files) => files.slice(0, isSingle(box) ? 1 : Infinity).forEach((file) => upload(box, file));
 const prepare = () => document.querySelectorAll("[data-files]").forEach(list);
 
 document.addEventListener("change", ({ target }) => {
-  if (!target.matches("input[type=file][name=files]") || !boxOf(target)) return;
+  if (!target.matches(".files-pick > input")) return;
   const files = [...target.files];
   target.value = ""; // do not send them again with the form
   add(boxOf(target), files);
@@ -186,7 +192,7 @@ document.addEventListener("input", ({ target }) => {
   const box = boxOf(target);
   const link = target.matches("[data-describes]") && target.closest("li").dataset.link;
   if (link) rewrite(box, link, `![${escaped(target.value)}](${link})`);
-  else if (box && target === textOf(box)) list(box);
+  else if (box && [textOf(box), attachedOf(box)].includes(target)) list(box);
 });
 document.addEventListener("click", (event) => {
   const button = event.target.closest?.(".files-list :is([data-remove], [data-place])");
@@ -194,7 +200,7 @@ document.addEventListener("click", (event) => {
   if (!box) return;
   const { dataset } = button.closest("li");
   if ("place" in button.dataset) return place(box, dataset);
-  box.closest("form").querySelector("input[type=file][name=files]").focus();
+  pickerOf(box).focus();
   if (dataset.link) rewrite(box, dataset.link, "");
 }, true);
 document.addEventListener("submit", (event) => {

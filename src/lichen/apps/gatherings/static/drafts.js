@@ -26,6 +26,7 @@ function restoreAndSave(form) {
     localStorage.removeItem(key);
     notice.hidden = true;
     form.elements.title.focus();
+    setTimeout(() => form.dispatchEvent(new Event("renewed", { bubbles: true }))); // once it is reset
   });
 }
 

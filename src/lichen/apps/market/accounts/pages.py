@@ -8,6 +8,7 @@ from lichen.apps.market import amounts
 from lichen.apps.market.accounts import actions, content, gaps, queries, rules, wording
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.app import account_path, parse_key
+from lichen.apps.market.drafts import Draft, draft_of, keeping_draft
 from lichen.apps.market.units import is_unit
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
@@ -47,10 +48,12 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
 
 async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the form for a new account, with the people who match the search."""
-    peer, find = visit.peer, visit.form.get("find", "")[:NAME_TYPED_MAX].strip()
+    draft = draft_of(visit, "account", visit.query.get("with") or visit.form.get("circle", ""))
+    typed = visit.form or draft.fields
+    peer, find = visit.peer, typed.get("find", "")[:NAME_TYPED_MAX].strip()
     await peer.folded()
     await queries.folded(peer)
-    chosen = chosen_in(visit.form or {CHOSEN_PREFIX + visit.query.get("with", ""): ""})
+    chosen = chosen_in(typed or {CHOSEN_PREFIX + visit.query.get("with", ""): ""})
     found = await asyncio.to_thread(people_called, peer, peer.id, find, besides=chosen)
     groups = [each for each in await asyncio.to_thread(peer.groups.all) if not each.is_left]
     names = await asyncio.to_thread(
@@ -63,7 +66,7 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     data = {"chosen": chosen, "found": found, "groups": groups, "group_names": names}
     limit = f"10 {'h' if unit == 'min' else unit}" if is_unit(unit) else ""
     people = [*chosen, *found, *members]
-    return await _render(visit, "new", people, error, limit=limit, circles=circles, **data)
+    return await _render(visit, "new", people, error, draft, limit=limit, circles=circles, **data)
 
 
 async def propose(visit: Visit) -> Answer:
@@ -93,7 +96,8 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     typed = "" if limit is None else _as_typed(visit, account.amount(limit))
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
-    return await _render(visit, "statement", [account.author, *account.balances], error, **data)
+    people, draft = [account.author, *account.balances], draft_of(visit, "entry", account.id)
+    return await _render(visit, "statement", people, error, draft, **data)
 
 
 async def change_account(visit: Visit) -> Answer:
@@ -123,7 +127,8 @@ async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
     advice = await asyncio.to_thread(queries.advice_for, visit.peer, judged)
     total = rules.corrected_amount(history[0], history[1:])
     data = {"account": account, "entry": entry, "history": history, "total": total}
-    return await _render(visit, "entry", account.balances, error, advice=advice, **data)
+    draft = draft_of(visit, "answer", entry.id)
+    return await _render(visit, "entry", account.balances, error, draft, advice=advice, **data)
 
 
 async def answer_entry(visit: Visit) -> Answer:
@@ -196,16 +201,24 @@ async def _render_list(visit: Visit, template: str, listed: _Listed) -> Shown:
     accounts, waiting, warned = listed
     people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
     data = {"accounts": accounts, "waiting": waiting, "warned": warned}
-    return await _render(visit, template, people, None, version=_version(visit, listed), **data)
+    return await _render(
+        visit, template, people, None, None, version=_version(visit, listed), **data
+    )
 
 
 async def _render(
-    visit: Visit, template: str, people: Iterable[FeedId], error: ApiError | None, **data: object
+    visit: Visit,
+    template: str,
+    people: Iterable[FeedId],
+    error: ApiError | None,
+    draft: Draft | None,
+    **data: object,
 ) -> Shown:
     data |= {
         "faces": await visit.peer.faces(people),
         "fault": error,
-        "typed": dict(visit.form),
+        "draft": draft,
+        "typed": {**(draft.fields if draft else {}), **visit.form},
         "line_max": content.LINE_CHARACTERS_MAX,
         "named_max": NAMED_MAX,
         "is_indexing": _is_indexing(visit),
@@ -220,11 +233,11 @@ async def _render(
 PAGES = everyday(
     Page("/market/accounts", show_list),
     Page("/market/accounts/new", show_new),
-    Page("/market/accounts/new", propose, "POST"),
+    Page("/market/accounts/new", keeping_draft(propose), "POST"),
     Page("/market/accounts/{account}", show_statement),
-    Page("/market/accounts/{account}", change_account, "POST"),
+    Page("/market/accounts/{account}", keeping_draft(change_account), "POST"),
     Page("/market/entries/{entry}", show_entry),
-    Page("/market/entries/{entry}", answer_entry, "POST"),
+    Page("/market/entries/{entry}", keeping_draft(answer_entry), "POST"),
 )
 WATCHES = everyday(
     Watch("market.accounts.waiting", watch_waiting),

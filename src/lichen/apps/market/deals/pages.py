@@ -13,6 +13,7 @@ from lichen.apps.market.amounts import Amount, format_amount, typed
 from lichen.apps.market.app import deal_path, parse_key
 from lichen.apps.market.deals import actions, content, queries, things, wording
 from lichen.apps.market.deals.api import AcceptOffer, Case
+from lichen.apps.market.drafts import draft_of, keeping_draft
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import open_offer
 from lichen.feed.canonical import JsonValue
@@ -49,7 +50,7 @@ async def show_request(visit: Visit) -> Answer:
         for name, each in zip(("quantity", "price"), offer.rest, strict=True)
         if each
     }
-    return await _request_form(visit, offer, form)
+    return await _request_form(visit, offer, draft_of(visit, "request", offer.id).fields or form)
 
 
 async def send_request(visit: Visit) -> Answer:
@@ -189,6 +190,7 @@ async def _render(
 ) -> Answer:
     shared = {
         "faces": await visit.peer.faces(people),
+        "draft_of": partial(draft_of, visit),
         "telling": wording,
         "advice": ADVICE,
         "amount_in": Amount,
@@ -201,9 +203,9 @@ async def _render(
 PAGES = everyday(
     Page("/market/mine", show_mine),
     Page("/market/deals/new/{message}", show_request),
-    Page("/market/deals/new/{message}", send_request, "POST"),
+    Page("/market/deals/new/{message}", keeping_draft(send_request), "POST"),
     Page("/market/deals/{message}", show_deal),
-    Page("/market/deals/{message}", take_step, "POST"),
+    Page("/market/deals/{message}", keeping_draft(take_step), "POST"),
     Page("/market/things/{message}", show_thing),
 )
 WATCHES = everyday(

@@ -3,12 +3,14 @@
 import asyncio
 import time
 from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
 from urllib.parse import urlencode
 
 import msgspec
 
 from lichen.apps.market import amounts
 from lichen.apps.market.app import offer_path, parse_key
+from lichen.apps.market.drafts import draft_of, keeping_draft, save_draft
 from lichen.apps.market.offers import actions, queries
 from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
@@ -86,11 +88,11 @@ async def show_form(visit: Visit) -> Answer:
     peer, now_ms = visit.peer, visit.now * 1000
     if "offer" in visit.path:
         old = await actions.open_own(peer, _key(visit))
-        return _form(_prefill(old, visit.words.language, now_ms))
+        return _form(visit, _prefill(old, visit.words.language, now_ms))
     await queries.folded(peer)
     last = await asyncio.to_thread(queries.list_offers, peer, queries.Filter("own"), now_ms, 1)
     area, side = last[0].area if last else "", visit.query.get("side", "")
-    return _form({"side": side, "area": area, "days": str(actions.DAYS)})
+    return _form(visit, {"side": side, "area": area, "days": str(actions.DAYS)})
 
 
 async def save(visit: Visit) -> Answer:
@@ -106,7 +108,7 @@ async def save(visit: Visit) -> Answer:
         request = msgspec.convert({**fields, "language": visit.words.language}, AddOffer)
         return _redirect(visit, await actions.add(peer, request, visit.now * 1000))
     except ApiError as error:
-        return _form(typed, error)
+        return _form(visit, typed, error)
 
 
 async def renew(visit: Visit) -> Answer:
@@ -177,13 +179,14 @@ def _describe(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, st
     return {each.id: describe_offer(each, visit.words, visit.now * 1000) for each in offers}
 
 
-def _form(typed: Mapping[str, str], error: ApiError | None = None) -> Answer:
+def _form(visit: Visit, typed: Mapping[str, str], error: ApiError | None = None) -> Answer:
     data = {
         "typed": {name: typed.get(name, "") for name in FORM_FIELDS},
         "kind_labels": KIND_LABELS,
         "way_labels": WAY_LABELS,
         "days_max": actions.DAYS_MAX,
         "fault": error,
+        "draft_of": partial(draft_of, visit),  # a function, so that the JSON twin has no draft
     }
     return Shown("market/offers/form.html", data, 400 if error else 200)
 
@@ -217,7 +220,8 @@ def _redirect(visit: Visit, written: OfferChange) -> Answer:
 PAGES = everyday(
     Page("/market", show_nearby),
     Page("/market/add", show_form),
-    Page("/market/add", save, "POST"),
+    Page("/market/add", keeping_draft(save), "POST"),
+    Page("/market/draft", save_draft, "POST"),
     Page("/market/offers/{offer}", show_one),
     Page("/market/offers/{offer}/edit", show_form),
     Page("/market/offers/{offer}/renew", renew, "POST"),

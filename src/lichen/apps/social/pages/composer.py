@@ -33,7 +33,6 @@ from lichen.sdk.web import (
     Visit,
     attach_files,
     choices_in,
-    digest_of,
     read_entry,
     segment_of,
 )
@@ -49,6 +48,7 @@ class Composer(msgspec.Struct, frozen=True):
     when the form was rendered. ``used`` and ``limit`` are UTF-16 units of the signed message, or 0
     if not shown. ``said`` is the text with its mentions resolved by ``choices``. ``held`` lists
     other pending or failed posts. ``is_undone`` means that this post was held and then undone.
+    ``was`` is the version of the draft that is shown.
     """
 
     place: str
@@ -66,11 +66,7 @@ class Composer(msgspec.Struct, frozen=True):
     warning: str = ""
     held: list[Held] = []
     is_undone: bool = False
-
-    @property
-    def was(self) -> str:
-        """Return a digest of the displayed text, to detect edits in another window."""
-        return digest_of(self.text)
+    was: str = ""
 
     @property
     def question(self) -> str:
@@ -104,11 +100,12 @@ def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
 
 
 def _refreshed(visit: Visit, composer: Composer) -> Composer:
-    """Return a composer with the answered message and the owner's latest sequence filled in."""
+    """Return a composer with the answered message, the latest sequence and its draft's version."""
     log = visit.peer.log
     stored = None if composer.answers is None else log.get(composer.answers)
     answered = None if stored is None else read_entry(stored)
-    return msgspec.structs.replace(composer, answered=answered, since=log.received(visit.peer.id))
+    since, was = log.received(visit.peer.id), drafts.version_at(visit, composer.place)
+    return msgspec.structs.replace(composer, answered=answered, since=since, was=was)
 
 
 def _measured(store: Peer, own: FeedId, composer: Composer) -> Composer:

@@ -93,7 +93,8 @@ async def show_history(visit: Visit) -> Answer:
 
 async def _open(visit: Visit) -> tuple[Entry, TextForm]:
     entry = await find_entry(visit.peer, message_at(visit))
-    return entry, TextForm(visit, f"edit-{segment_of(entry.key)}", {"text": entry.text})
+    purpose = f"edit-{segment_of(entry.key)}"
+    return entry, TextForm(visit, purpose, {"text": entry.text}, entry.is_private)
 
 
 async def _show_form(form: TextForm, typed: FormState) -> Shown:
