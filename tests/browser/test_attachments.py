@@ -8,7 +8,7 @@ from io import BytesIO
 import pytest
 from audit import audit_page
 from PIL import Image
-from playwright.sync_api import FilePayload, Page, expect
+from playwright.sync_api import FilePayload, Page, Route, expect
 from recordings import PLACE, mp4
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
@@ -139,6 +139,7 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
 
     # The size is shown only near the limit, and is that of the signed message.
     expect(page.locator("[data-size-used]")).to_be_hidden()
+    expect(page.get_by_label("Take a photo")).to_be_hidden()
     text.fill("a" * 6500)
     expect(page.locator("[data-size-used]")).to_be_visible()
     counted = page.locator("[data-size-used]").inner_text()
@@ -166,6 +167,62 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
         page.get_by_role("link", name="plan [1].pdf").click()
     assert download.value.suggested_filename == "plan [1].pdf"
     audit_page(page)
+
+
+def test_a_phone_retries_an_upload_swipes_through_pictures_and_uses_the_menu(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(make_web_peer(), has_touch=True, is_mobile=True)
+    window.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    window.go("/write")
+    page = window.page
+    page.route("**/files", lambda route: route.abort(), times=1)
+    camera = page.get_by_label("Take a photo")
+    expect(camera).to_be_visible()
+    camera.set_input_files(chosen("a.png", picture("red")))
+    expect(page.get_by_role("alert")).to_contain_text("The connection was lost")
+    held: list[Route] = []
+    page.route("**/files", lambda route: held.append(route), times=1)  # noqa: PLW0108
+    with page.expect_request("**/files"):
+        page.get_by_role("button", name="Try again").click()
+    expect(page.get_by_role("progressbar", name="Upload")).to_be_visible()
+    expect(page.get_by_role("button", name="Publish")).to_be_disabled()
+    held[0].continue_()
+    choose(page, chosen("b.png", picture("blue")))
+    for number, words in enumerate(("Red", "Blue")):
+        page.get_by_label("What does this picture show?").nth(number).fill(words)
+    page.keyboard.press("Meta+Enter")
+
+    page.locator(".photos").get_by_role("link", name="Red").click()
+    dialog = page.get_by_role("dialog")
+    expect(dialog.get_by_role("img")).to_have_accessible_name("Red")
+    audit_page(page)
+    for event, across in (("touchstart", 300), ("touchend", 100)):
+        touches = [{"identifier": 0, "clientX": across, "clientY": 300}]
+        dialog.dispatch_event(event, {"touches": touches, "changedTouches": touches})
+    expect(dialog.get_by_role("img")).to_have_accessible_name("Blue")
+    page.keyboard.press("ArrowRight")
+    expect(dialog.get_by_role("img")).to_have_accessible_name("Red")
+    page.keyboard.press("Escape")
+    expect(page.get_by_role("link", name="Red")).to_be_focused()
+
+    more = page.get_by_role("link", name="More actions")
+    more.press("Enter")
+    expect(dialog.get_by_role("button", name="Add bookmark")).to_be_focused()
+    audit_page(page)
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("Bookmarked.")).to_be_visible()
+    expect(more).to_be_focused()
+    more.press("Enter")
+    expect(dialog.get_by_role("button", name="Remove bookmark")).to_be_focused()
+    page.keyboard.press("ArrowDown")
+    page.keyboard.press("Enter")
+    dialog.get_by_label("Name of a tag").fill("ovens")
+    page.keyboard.press("Enter")
+    expect(dialog.get_by_role("button", name="Remove: ovens")).to_be_visible()
+    dialog.get_by_text("Copy link").click()
+    expect(page.get_by_text("Link copied.")).to_be_visible()
+    assert page.evaluate("navigator.clipboard.readText()").startswith("ssb:message/classic/")
 
 
 def test_a_location_is_warned_of_and_a_long_screenshot_scrolls(
@@ -234,6 +291,8 @@ def test_a_missing_picture_says_what_it_shows_and_appears_when_it_comes(
     audit_page(page)
     bo.connect(made.address)
     expect(page.get_by_role("img", name="A heron")).to_have_js_property("naturalWidth", 120)
+    page.get_by_role("link", name="A heron").click()
+    expect(page.get_by_role("dialog").get_by_role("img", name="A heron")).to_be_visible()
 
 
 def test_settings_show_disk_use(two: tuple[WebPeer, WebPeer], open_window: OpenWindow) -> None:

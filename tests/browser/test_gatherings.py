@@ -28,7 +28,7 @@ def test_announce_attend_change_and_remind(
         host.get_by_label(label).fill(HOSTILE)
     start = time.strftime("%Y-%m-%dT%H:%M", time.gmtime(time.time() + 15 * 3600))
     host.get_by_label("Starts").fill(start)
-    host.get_by_label("Picture (optional)").set_input_files(tmp_path / "hall.png")
+    host.get_by_label("Choose a picture").set_input_files(tmp_path / "hall.png")
     host.get_by_role("button", name="Publish").click()
     expect(host.get_by_role("alert")).to_contain_text("There is no time zone")
     host.get_by_label("Time zone").fill("Asia/Tokyo")

@@ -29,9 +29,10 @@ def test_edit_tag_bookmark_write_and_delete(
 
     plain.goto(one.origin)
     plain.get_by_role("link", name="More actions").click()
+    plain.get_by_text("Tags", exact=True).click()
     plain.get_by_label("Name of a tag").fill(HOSTILE[:40])
     plain.get_by_role("button", name="Add tag").click()
-    expect(plain.get_by_role("link", name=HOSTILE[:40])).to_be_visible()
+    expect(plain.get_by_role("button", name=HOSTILE[:40])).to_be_visible()
     plain.get_by_role("link", name="Edit", exact=True).click()
     plain.get_by_label("Your text").fill(HOSTILE)
     plain.get_by_role("button", name="Publish").click()

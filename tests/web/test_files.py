@@ -1,5 +1,6 @@
 """Files in pages: shown, played or saved according to type, with placeholders if missing."""
 
+import re
 from collections.abc import Collection
 
 import pytest
@@ -10,11 +11,13 @@ from lichen.node.paths import segment_of
 from lichen.web.application import find_part
 from lichen.web.files import mark_of, read_mark, show_files
 from lichen.web.rendering import render_post
+from lichen.web.text.markdown import folded_at
 from lichen.words import words_for
 
 BLOB = BlobId(f"&{'A' * 43}=.sha256")
 KEY = "+MDEgxFBU1cqQ/gsr1m0ISOda5K3F3B60Rg9yudbYNc="
 PATH = f"/blob/{segment_of(BLOB)}"
+PICTURE = f'<img src="{PATH}" alt="a b" loading="lazy">'
 SIZE = ' <span class="hint">1.2 kB</span>'
 
 
@@ -41,7 +44,7 @@ def shown(text: str, files: FakeFiles) -> str:
 @pytest.mark.parametrize(
     ("text", "kind", "markup"),
     [
-        (f"![a b]({BLOB})", "image/png", f'<img src="{PATH}" alt="a b" loading="lazy">'),
+        (f"![a b]({BLOB})", "image/png", f'<a class="photo" href="{PATH}">{PICTURE}</a>'),
         (
             f"![audio:song]({BLOB})",
             "audio/mpeg",
@@ -69,6 +72,36 @@ def test_a_file_is_shown_by_what_it_is(text: str, kind: str, markup: str) -> Non
     assert shown(text, FakeFiles(kind)) == f"<p>{markup}</p>"
 
 
+@pytest.mark.parametrize(
+    ("text", "grids"),
+    [
+        ("P", []),
+        ("Look\n\nP\n\nP\n\nP", [3]),
+        ("P P\nP\n\nP", [4]),
+        ("P\n\nP\n\nand\n\nP\n\nthen\n\nP\n\nP", [2, 2]),
+        ("P and P", []),
+        (f"P\n\n![audio:song]({BLOB})", []),
+    ],
+)
+def test_consecutive_pictures_form_a_grid(text: str, grids: list[int]) -> None:
+    markup = shown(text.replace("P", f"![a b]({BLOB})"), FakeFiles("image/png"))
+    found = re.findall(r'<div class="photos">(.*?)</div>', markup)
+    assert [each.count(PICTURE) for each in found] == grids
+    assert markup.count(PICTURE) == text.count("P")
+
+
+def test_only_a_large_grid_collapses_a_text() -> None:
+    for count, page in ((6, ""), (16, "wide")):
+        assert folded_at(shown(f"![a]({BLOB})\n\n" * count, FakeFiles("image/png"))) == page
+
+
+def test_a_picture_in_a_link_keeps_that_link_and_one_without_words_is_named() -> None:
+    text = f"[*see* ![a b]({BLOB})](https://example.org/) ![]({BLOB})"
+    linked, after = shown(text, FakeFiles("image/png")).split("</a>", 1)
+    assert (PICTURE in linked, "photo" in linked) == (True, False)
+    assert f'<a class="photo" href="{PATH}" aria-label="Picture">' in after
+
+
 def test_the_key_of_a_boxed_file_reaches_the_file_lookup() -> None:
     files = FakeFiles("image/png")
     assert "?unbox=%2BMDE" in shown(f"![a]({BLOB}?unbox={KEY}.boxs)", files)
@@ -79,7 +112,7 @@ def test_a_missing_picture_says_what_it_shows_and_how_it_stands() -> None:
     asked = shown(f'![our "<oven>"]({BLOB})', FakeFiles())
     assert '<b>our "&lt;oven&gt;"</b>' in asked
     assert 'data-label="our &quot;&lt;oven&gt;&quot;"' in asked
-    assert "Connected peers are being asked" in asked
+    assert "Connected computers are being asked" in asked
     assert "<img" not in asked
     strange = shown(f"![a]({BLOB})", FakeFiles(is_kept=False))
     assert "being asked" not in strange

@@ -1,6 +1,7 @@
 """Files on pages: attaching them, opening private ones, and requesting missing ones."""
 
 import asyncio
+import html
 import json
 import re
 from collections.abc import Awaitable, Callable
@@ -26,11 +27,11 @@ def picture() -> bytes:
     return out.getvalue()
 
 
-def typed_in(page: str) -> str:
-    """Return the text in the field of a composer."""
-    found = re.search(r'<textarea id="text"[^>]*>\n(.*?)</textarea>', page, re.DOTALL)
-    assert found is not None
-    return found[1].replace("&amp;", "&").replace("&#34;", '"')
+def typed_in(page: str) -> dict[str, str]:
+    """Return the text, the attachments and their descriptions in the fields of a composer."""
+    text = re.findall(r'<textarea id="text" name="(text)"[^>]*>\n(.*?)</textarea>', page, re.DOTALL)
+    others = re.findall(r'name="(attached|describe [^"]+)" value="([^"]*)"', page)
+    return {html.unescape(name): html.unescape(value) for name, value in text + others}
 
 
 async def wanted(site: Any) -> set[str]:
@@ -68,11 +69,10 @@ def test_files_come_with_the_form_and_are_described_before_they_are_published(vi
         assert answer.status_code == 200
         assert "nothing is published yet" in answer.text
         assert site.own_messages() == []
-        text = typed_in(answer.text)
-        found = re.search(r'name="(describe &amp;[^"]+)"', answer.text)
-        assert found is not None
-        field = found[1].replace("&amp;", "&").replace("&#43;", "+")
-        answer = await site.post("/write", {"text": text, "act": "publish", field: "A square"})
+        typed = typed_in(answer.text)
+        assert typed["text"] == "Look"
+        (field,) = (name for name in typed if name.startswith("describe"))
+        answer = await site.post("/write", {**typed, "act": "publish", field: "A square"})
         assert answer.status_code == 303
         (post,) = site.own_messages()
         assert post["text"].startswith("Look\n\n![A square](&")
@@ -91,9 +91,30 @@ def test_a_picture_alone_is_a_post_and_nothing_is_none(visit: Visit) -> None:
         answer = await site.post(
             "/write", {"text": "", "act": "preview"}, files={"files": ("a.png", picture())}
         )
-        answer = await site.post("/write", {"text": typed_in(answer.text), "act": "publish"})
+        answer = await site.post("/write", {**typed_in(answer.text), "act": "publish"})
         assert answer.status_code == 303
         assert len(site.own_messages()) == 1
+
+    visit(scene)
+
+
+def test_drafts_errors_and_edits_keep_the_attachments(visit: Visit) -> None:
+    async def scene(site: Any) -> None:
+        first, second = (f"![{each}]({blob_id_from_bytes(each.encode() * 32)})" for each in "ab")
+        words = f"Above\n\n![inside]({MISSING})\n\nBelow"
+        # As a released version saved it: one text, with blank lines after the last link.
+        await site.post("/draft", {"text": f"{words}\n\n{first}\n\n{second}\n\n"})
+        typed = typed_in((await site.get("/write")).text)
+        assert (typed["text"], typed["attached"]) == (words, f"{first} {second}")
+        refused = await site.post("/write", {**typed, "text": "long " * 2000, "act": "publish"})
+        assert (refused.status_code, typed_in(refused.text)["attached"]) == (400, typed["attached"])
+
+        path = (await site.post("/write", {**typed, "act": "publish"})).headers["location"]
+        assert site.own_messages()[-1]["text"] == f"{words}\n\n{first}\n\n{second}"
+        edit = path.replace("thread", "message") + "/edit"
+        assert typed_in((await site.get(edit)).text) == typed
+        await site.post(edit, {**typed, f"remove {first[5:-1]}": "on", "act": "publish"})
+        assert typed_in((await site.get(edit)).text)["attached"] == second
 
     visit(scene)
 
@@ -138,7 +159,7 @@ def test_only_what_friends_show_is_asked_for(
         shown = await site.get(f"/thread/{segment_of(key)}")
         assert "A heron" in shown.text
         assert '<img src="/blob' not in shown.text
-        assert ("Connected peers are being asked" in shown.text) is is_followed
+        assert ("Connected computers are being asked" in shown.text) is is_followed
         assert ("Get it" in shown.text) is not is_followed
         assert await wanted(site) == ({MISSING} if is_followed else set())
 
@@ -149,6 +170,8 @@ def test_file_errors_are_explained(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         answer = await site.post("/files", {}, files={"files": ("a\u202eb.txt", b"")})
         assert json.loads(answer.text) == {"fault": "The file ab.txt is empty."}
+        answer = await site.post("/files", {"picture": "1"}, files={"files": ("b.pdf", PDF)})
+        assert "not a readable picture" in json.loads(answer.text)["fault"]
         answer = await site.post("/files", {})
         assert json.loads(answer.text) == {"markdown": ""}
 

@@ -57,4 +57,5 @@ document.addEventListener("click", (event) => {
   for (const button of dialog.querySelectorAll("[data-step]")) button.hidden = links.length < 2;
   show(links.indexOf(link));
   document.body.appendChild(dialog).showModal();
+  dialog.querySelector("[data-close]").focus();
 });
