@@ -13,6 +13,11 @@ window.Notification = class extends EventTarget {
   constructor(title) { super(); told.push(title); }
 };"""
 """A browser without a screen has no notifications."""
+HIDE = """(value) => {
+  Object.defineProperty(document, "hidden", { value, configurable: true });
+  document.dispatchEvent(new Event("visibilitychange"));
+}"""
+"""Puts the tab in the background, or brings it back."""
 
 
 def test_from_a_reply_to_a_muted_thread(
@@ -38,6 +43,8 @@ def test_from_a_reply_to_a_muted_thread(
     bo.publish({"type": "post", "text": f"Saturday? {HOSTILE}", "root": root})
     number = page.locator('[data-watch="activity.unread"]')
     expect(number).to_have_text("3")
+    expect(page).to_have_title("(3) Notifications · Lichen")
+    assert "<title>(3) Home · Lichen" in window.context.request.get(ada.origin).text()
     page.clock.fast_forward(10_000)
     wait_until(lambda: page.evaluate("told"))
     assert page.evaluate("told") == [f"{HOSTILE} replied"]
@@ -45,10 +52,16 @@ def test_from_a_reply_to_a_muted_thread(
     ada.call("activity.markRead", {"kind": "reply"})  # like a reminder, it comes without a message
     page.clock.fast_forward(60_000)
     expect(number).to_have_text("2")
+    page.evaluate(HIDE, True)
+    bo.publish({"type": "post", "text": "Or Sunday?", "root": root})
+    ada.wait_for({bo.feed: 5})
+    wait_until(lambda: page.clock.fast_forward(10_000) or page.title().startswith("(3) N"))
+    page.evaluate(HIDE, False)
 
     number.click()
     expect(page.get_by_text(f"{HOSTILE} calls you “{HOSTILE}”")).to_be_visible()
     expect(number).to_be_hidden()
+    expect(page).to_have_title("Activity · Lichen")
     audit_page(page)
     page.set_viewport_size(NARROW)
     expect(page.locator(".nav > ul > li:visible")).to_have_count(5)

@@ -6,7 +6,7 @@ import pytest
 from audit import audit_page
 from playwright.sync_api import Page, expect
 from village import Person, bring
-from windows import MakeWebPeer, OpenWindow, WebPeer
+from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 from lichen.node.paths import segment_of
 
@@ -203,3 +203,34 @@ def test_words_typed_while_the_peer_was_gone_outlive_the_window(
     said = [text for _key, text in peer.messages(peer.feed) if "With bread." in text]
     assert len(said) == 1
     assert f'"branch":["{root}",' in re.sub(r"\s", "", said[0])
+
+
+def test_a_draft_goes_on_in_another_browser_and_neither_loses_text(
+    open_window: OpenWindow, peer: WebPeer
+) -> None:
+    computer, phone = open_window(peer), open_window(peer)
+
+    def add(window: Window, text: str) -> None:
+        with window.page.expect_response("**/draft"):
+            window.page.get_by_label("Your text").fill(words(window.page) + text)
+
+    computer.go("/write?anew")
+    add(computer, "Begun at the desk")
+    phone.go("/write")
+    add(phone, ", continued outside.")
+    add(computer, ", and ended there.")
+    phone.page.get_by_role("button", name="Publish").click()
+    published = phone.page.get_by_role("article")
+    expect(published).to_contain_text("Begun at the desk, continued outside.")
+    phone.go("/write")
+    assert words(phone.page) == "Begun at the desk, and ended there."
+
+    # Both send the same text, and the first response is lost.
+    computer.page.route("**/write?hold", lambda route: (route.fetch(), route.abort()), times=1)
+    with computer.page.expect_event("requestfailed", lambda request: "hold" in request.url):
+        computer.page.get_by_role("button", name="Publish").click()
+    phone.page.get_by_role("button", name="Publish").click()
+    expect(published).to_contain_text("and ended there.")
+    assert own_posts(peer, "and ended there.") == 1
+    phone.go("/write")
+    expect(phone.page.get_by_role("main")).not_to_contain_text("Begun at the desk")

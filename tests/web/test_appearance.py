@@ -1,10 +1,14 @@
 """Collapsed texts, keyboard shortcuts, the languages on offer, and emphasis on Status."""
 
+import io
+import re
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any
+from urllib.parse import urljoin
 
 import pytest
+from PIL import Image
 
 from lichen.api.doctor import Finding
 from lichen.web.navigation import letters_of
@@ -65,5 +69,19 @@ def test_status_has_boxes_for_errors_only(
         assert "2 checks passed" in page
         assert 'href="/settings#lan"' in page
         assert 'href="/settings#files"' not in page
+
+    visit(scene)
+
+
+def test_the_manifest_and_its_icons_need_no_session(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        page = (await site.get("/guide")).text
+        (path,) = re.findall(r'rel="manifest" href="([^"]+)"', page)
+        site.browser.cookies.clear()
+        manifest = (await site.get(path)).json()
+        assert manifest["display"] == "browser"
+        for icon in manifest["icons"]:
+            picture = Image.open(io.BytesIO((await site.get(urljoin(path, icon["src"]))).content))
+            assert f"{picture.width}x{picture.height}" == icon["sizes"]
 
     visit(scene)

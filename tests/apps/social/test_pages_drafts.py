@@ -172,3 +172,23 @@ def test_drafts_of_an_earlier_version_are_resumed(visit: Visit, writer: Any) -> 
         assert local.drafts.all() == {}
 
     visit(scene)
+
+
+@pytest.mark.parametrize("field", ["text", "warning", "description"])
+def test_two_devices_go_on_saving_without_overwriting(visit: Visit, field: str) -> None:
+    async def scene(site: Any) -> None:
+        path = f"/people/{segment_of(site.own)}/edit" if field == "description" else "/write"
+        computer = form_of((await site.get(path)).text)
+        await site.post("/draft", {**computer, field: "begun"})
+        phone = form_of((await site.get(path)).text)
+        for typed in ("begun, phone", "begun, phone again"):
+            await site.post("/draft", {**phone, field: typed})
+            assert kept(site) == [typed], "the phone continues the draft"
+        for typed in ("begun, computer", "begun, computer again"):
+            await site.post("/draft", {**computer, field: typed})
+            await site.post("/draft", {**phone, field: "begun, phone last"})
+            assert kept(site) == [typed, "begun, phone last"]
+        await site.post("/draft", {**computer, field: ""})
+        assert kept(site) == ["begun, phone last"]
+
+    visit(scene)

@@ -1,24 +1,29 @@
 // Saves the text of a form with data-keep as a draft: on the peer, or in this browser while the
-// peer does not respond. Without this module the draft is saved when the form is sent.
+// peer does not respond. Without this module the draft is saved when the form is sent. With
+// data-sealed the browser's copy is encrypted; data-seals marks a page that may get such a form.
 //
 // The form's field "draft" names the place where the draft is stored, and a window holds a lock on
 // its place. A second window that is given the same draft starts a new one, and takes over the
-// original when the first window closes, unless something has been typed in the meantime.
+// original when the first window closes, unless something has been typed in the meantime. Locks do
+// not span devices; there the peer keeps the texts apart, by the fields "once" and "was".
+
+import { PATIENCE_MS, RETRY_MS, ask, isAway } from "./reach.js";
+import { fetchKey, seal, unseal } from "./sealed.js";
 
 const SAVE_MS = 1000;
-const RETRY_MS = 2000;
 const LOCK_MS = 300; // a window that is being closed holds its lock for a moment
 const OWN_LOCK_MS = 5000; // so does the page before this one, on a busy machine for longer
 const PREFIX = "draft ";
-const DRAFTS = document.querySelector("[data-drafts]")?.dataset.drafts ?? "/draft";
 const DRAFT_BYTES_MAX = 65536;
 
-const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [data-describes], .files-list *)"));
+const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [type=checkbox], [type=radio], [data-describes], .files-list *)"));
 const textOf = (form) => JSON.stringify(wordsOf(form).map(({ value }) => value));
 const isTouched = (form) => wordsOf(form).some(({ value, defaultValue }) => value !== defaultValue);
 const isInUse = (form) => isTouched(form) || [...form.elements].some((field) => field.files?.length || field.checked !== field.defaultChecked);
 const purposeOf = (place) => place.split(" ")[0];
 const keyOf = (form) => `${PREFIX}${form.dataset.keep} ${form.elements.draft.value}`;
+const pathOf = (form) => form.dataset.drafts ?? "/draft";
+const isSealed = (form) => "sealed" in form.dataset;
 const tellRenewed = (form) => form.dispatchEvent(new Event("renewed", { bubbles: true }));
 
 function bodyOf(form) {
@@ -27,7 +32,7 @@ function bodyOf(form) {
 }
 
 // Sends a draft to the peer. Returns the response, or null if the peer does not respond.
-const send = (body) => fetch(DRAFTS, { method: "POST", body: new URLSearchParams(body) }).catch(() => null);
+const send = (form, body) => ask(pathOf(form), { method: "POST", body: new URLSearchParams(body), signal: AbortSignal.timeout(PATIENCE_MS) });
 
 // The browser's storage may be full or disabled; then only the peer has the draft.
 
@@ -62,9 +67,11 @@ const isBack = performance.getEntriesByType("navigation")[0]?.type === "back_for
 // Sends the drafts that earlier pages could not, and returns the form, reloaded if one is its own.
 async function catchUp(form, isOld) {
   let isBehind = isOld;
-  for (const [key, body] of remembered(form)) {
-    const isKept = (await send(body))?.ok;
-    if (isKept) forget(key, body);
+  for (const [key, stored] of remembered(form)) {
+    const body = isSealed(form) ? await unseal(stored).catch(() => null) : stored;
+    if (body === null) continue;
+    const isKept = (await send(form, body))?.ok;
+    if (isKept) forget(key, stored);
     const left = new URLSearchParams(body);
     const isShown = wordsOf(form).every(({ name, value }) => value === left.get(name));
     if (isShown || purposeOf(left.get("draft")) !== purposeOf(form.elements.draft.value)) continue;
@@ -73,8 +80,8 @@ async function catchUp(form, isOld) {
   }
   if (!isBehind || isInUse(form)) return form;
   // While a page that one goes back to still loads, the browser would answer from its cache.
-  const response = await fetch(location.href, { cache: "reload" });
-  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  const response = await ask(location.href, { cache: "reload", signal: AbortSignal.timeout(PATIENCE_MS) });
+  const page = new DOMParser().parseFromString((await response?.text().catch(() => null)) ?? "", "text/html");
   const renewed = page.getElementById(form.id);
   if (!renewed || isInUse(form)) return form;
   replace(form, renewed);
@@ -100,11 +107,14 @@ function fill(form, left) {
   tellRenewed(form);
 }
 
+const taken = new Set();
+
 // Takes the lock of a place until this page is closed. Returns whether it was free.
 function take(place) {
   return new Promise((resolve) => {
-    if (!navigator.locks) return resolve(true);
+    if (!navigator.locks || taken.has(place)) return resolve(true);
     navigator.locks.request(PREFIX + place, { ifAvailable: true }, (lock) => {
+      if (lock) taken.add(place);
       resolve(lock !== null);
       return lock && new Promise(() => {});
     });
@@ -132,7 +142,11 @@ function moveAway(form) {
   take(form.elements.draft.value);
 }
 
+const known = new WeakSet();
+
 function keep(form) {
+  if (known.has(form)) return;
+  known.add(form);
   const state = form.querySelector("[data-draft-state]");
   const notice = form.querySelector("[data-held]");
   let kept = JSON.stringify(wordsOf(form).map(({ defaultValue }) => defaultValue));
@@ -143,7 +157,7 @@ function keep(form) {
   let last = settle(); // steps run one at a time
 
   async function settle() {
-    form.elements.was?.remove();
+    if (form.dataset.drafts) form.elements.was?.remove();
     const place = form.elements.draft.value;
     const isOwn = isOfThisTab(place);
     // A busy browser is slow to grant a free lock, so a timeout does not prove that it is held.
@@ -175,12 +189,13 @@ function keep(form) {
 
   async function give() {
     const [text, body, key] = [textOf(form), bodyOf(form), keyOf(form)];
-    const isHere = remember(key, body);
-    const response = await send(body);
+    const stored = isSealed(form) ? await seal(body).catch(() => null) : body;
+    const isHere = stored !== null && remember(key, stored);
+    const response = isAway ? null : await send(form, body);
     const isKept = response && response.ok;
     if (isKept) {
       kept = text;
-      forget(key, body);
+      forget(key, stored);
     }
     const why = response?.status === 401 ? "out" : response && new Blob([text]).size > DRAFT_BYTES_MAX ? "long" : "here";
     if (state) state.textContent = isKept ? state.dataset.kept : isHere ? state.dataset[why] : state.dataset.lost;
@@ -195,10 +210,10 @@ function keep(form) {
   async function pass() {
     if (isSent) return;
     if (held === null) return save();
-    const isAway = (await give()) === null;
+    const isUnsent = (await give()) === null;
     if (held === null) return;
-    notice.hidden = !isAway;
-    if (isAway) return soon(pass, RETRY_MS);
+    notice.hidden = !isUnsent;
+    if (isUnsent) return soon(pass, RETRY_MS);
     isSent = true;
     form.requestSubmit(held.button);
   }
@@ -208,7 +223,8 @@ function keep(form) {
     notice.hidden = true;
   }
 
-  form.addEventListener("input", () => {
+  form.addEventListener("input", ({ target }) => {
+    if (target.matches("select, [type=checkbox], [type=radio]")) kept = null;
     isSent = false;
     release();
     soon(save, SAVE_MS);
@@ -227,8 +243,8 @@ function keep(form) {
   addEventListener("pagehide", () => {
     if (isSent || textOf(form) === kept) return;
     if (!isSettled) moveAway(form);
-    remember(keyOf(form), bodyOf(form));
-    navigator.sendBeacon(DRAFTS, new URLSearchParams(bodyOf(form)));
+    if (!isSealed(form)) remember(keyOf(form), bodyOf(form));
+    navigator.sendBeacon(pathOf(form), new URLSearchParams(bodyOf(form)));
   });
   addEventListener("pageshow", ({ persisted }) => {
     if (!persisted) return;
@@ -243,3 +259,6 @@ for (const form of document.querySelectorAll("form[data-keep]")) {
   if (isBack || remembered(form).length) catchUp(form, isBack).then(keep);
   else keep(form);
 }
+// A form that live.js has put into the page is kept from its first input.
+document.addEventListener("input", ({ target: { form } }) => form?.dataset.keep && keep(form), true);
+if (document.querySelector("form[data-sealed], [data-seals]")) fetchKey();

@@ -21,9 +21,10 @@
 //   "answer"    bubbles from a subscribed element, with its result as `detail`, before the element
 //               is changed. An element with data-own only gets the event. A stream that opens sends
 //               every result, so the same one may come again
-//   "peer"      on the document, with {isAway} as `detail`, when the peer goes away or is back
 //   "inserted"  is for a module to dispatch on the document after it has added subscribed elements
 //               or changed their arguments
+
+import { PATIENCE_MS, RETRY_MS, isAway, probe } from "./reach.js";
 
 const watched = () => document.querySelectorAll("[data-watch]");
 
@@ -33,56 +34,96 @@ function eachAsked() {
   return Object.entries(ids).map(([name, of]) => `${name}?of=${[...new Set(of)].join(",")}`);
 }
 
+const SILENCE_MS = 40_000; // the peer sends "ping" every 30 s
 let line = null;
-let isGone = false;
-const RETRY_MS = 2000;
+let silence = null;
+
+function listen(questions) {
+  const stream = new EventSource(`/live?${new URLSearchParams([...questions].map((question) => ["watch", question]))}`);
+  stream.addEventListener("message", (event) => hear(JSON.parse(event.data)));
+  return stream;
+}
 
 function openLine() {
   const questions = new Set([...watched()].map((element) => element.dataset.watch).concat(eachAsked()));
-  if (questions.size === 0 || line !== null || document.hidden) return;
-  const query = new URLSearchParams([...questions].map((question) => ["watch", question]));
-  line = new EventSource(`/live?${query}`);
-  line.addEventListener("message", (event) => hear(JSON.parse(event.data)));
-  line.addEventListener("open", () => tellPeer(false));
+  if (questions.size === 0 || line !== null || document.hidden || isAway) return;
+  line = listen(questions);
+  for (const name of ["message", "ping"]) line.addEventListener(name, expectMore);
   line.addEventListener("error", lose);
+  expectMore();
 }
 
-// Reopens a broken stream until it works, unless this browser is signed out. The peer counts as
-// offline only if nothing responds at all.
+function expectMore() {
+  clearTimeout(silence);
+  silence = setTimeout(doubt, SILENCE_MS);
+}
+
+// Reopens a broken stream until it works, unless this browser is signed out.
 async function lose() {
   closeLine();
-  const response = await fetch("/live", { method: "HEAD" }).catch(() => null);
-  tellPeer(response === null);
-  if (response?.status !== 401) setTimeout(openLine, RETRY_MS);
-}
-
-function tellPeer(isAway) {
-  if (isAway === isGone) return;
-  isGone = isAway;
-  document.dispatchEvent(new CustomEvent("peer", { detail: { isAway } }));
-  const notice = document.querySelector("[data-peer]");
-  if (!notice) return;
-  notice.textContent = isGone ? notice.dataset.gone : notice.dataset.back;
-  notice.classList.toggle("back", !isGone);
-  const state = document.querySelector(".bar-state");
-  if (isGone) say(state, { text: state.dataset.gone, mood: "off" });
-  else setTimeout(() => isGone || (notice.textContent = ""), 3 * RETRY_MS);
+  if ((await probe())?.status !== 401) setTimeout(openLine, RETRY_MS);
 }
 
 function closeLine() {
+  clearTimeout(silence);
   line?.close();
   line = null;
 }
 
-// A browser has six connections to a peer for all its tabs, and a stream takes one. So a hidden tab
-// closes its stream, and gets the current state when it is visible again.
-document.addEventListener("visibilitychange", () => (document.hidden ? closeLine() : openLine()));
-addEventListener("pagehide", closeLine);
-addEventListener("pageshow", openLine);
-document.addEventListener("inserted", () => {
+function reopenLine() {
   closeLine();
   openLine();
+}
+
+// A connection that died during sleep or with the previous network reports no error.
+function doubt() {
+  reopenLine();
+  probe();
+}
+
+// A browser has six connections to a peer for all its tabs, and a stream takes one. So a hidden tab
+// closes its stream, and gets the current state when it is visible again.
+document.addEventListener("visibilitychange", () => (document.hidden ? closeLine() : doubt()));
+addEventListener("online", doubt);
+addEventListener("offline", doubt);
+addEventListener("pagehide", closeLine);
+addEventListener("pageshow", openLine);
+document.addEventListener("inserted", reopenLine);
+document.addEventListener("peer", () => {
+  reopenLine();
+  const state = document.querySelector(".bar-state");
+  if (isAway && state) say(state, { text: state.dataset.gone, mood: "off" });
 });
+
+// The number of unread things in the title: the sum of these watches.
+
+const unread = JSON.parse(document.documentElement.dataset.unread);
+const RECOUNT_MS = 60_000;
+const RECOUNT_HIDDEN_MS = 10_000; // browsers stretch this to a minute after a while
+
+function unreadLabel() {
+  const sum = Object.values(unread).reduce((one, other) => one + other);
+  return sum ? `(${sum > 99 ? "99+" : sum}) ` : "";
+}
+
+function count(watch, number) {
+  const rest = document.title.slice(unreadLabel().length);
+  unread[watch] = number;
+  document.title = unreadLabel() + rest;
+}
+
+// Asks once, for a hidden tab, and because a reminder becomes due without a message.
+function recount() {
+  let left = Object.keys(unread).length;
+  if (left === 0 || isAway) return;
+  const stream = listen(Object.keys(unread));
+  stream.addEventListener("message", () => --left || stream.close());
+  stream.addEventListener("error", () => {
+    stream.close();
+    probe();
+  });
+  setTimeout(() => stream.close(), PATIENCE_MS);
+}
 
 // Dispatches an element's result, and returns whether this module is to show it.
 function announce(element, answer) {
@@ -91,6 +132,7 @@ function announce(element, answer) {
 }
 
 function hear({ watch, answer }) {
+  if (watch in unread) count(watch, answer);
   for (const element of watched()) {
     if (element.dataset.watch !== watch || !announce(element, answer)) continue;
     if ("refresh" in element.dataset) refresh(element, answer.version);
@@ -216,4 +258,6 @@ function tellTimes() {
 }
 
 openLine();
+setInterval(() => document.hidden || recount(), RECOUNT_MS);
+setInterval(() => document.hidden && recount(), RECOUNT_HIDDEN_MS);
 setInterval(tellTimes, MINUTE_S * 1000);

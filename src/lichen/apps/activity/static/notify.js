@@ -1,10 +1,9 @@
-// Desktop notifications, if they are turned on in this browser, and the number in the menu.
+// Desktop notifications, if they are turned on in this browser.
 //
 // A background tab has no live connection, so it polls the peer. All tabs
 // share one cursor into the log, and take turns, so that no notification is repeated.
 
 const ASK_MS = 10_000;
-const RECOUNT_MS = 60_000;
 const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
 
 function record() {
@@ -16,7 +15,8 @@ function record() {
 }
 
 function state() {
-  if (!("Notification" in window && navigator.locks)) return "unable";
+  // Android shows notifications only through a service worker.
+  if (!("Notification" in window && navigator.locks) || navigator.userAgent.includes("Android")) return "unable";
   if (Notification.permission === "denied") return "denied";
   return Notification.permission === "granted" && record() ? "on" : "off";
 }
@@ -51,21 +51,6 @@ async function askInTurn() {
   if (state() === "on") await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask());
 }
 
-// The live connection reports only after a message, but a reminder comes without one.
-function recount() {
-  if (document.hidden) return;
-  const line = new EventSource("/live?watch=activity.unread");
-  line.addEventListener("error", () => line.close());
-  line.addEventListener("message", ({ data }) => {
-    line.close();
-    const { answer } = JSON.parse(data);
-    for (const element of document.querySelectorAll('[data-watch="activity.unread"]')) {
-      Object.assign(element, { hidden: answer === 0, textContent: answer > 99 ? "99+" : answer });
-    }
-  });
-  setTimeout(() => line.close(), ASK_MS);
-}
-
 document.getElementById("notify")?.addEventListener("click", async () => {
   if (state() === "on") localStorage.removeItem(KEY);
   else if ((await Notification.requestPermission()) === "granted") localStorage.setItem(KEY, "{}");
@@ -75,4 +60,3 @@ document.getElementById("notify")?.addEventListener("click", async () => {
 
 showState();
 setInterval(askInTurn, ASK_MS);
-setInterval(recount, RECOUNT_MS);

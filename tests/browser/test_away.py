@@ -1,0 +1,61 @@
+"""An open page whose peer does not answer keeps what is typed, and sends it when it is back."""
+
+import os
+import signal
+
+from audit import audit_page
+from peers import wait_until
+from playwright.sync_api import expect
+from windows import NARROW, MakeWebPeer, OpenWindow
+
+
+def test_a_device_holds_a_form_back_until_the_computer_answers(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    peer = make_web_peer()
+    page = open_window(peer, is_let_in=False, ignore_https_errors=True).page
+    page.set_viewport_size(NARROW)  # type: ignore[arg-type]
+    page.clock.install()
+    status = peer.call("web.pairDevice")
+    origin = status["origins"][0]
+    page.goto(origin)
+    page.get_by_label("Code").fill(status["pairing"]["code"])
+    page.get_by_label("A name for this device").fill("Pocket")
+    page.keyboard.press("Enter")
+    peer.call("web.confirmDevice", page.locator("#number").inner_text())
+    page.wait_for_url(f"{origin}/welcome")
+    expect(page.get_by_role("heading", name="Notify me")).to_be_visible()
+    expect(page.locator("#start-step, #phone-step")).to_have_count(0)
+    strip, name = page.locator("[data-peer]"), page.get_by_label("Name", exact=True)
+
+    # Asleep: the connection stays open, and is silent.
+    os.kill(peer.pid, signal.SIGSTOP)
+    wait_until(lambda: page.clock.fast_forward(41_000) or strip.inner_text())
+    expect(strip).to_contain_text("Your computer is asleep or out of reach.")
+    name.fill("Maren")
+    name.press("Enter")
+    expect(strip).to_contain_text("Not sent yet")
+    strip.get_by_role("button", name="Cancel").click()
+    page.get_by_role("link", name="Write a message").click()
+    os.kill(peer.pid, signal.SIGCONT)
+    expect(page.locator(".bar-state")).to_have_text("Not connected")
+    expect(name).to_have_value("Maren")
+
+    # Only a reverse proxy answers, and the page learns of it with the form.
+    page.route("**/live", lambda route: route.fulfill(status=502))
+    name.press("Enter")
+    expect(strip).to_contain_text("Not sent yet")
+    audit_page(page)
+    assert peer.messages(peer.feed) == []
+    page.unroute("**/live")
+    expect(page.locator("#step-name")).to_contain_text("(done)")
+    assert len(peer.messages(peer.feed)) == 1
+
+    # Revoked while only the browser has the draft.
+    page.goto(f"{origin}/write")
+    page.route("**/draft", lambda route: route.abort())
+    page.get_by_label("Your text").fill("Only for me.")
+    expect(page.get_by_text("Draft saved in this browser")).to_be_visible()
+    peer.call("lichen.revokeDevice", "Pocket")
+    expect(page.get_by_role("heading", name="Connect to your Lichen")).to_be_visible()
+    assert page.evaluate("localStorage.length + sessionStorage.length") == 0
