@@ -2,8 +2,12 @@
 
 import re
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
+import pytest
+
+from lichen.node import autostart
 from lichen.node.net.transports.proxy import set_proxy
 
 Visit = Callable[[Any], None]
@@ -49,5 +53,32 @@ def test_a_bad_address_stays_in_its_step(visit: Visit) -> None:
         step = answer.text.partition("step-meet")[2].partition("step-follow")[0]
         assert 'role="alert"' in step
         assert 'value="&#34;&gt;&lt;b&gt;"' in step
+
+    visit(scene)
+
+
+def test_starting_at_login_says_why_it_cannot_be_set_up(
+    visit: Visit, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("PATH", "HOME", "XDG_CONFIG_HOME"):
+        monkeypatch.setenv(name, str(tmp_path))
+    monkeypatch.setattr(autostart, "launchd", autostart.systemd)
+
+    async def scene(site: Any) -> None:
+        assert "step-start" not in (await site.get("/welcome")).text, "not run by lichen start"
+        site.service.autostart = autostart.Autostart(tmp_path, False, lambda: None)
+        page = (await site.get("/welcome")).text
+        assert "no service manager" in page
+        assert "/welcome/start" not in page
+        for script, reason in (
+            ("exit 1", "no service manager"),
+            ('[ "$2" != enable ] || { echo "<Masked>"; exit 1; }', "failed: &lt;Masked&gt;"),
+        ):
+            (tmp_path / "systemctl").write_text(f"#!/bin/sh\n{script}\n")
+            (tmp_path / "systemctl").chmod(0o700)
+            answer = await site.post("/welcome/start", {"start": "on"})
+            assert answer.status_code == 400
+            assert reason in answer.text.partition("step-start")[2]
+            assert "start" not in await ticked(site)
 
     visit(scene)

@@ -32,6 +32,7 @@ CLOSED = {
     "POST /settings/devices",
     "GET /settings/devices/code.svg",
     "POST /status/trust",
+    "POST /welcome/start",
 }
 """The pages that a device must not get. Opening one of them is a decision, so it is listed here."""
 

@@ -14,7 +14,7 @@ from lichen.apps.social.pages import (
 )
 from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = everyday(
+_EVERYDAY_PAGES = everyday(
     Page("/", threads.show_home),
     Page("/thread/{message}", threads.show_thread),
     Page("/channels", threads.show_channels),
@@ -43,6 +43,7 @@ PAGES = everyday(
     Page("/welcome", welcome.leave_welcome, "POST"),
     Page("/welcome/name", welcome.save_own_name, "POST"),
 )
+PAGES = (*_EVERYDAY_PAGES, Page("/welcome/start", welcome.set_autostart, "POST"))
 WATCHES = everyday(
     Watch("social.fresh", threads.watch_fresh),
     Watch("social.near", threads.watch_near),

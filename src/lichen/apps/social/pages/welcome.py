@@ -39,6 +39,7 @@ class Steps(msgspec.Struct, frozen=True):
     has_proxy: bool = False
     rooms: tuple[tuple[FeedId, str], ...] = ()
     """The joined rooms, each with its name."""
+    has_device: bool = False
 
 
 async def show_retry(visit: Visit, address: str, error: ApiError) -> Answer:
@@ -47,7 +48,10 @@ async def show_retry(visit: Visit, address: str, error: ApiError) -> Answer:
 
 
 async def show_welcome(
-    visit: Visit, error: ApiError | None = None, address: str | None = None
+    visit: Visit,
+    error: ApiError | None = None,
+    address: str | None = None,
+    start_error: ApiError | None = None,
 ) -> Answer:
     """Show the steps."""
     await visit.peer.folded()
@@ -55,6 +59,7 @@ async def show_welcome(
     draft = drafts.find_draft(visit, visit.peer.id)
     seen = await _faces_of(visit, steps)
     joined = joined_in(visit.query, dict(steps.rooms))
+    autostart = None if visit.device else visit.peer.autostart
     return Shown(
         "social/welcome.html",
         {
@@ -69,8 +74,10 @@ async def show_welcome(
             "own": visit.peer.id,
             "faces": seen | await visit.peer.faces([joined.peer] if joined else []),
             "reachable": visit.peer.status().addresses,
+            "autostart": autostart and await asyncio.to_thread(autostart.state),
+            "start_fault": start_error,
         },
-        400 if error else 200,
+        400 if error or start_error else 200,
     )
 
 
@@ -93,6 +100,7 @@ async def read_steps(visit: Visit) -> Steps:
         has_met=bool(near) or status.has_met or peer.log.count() > peer.log.received(own),
         has_proxy=status.has_proxy,
         rooms=status.rooms,
+        has_device=status.device_count > 0,
     )
 
 
@@ -123,6 +131,17 @@ async def save_own_name(visit: Visit) -> Answer:
     with suppress(StoreError):
         drafts.drop(visit, own)
     return Moved("/welcome")
+
+
+async def set_autostart(visit: Visit) -> Answer:
+    """Install or remove the service that starts the peer at login."""
+    if autostart := visit.peer.autostart:
+        try:
+            async with visit.peer.lock("autostart"):
+                await asyncio.to_thread(autostart.turn, visit.form.get("start") == "on")
+        except ApiError as error:
+            return await show_welcome(visit, start_error=error)
+    return Moved("/welcome#start-step")
 
 
 async def leave_welcome(visit: Visit) -> Answer:
