@@ -55,6 +55,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("blob", name) for name in ("add", "get", "has", "pin", "room", "want")),
         *(("service", name) for name in ("install", "logs", "status", "uninstall")),
         *(("token", name) for name in ("create", "list", "revoke")),
+        *(("devices", name) for name in ("pair", "confirm", "list", "revoke", "address")),
         *(("mirror", name) for name in ("add", "copies", "list", "publish", "quota", "remove")),
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "new")),
         *(("group", name) for name in ("show", "write")),

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 POLL_S = 0.3
 WEB_EXITS = (*DATA_EXITS, Exit.UNREACHABLE)
-FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+FILE = click.Path(dir_okay=False, path_type=Path)
 
 
 @command(
