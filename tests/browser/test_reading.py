@@ -55,7 +55,7 @@ def test_a_feed_without_scripts(pair: Pair, open_window: OpenWindow) -> None:
     page.keyboard.press("Enter")
     expect(page).to_have_url(re.compile(r"\d/#m-"))
     expect(page.get_by_role("banner")).not_to_be_in_viewport()
-    expect(page.get_by_role("navigation")).not_to_be_in_viewport()
+    expect(page.get_by_role("navigation", name="Main menu")).not_to_be_in_viewport()
     wait_until(lambda: author.received(reader.feed) == reader.received(reader.feed))
     expect(open_window(author).page.get_by_role("link", name="🦔 1")).to_be_visible()
 
