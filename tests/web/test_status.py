@@ -18,7 +18,7 @@ TITLES = {
         "Repositories", "Private repositories", "Issues and pull requests",
         "Private issues and pull requests",
         "Offers and needs", "Public deals", "Private deals", "Accounts", "Copies for others",
-        "Circles", "Questions",
+        "Circles", "Questions", "Delivery of private messages",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
@@ -28,7 +28,7 @@ TITLES = {
         "Schlagwörter", "Bearbeitungen und Löschungen", "Repositorys", "Private Repositorys",
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
         "Angebote und Gesuche", "Öffentliche Abmachungen", "Private Abmachungen", "Konten",
-        "Kopien für andere", "Kreise", "Fragen",
+        "Kopien für andere", "Kreise", "Fragen", "Zustellung privater Nachrichten",
     },
 }  # fmt: skip
 

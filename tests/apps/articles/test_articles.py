@@ -41,8 +41,9 @@ def test_a_long_article_from_draft_to_deletion(visit: Any, writer: Any) -> None:
         assert page.count("<strong>Clay</strong>") == page.count("<code>one\n\ntwo\n</code>") == 20
         assert page.count("<h3>A</h3>\n<h4>B</h4>") == 20
         assert 'href="https://example.org/"' in page
-        drafts = site.service.store.local.drafts.all().values()
-        assert [each.text for each in drafts] == ["other window"]
+        drafts = site.service.store.local.drafts.all().items()
+        texts = [each.text for key, each in drafts if not key.endswith(" writer")]
+        assert texts == ["other window"]
         assert "Oven" in (await site.get("/articles")).text
         await site.post(path.replace("articles", "message") + "/delete", {})
         for each in (path, f"{path}.json", "/articles"):
