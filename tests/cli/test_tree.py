@@ -77,6 +77,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("rooms", name) for name in ("alias", "find", "leave", "list", "who")),
         *(("rooms", name) for name in ("sign-in", "sign-out")),
         *(("invite", name) for name in ("friend", "list", "revoke")),
+        *(("invite", name) for name in ("requests", "confirm", "refuse")),
         *(("bundle", name) for name in ("clock", "make", "read")),
         *(("config", name) for name in ("get", "list", "set", "unset")),
         ("identity", "import"),
