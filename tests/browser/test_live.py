@@ -45,13 +45,13 @@ def test_a_neighbour_comes_and_goes_without_a_reload(
     expect(network.page.get_by_role("table")).to_contain_text("incoming")
     expect(home.page.locator("#near")).to_contain_text("connected")
 
-    network.page.get_by_label("Peer address").fill("net:typed-so-far")
-    network.page.get_by_label("Peer address").blur()
+    network.page.get_by_label("Invite or address").fill("net:typed-so-far")
+    network.page.get_by_label("Invite or address").blur()
     there.stop()
     expect(home.page.locator("#near")).to_contain_text("Nobody right now")
     expect(home.page.locator(".bar-state")).to_have_text("Not connected")
     expect(network.page.locator(".bar-state")).to_have_text("Not connected")
-    assert network.page.get_by_label("Peer address").input_value() == "net:typed-so-far"
+    assert network.page.get_by_label("Invite or address").input_value() == "net:typed-so-far"
 
 
 def test_a_page_finds_its_peer_again_after_a_restart(
