@@ -182,7 +182,10 @@ class Rooms:
             raise ApiError("usage", N_("This name cannot be part of a web address."), hint)
         await self._require(room, "alias")
         signature = self._context.keyring.sign_alias(room.id, alias)
-        with room_errors(N_("Try another name. Only members can have a web address in the room.")), _hyphens(alias):
+        with (
+            room_errors(N_("Try another name. Only members can have a web address in the room.")),
+            _hyphens(alias),
+        ):
             answer = await self._relays.ask(room.id, ("room", "registerAlias"), alias, signature)
         link = websites.link_in(answer) or f"https://{alias}.{room.host}"
         self._change(room.id, aliases={**self.find(room.id).aliases, alias: link})
