@@ -303,6 +303,6 @@ def test_settings_show_disk_use(two: tuple[WebPeer, WebPeer], open_window: OpenW
     expect(page.get_by_text("2 MB of 5 GB taken")).to_be_visible()
     expect(page.get_by_text("2 MB, 1 file")).to_be_visible()
     page.get_by_label("Use at most").select_option("10 GB")
-    page.get_by_role("button", name="Save room").click()
+    page.get_by_role("button", name="Save this limit").click()
     expect(page.get_by_text("2 MB of 10 GB taken")).to_be_visible()
     audit_page(page)

@@ -91,6 +91,7 @@ def test_a_picture_alone_is_a_post_and_nothing_is_none(visit: Visit) -> None:
         answer = await site.post(
             "/write", {"text": "", "act": "preview"}, files={"files": ("a.png", picture())}
         )
+        assert "<bdi>1 attachment</bdi>" in (await site.get("/write?anew")).text
         answer = await site.post("/write", {**typed_in(answer.text), "act": "publish"})
         assert answer.status_code == 303
         assert len(site.own_messages()) == 1

@@ -210,7 +210,7 @@ document.addEventListener("submit", (event) => {
 }, true);
 // Enter in a description would send the message.
 document.addEventListener("keydown", (event) => {
-  if (event.key === "Enter" && event.target.matches("[data-describes]")) event.preventDefault();
+  if (event.key === "Enter" && !event.ctrlKey && !event.metaKey && event.target.matches("[data-describes]")) event.preventDefault();
 });
 document.addEventListener("paste", (event) => {
   const box = boxOf(event.target);

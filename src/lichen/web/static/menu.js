@@ -3,6 +3,8 @@
 // The entries are the element .menu of that page, so a page of many messages carries none of them.
 // A form with data-done closes the menu and reports that text; any other shows the menu again.
 
+import { ask } from "./reach.js";
+
 const TOLD_MS = 4000;
 
 const dialog = Object.assign(document.createElement("dialog"), { className: "menu-dialog" });
@@ -21,17 +23,12 @@ function tell(textContent) {
 async function load(...request) {
   if (isBusy) return null;
   isBusy = true;
-  try {
-    const response = await fetch(...request);
-    const page = new DOMParser().parseFromString(await response.text(), "text/html");
-    return { page, isOk: response.ok };
-  } catch {
-    dialog.close();
-    tell(document.querySelector(".bar-state").dataset.gone);
-    return null;
-  } finally {
-    isBusy = false;
-  }
+  const response = await ask(...request);
+  const text = await response?.text().catch(() => null);
+  isBusy = false;
+  if (text) return { page: new DOMParser().parseFromString(text, "text/html"), isOk: response.ok };
+  finish(document.querySelector(".bar-state").dataset.gone);
+  return null;
 }
 
 const entries = () => [...dialog.querySelectorAll(".menu-item")];

@@ -3,12 +3,13 @@
 import "./menu.js";
 import "./viewer.js";
 
-// Ctrl+Enter or Cmd+Enter presses the primary button of a form with a text area, or else its last.
+// Ctrl+Enter or Cmd+Enter presses the primary button of a form with a text area, or its only one.
+// Among equal buttons, such as the answers to a question, it does not choose.
 document.addEventListener("keydown", (event) => {
   const { form } = event.target;
   const isChord = event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.isComposing;
   if (!isChord || event.defaultPrevented || !form?.querySelector("textarea")) return;
   event.preventDefault();
   const buttons = [...form.elements].filter((each) => each.type === "submit" && !each.closest("details:not([open]), [hidden]"));
-  if (!event.repeat) (buttons.find((each) => each.matches(".do")) ?? buttons.at(-1))?.click();
+  if (!event.repeat) buttons.find((each) => each.matches(".do") || buttons.length === 1)?.click();
 });
