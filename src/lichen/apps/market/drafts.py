@@ -77,11 +77,13 @@ def _submitted(visit: Visit) -> Draft:
     place, writer = form.get("draft", ""), digest_of((form.get("once"), form.get("draft")))
     purpose = place.partition(" ")[0]
     saved = _saved(visit, purpose)
+    fields = {name: form[name] for name in form if name not in _UNTYPED}
+    others = [each for each in saved if each.place == place and each.fields != fields]
     if own := next((each for each in saved if each.writer == writer), None):
         place = own.place
-    elif any(each.place == place and each.was != form.get("was") for each in saved):
+    elif any(each.was != form.get("was", each.was) for each in others):
         place = _new(purpose).place
-    return Draft(place, {name: form[name] for name in form if name not in _UNTYPED}, writer)
+    return Draft(place, fields, writer)
 
 
 def _new(purpose: str) -> Draft:
