@@ -157,7 +157,6 @@ function keep(form) {
   let last = settle(); // steps run one at a time
 
   async function settle() {
-    if (form.dataset.drafts) form.elements.was?.remove();
     const place = form.elements.draft.value;
     const isOwn = isOfThisTab(place);
     // A busy browser is slow to grant a free lock, so a timeout does not prove that it is held.
