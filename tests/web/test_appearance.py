@@ -65,7 +65,7 @@ def test_status_has_boxes_for_errors_only(
 
     async def scene(site: Any) -> None:
         page = (await site.get("/status")).text
-        assert page.count('class="notice') == 2
+        assert page.count('class="notice ') == 2
         assert "2 checks passed" in page
         assert 'href="/settings#lan"' in page
         assert 'href="/settings#files"' not in page

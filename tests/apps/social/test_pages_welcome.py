@@ -31,6 +31,8 @@ def test_each_step_has_its_own_cause(visit: Visit, writer: Any) -> None:
         other.write(type="post", text="in a file")
         await site.receive(other)
         assert await ticked(site) == {"key", "write", "meet"}
+        site.service.devices.add("secret", "Pocket", 0)
+        assert await ticked(site) == {"key", "write", "meet", "phone"}
 
     visit(scene)
 
