@@ -116,7 +116,7 @@ def test_search_by_keyboard(window: Window) -> None:
 
 def test_error_of_a_form(window: Window) -> None:
     window.go("/network")
-    window.page.get_by_label("Peer address").fill("nobody is here")
+    window.page.get_by_label("Invite or address").fill("nobody is here")
     window.page.get_by_role("button", name="Connect", exact=True).click()
     expect(window.page.get_by_role("alert")).to_be_visible()
     audit_page(window.page)

@@ -22,7 +22,7 @@ def settle(window: Window, name: str) -> None:
 
 def connect(window: Window, address: str) -> None:
     """Connect on the welcome page."""
-    field = window.page.get_by_label("Peer address")
+    field = window.page.get_by_label("Invite or address")
     field.fill(address)
     window.page.get_by_role("button", name="Connect", exact=True).click()
     # Wait for the empty field that marks the response: an earlier reload would cancel it.
