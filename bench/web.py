@@ -1,8 +1,10 @@
 """Measure the web app: ``make bench-web``, or some of it by name.
 
-python bench/web.py                     pages, paint, typing, rival, seen and flood, as tables
+python bench/web.py                     pages, paint, typing, rival, seen, flood and chat
 python bench/web.py open start          idle pages and start-up, which run only by name
 python bench/web.py pages --json        one benchmark, a line of JSON for each row
+
+The exit code is 1 if a target of chat is missed.
 """
 
 import argparse
@@ -16,6 +18,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import browsers
+import chat
 import figures
 import flood
 import install
@@ -42,19 +45,20 @@ PARTS: dict[str, Callable[[pages.Fixture, Path], list[figures.Row]]] = {
 }
 
 
-def main() -> None:
+def main() -> int:
     """Run the chosen benchmarks."""
-    known = [*PARTS, "start"]
+    known = [*PARTS, "chat", "start"]
     parser = argparse.ArgumentParser(description="Measure the web app.")
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(known))
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="in the peer's log")
     chosen = parser.parse_args()
-    names = set(chosen.names or PARTS.keys() - {"open"})
+    names = set(chosen.names or {*known} - {"open", "start"})
     if unknown := names - set(known):
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
     show = figures.print_json if chosen.json else figures.print_table
-    install.main()
+    if names != {"chat"}:
+        install.main()
     show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
         if "start" in names:
@@ -66,6 +70,10 @@ def main() -> None:
                     show(PARTS[name](fixture, Path(folder) / name))
             finally:
                 fixture.peer.kill()
+        rows = chat.measure(Path(folder) / "chat") if "chat" in names else []
+        if rows:
+            show(rows)
+    return int(any(map(chat.is_missed, rows)))
 
 
 def measure_start(folder: Path) -> list[figures.Row]:
@@ -94,4 +102,4 @@ def _time_first_pages(peer: LichenPeer) -> Iterator[float]:
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())
