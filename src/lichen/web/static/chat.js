@@ -4,10 +4,11 @@
 // the first visible message, and only what differs is replaced. Requests run one at a time, so a draft
 // is never saved after its message, and an older answer never replaces a newer one.
 
-import { ask, catchUp, forget, remember, save, saveOnLeaving } from "./chat_drafts.js";
+import { catchUp, forget, remember, request, save, saveOnLeaving } from "./chat_drafts.js";
+import { RETRY_MS } from "./reach.js";
 
 const SAVE_MS = 500;
-const RETRY_MS = 2000;
+const FOUND_MS = 2000;
 const END_PX = 40;
 
 const find = (selector) => document.querySelector(selector);
@@ -40,20 +41,21 @@ async function refresh(then, size = rendered.dataset.size - articles().filter(is
   const [isSeen, keepsMark] = [isWatched(), isWatched() && !wasHidden];
   wasHidden = false;
   const query = new URLSearchParams({ part: 1, size, read, before, ...(isSeen && { seen: 1 }) });
-  const response = await ask(`${path}?${query}`);
+  const response = await request(`${path}?${query}`);
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
   if (!lines) return false;
   const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));
   if (anchor && !byId(lines).has(anchor.id) && size < most) return refresh(then, Number(most));
-  const [newest, top] = [articles().at(-1), anchor && topOf(anchor)];
+  const [newest, top, was] = [articles().at(-1), anchor && topOf(anchor), rendered.innerHTML];
   show(lines, keepsMark);
   then?.();
   if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
   else scroller.scrollTop = 0;
+  // The states of delivery, missing files and the unread counts need the stream anew.
+  if (lines.innerHTML !== was || (isSeen && isUnseen)) document.dispatchEvent(new Event("inserted"));
   isUnseen = !isSeen;
   if (anchor && articles().at(-1)?.id !== newest.id) fresh.hidden = false;
   if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = lines.dataset.since;
-  document.dispatchEvent(new Event("inserted")); // for the states of delivery, files and unread counts
   return true;
 }
 
@@ -128,7 +130,7 @@ list.addEventListener("click", (event) => {
   if (quoted) {
     quoted.scrollIntoView({ block: "center" });
     quoted.classList.add("found");
-    setTimeout(() => quoted.classList.remove("found"), RETRY_MS);
+    setTimeout(() => quoted.classList.remove("found"), FOUND_MS);
   } else if (link.dataset.answer && hasDrafts) {
     link.closest("[popover]").togglePopover(false);
     quote(link.dataset);
@@ -146,7 +148,7 @@ list.addEventListener("submit", (event) => {
   event.target.closest("[popover]")?.togglePopover(false);
   if (line.contains(document.activeElement)) line.querySelector(".chat-more").focus({ preventScroll: true });
   inTurn(async () => {
-    const response = await ask(`${path}?part=1`, body);
+    const response = await request(`${path}?part=1`, body);
     if (!response) return tell("failed");
     await explain(response);
     await refresh();
@@ -217,7 +219,7 @@ async function saveDraft() {
   if (`${body}` === saved) return;
   const state = await save(body);
   if (state === "kept") saved = `${body}`;
-  else saveSoon(RETRY_MS);
+  if (state === "here") saveSoon(RETRY_MS);
   tell(isEmpty() ? "" : state);
 }
 
@@ -247,7 +249,7 @@ function send() {
 async function deliver() {
   while (outbox.length) {
     const { body, line, quoted, kept } = outbox[0];
-    const response = await ask(`${path}?part=1`, body);
+    const response = await request(`${path}?part=1`, body);
     const isRefused = response && (await explain(response));
     if (!isRefused && !(response && (await refresh(() => line.remove())))) {
       for (const { note } of outbox) note.textContent = pending.dataset.held;
@@ -272,7 +274,7 @@ async function takeBack(body, line, quoted) {
   fill(both("text", "\n"), both("attached", " "));
   if (quoted.answer) quote(quoted);
   await saveDraft();
-  await ask(`${path}/draft`, new URLSearchParams({ draft: body.get("draft") }));
+  await request(`${path}/draft`, new URLSearchParams({ draft: body.get("draft") }));
 }
 
 if (form) {
@@ -313,7 +315,12 @@ if (hasDrafts) {
 }
 
 // The peer counts versions from its start, and may have missed a message.
-document.addEventListener("peer", ({ detail }) => detail.isAway || inTurn(deliver).then(() => inTurn(() => refresh())));
+document.addEventListener("peer", ({ detail }) => {
+  if (detail.isAway) return;
+  if (form) tell("");
+  inTurn(deliver);
+  inTurn(() => refresh());
+});
 
 // Safari does not shrink the page for its keyboard.
 visualViewport.addEventListener("resize", () => {
