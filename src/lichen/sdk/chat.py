@@ -241,7 +241,7 @@ class Chat(msgspec.Struct, frozen=True):
                 and (last.feed, last_day) == (post.feed, day)
                 and abs(post.shown_ms - last.shown_ms) < PAUSE_MS_MAX,
                 answers,
-                answers and (posts.get(answers) or self.find(answers)),
+                (posts.get(answers) or self.find(answers)) if answers else None,
                 reactions.get(post.key, {}),
             )
             last, last_day = post, day
