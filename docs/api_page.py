@@ -75,6 +75,7 @@ OWN_GROUPS = {
     "Sync and bundles": "offline",
     "Maintenance": "maintenance",
     "Tokens": "tokens",
+    "Paired devices": "devices",
 }
 """The title of each group of the peer's own methods, and the module of ``lichen.api`` with them."""
 

@@ -49,7 +49,7 @@ def enter(phone: httpx.Client, origin: str, code: str, name: str) -> str:
 
 def test_pair_restart_revoke_and_restore(tmp_path: Path) -> None:
     home, (keyboard, terminal) = tmp_path / "home", pty.openpty()
-    phone = httpx.Client(verify=False, follow_redirects=True)  # noqa: S501 (self-signed)
+    phone = httpx.Client(verify=False, follow_redirects=True)
     assert run_command(home, "devices", "pair").returncode == Exit.UNREACHABLE
     with phone, started(home, "start", *ON_LOOPBACK) as peer:
         read_until(peer, "Web app")
