@@ -5,7 +5,8 @@ each other's text. A form that shows a draft replaces it on its first save, unle
 changed since. Submitting a form twice publishes it once, even across a restart.
 
 The page's script fetches the lines again with the query ``part``, and sends forms with it.
-``size`` is then the number of messages, and ``seen`` says that the newest is in view.
+``size`` is then the number of messages, ``seen`` says that the newest is in view, and ``has`` lists
+the stamps of the lines that need not be rendered again.
 """
 
 import asyncio
@@ -47,6 +48,8 @@ UNREAD_SIZE = 200
 """The same, if that many are needed to begin at the read mark."""
 SIZE_MAX = 500
 """The most messages on a page. Earlier ones are on a page of their own."""
+STAMP_CHARACTERS = 8
+"""The stamps of a full page must fit into a URL."""
 PAUSE_MS_MAX = 5 * 60_000
 """Messages of one author within this time are grouped."""
 
@@ -134,6 +137,14 @@ class Line(msgspec.Struct, frozen=True):
     """That message, if it has the same readers."""
     reactions: Mapping[str, Sequence[FeedId]]
 
+    def stamp(self, salt: str) -> str:
+        """Return a text that changes with the message's markup; none for another app's message."""
+        posts = [
+            (p.key, p.said, p.is_edited, p.is_deleted) for p in (self.post, self.answered) if p
+        ]
+        shown = ascii((salt, posts, self.is_continued, self.answers, self.reactions))
+        return "" if self.post.entry else digest_of(shown)[:STAMP_CHARACTERS]
+
 
 async def version_of(peer: Peer, view: str) -> str:
     """Return a text that changes whenever the lines of a chat in this view may have changed."""
@@ -184,9 +195,13 @@ class Chat(msgspec.Struct, frozen=True):
         people |= {each.feed for each in form.said.named if each.feed is not None}
         people |= {feed for each in form.said.named for fit in each.fits for feed in fit.feeds}
         before = {"before": query["before"]} if query.get("before") else {}
+        # Stamps appear in URLs, where they must not confirm a guess of the text.
+        salt = digest_of([peer.private.mark_of(b"stamps"), before, len(self.readers)])
         data = {
             "chat": {
                 "lines": lines,
+                "stamps": [line.stamp(salt) for line in lines],
+                "has": {*query.get("has", "").split(".")} - {""},
                 "earlier": window.earlier,
                 "hidden_count": window.hidden_count,
                 "read_to_no": window.read_to_no,

@@ -111,6 +111,20 @@ def test_a_reaction_is_given_once_and_withdrawn(visit: Visit, writer: Any, seal:
     visit(scene)
 
 
+def test_only_changed_lines_are_rendered_again(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        path = f"/private/{segment_of(writer(1).id)}"
+        first, _second = await say(site, path, "First"), await say(site, path, "Second")
+        await say(site, path, "Third", answers=first)
+        has = ".".join(re.findall(r'data-stamp="(\w+)"', (await site.get(path)).text))
+        assert (await site.get(f"{path}?part=1&has={has}")).text.count("data-same") == 3
+        await say(site, path, "Changed", edits=first)
+        part = (await site.get(f"{path}?part=1&has={has}")).text
+        assert re.findall(r'dir="auto"><p>(\w+)', part) == ["Changed", "Third"]
+
+    visit(scene)
+
+
 def test_the_script_marks_messages_as_read_only_when_they_are_seen(
     visit: Visit, writer: Any, seal: Any
 ) -> None:

@@ -1,8 +1,8 @@
 // The chat of web/chat.html. Without this module every form of it loads the page again.
 //
 // The peer renders all lines. When they may have changed they are fetched again, from one page above
-// the first visible message, and only what differs is replaced. Requests run one at a time, so a draft
-// is never saved after its message, and an older answer never replaces a newer one.
+// the first visible message; the peer leaves out those that are the same. Requests run one at a time,
+// so a draft is never saved after its message, and an older answer never replaces a newer one.
 
 import { catchUp, forget, remember, request, save, saveOnLeaving } from "./chat_drafts.js";
 import { RETRY_MS } from "./reach.js";
@@ -40,10 +40,13 @@ const isAbove = (element) => element.getBoundingClientRect().bottom < topOf(scro
 async function refresh(then, size = rendered.dataset.size - articles().filter(isAbove).length + Number(page)) {
   const [isSeen, keepsMark] = [isWatched(), isWatched() && !wasHidden];
   wasHidden = false;
-  const query = new URLSearchParams({ part: 1, size, read, before, ...(isSeen && { seen: 1 }) });
+  const old = byId(rendered);
+  const has = [...old.values()].flatMap(({ dataset }) => dataset.stamp || []).join(".");
+  const query = new URLSearchParams({ part: 1, size, read, before, has, ...(isSeen && { seen: 1 }) });
   const response = await request(`${path}?${query}`);
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
   if (!lines) return false;
+  for (const same of lines.querySelectorAll(":scope > [data-same]")) same.replaceWith(old.get(same.id).cloneNode(true));
   const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));
   if (anchor && !byId(lines).has(anchor.id) && size < most) return refresh(then, Number(most));
   const [newest, top, was] = [articles().at(-1), anchor && topOf(anchor), rendered.innerHTML];
