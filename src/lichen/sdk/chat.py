@@ -129,6 +129,7 @@ class Line(msgspec.Struct, frozen=True):
     day: str
     """The name of its day, if it is the first of that."""
     is_first_unread: bool
+    is_last_own: bool
     is_continued: bool
     """The previous message is by the same author, and only just older."""
     answers: MsgId | None
@@ -142,7 +143,9 @@ class Line(msgspec.Struct, frozen=True):
         posts = [
             (p.key, p.said, p.is_edited, p.is_deleted) for p in (self.post, self.answered) if p
         ]
-        shown = ascii((salt, posts, self.is_continued, self.answers, self.reactions))
+        shown = ascii(
+            (salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions)
+        )
         return "" if self.post.entry else digest_of(shown)[:STAMP_CHARACTERS]
 
 
@@ -243,6 +246,7 @@ class Chat(msgspec.Struct, frozen=True):
         reactions = visit.peer.private.reactions(posts)
         unread = (post for post in window.posts if self._is_unread(window, post))
         first_unread = None if self._begins_unread(window) else next(unread, None)
+        own = [post for post in window.posts if post.feed == visit.peer.id]
         last, last_day = None, ""
         for post in window.posts:
             day = visit.words.day(post.shown_ms / 1000, visit.now)
@@ -252,6 +256,7 @@ class Chat(msgspec.Struct, frozen=True):
                 post,
                 "" if day == last_day else day,
                 post is first_unread,
+                post in own[-1:],
                 last is not None
                 and (last.feed, last_day) == (post.feed, day)
                 and abs(post.shown_ms - last.shown_ms) < PAUSE_MS_MAX,

@@ -25,8 +25,11 @@ const parse = async (response) => new DOMParser().parseFromString(await response
 
 // The lines
 
-let rendered = list.cloneNode(true); // as the peer sent them, before other scripts changed them
-let wanted = rendered.dataset.version;
+const byId = (lines) => new Map([...lines.children].map((each) => [each.id, each]));
+// As the peer sent them, before other scripts changed them. A document without a window loads no pictures.
+let rendered = byId(document.implementation.createHTMLDocument().importNode(list, true));
+const current = list.dataset;
+let wanted = current.version;
 let isUnseen = false; // the peer has not been told that the newest message was in view
 let wasHidden = false;
 
@@ -37,50 +40,49 @@ const articles = () => [...list.querySelectorAll(":scope > article")];
 const isAbove = (element) => element.getBoundingClientRect().bottom < topOf(scroller);
 
 // Returns whether the peer has answered. `then` runs in the same frame as the change.
-async function refresh(then, size = rendered.dataset.size - articles().filter(isAbove).length + Number(page)) {
+async function refresh(then, size = current.size - articles().filter(isAbove).length + Number(page)) {
   const [isSeen, keepsMark] = [isWatched(), isWatched() && !wasHidden];
   wasHidden = false;
-  const old = byId(rendered);
-  const has = [...old.values()].flatMap(({ dataset }) => dataset.stamp || []).join(".");
+  const has = [...rendered.values()].flatMap(({ dataset }) => dataset.stamp || []).join(".");
   const query = new URLSearchParams({ part: 1, size, read, before, has, ...(isSeen && { seen: 1 }) });
   const response = await request(`${path}?${query}`);
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
   if (!lines) return false;
-  for (const same of lines.querySelectorAll(":scope > [data-same]")) same.replaceWith(old.get(same.id).cloneNode(true));
   const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));
-  if (anchor && !byId(lines).has(anchor.id) && size < most) return refresh(then, Number(most));
-  const [newest, top, was] = [articles().at(-1), anchor && topOf(anchor), rendered.innerHTML];
-  show(lines, keepsMark);
+  if (anchor && !lines.children.namedItem(anchor.id) && size < most) return refresh(then, Number(most));
+  const [newest, top] = [articles().at(-1), anchor && topOf(anchor)];
+  const isChanged = show(lines, keepsMark);
   then?.();
   if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
   else scroller.scrollTop = 0;
   // The states of delivery, missing files and the unread counts need the stream anew.
-  if (lines.innerHTML !== was || (isSeen && isUnseen)) document.dispatchEvent(new Event("inserted"));
+  if (isChanged || (isSeen && isUnseen)) document.dispatchEvent(new Event("inserted"));
   isUnseen = !isSeen;
   if (anchor && articles().at(-1)?.id !== newest.id) fresh.hidden = false;
-  if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = lines.dataset.since;
+  if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = current.since;
   return true;
 }
 
-const byId = (lines) => new Map([...lines.children].map((each) => [each.id, each]));
-
-// The read mark stays where it is while somebody watches the messages arrive.
+// Returns whether a line is new or changed. The read mark stays while somebody watches the messages arrive.
 function show(lines, keepsMark) {
-  const [shown, old, mark] = [byId(list), byId(rendered), list.querySelector(":scope > #new")];
-  const marked = mark?.nextElementSibling?.id;
-  if (keepsMark || !byId(lines).has("new")) {
-    byId(lines).get("new")?.remove();
-    if (mark) byId(lines).get(marked)?.before(mark.cloneNode(true));
+  const [shown, old, mark] = [byId(list), rendered, lines.children.namedItem("new")];
+  if (keepsMark || !mark) {
+    mark?.remove();
+    if (shown.has("new")) lines.children.namedItem(shown.get("new").nextElementSibling?.id)?.before(old.get("new"));
   }
-  const renewed = byId(lines);
-  for (const [id, element] of shown) if (!renewed.has(id)) element.remove();
+  rendered = new Map([...lines.children].map((each) => [each.id, "same" in each.dataset ? old.get(each.id) : each]));
+  Object.assign(current, lines.dataset);
+  for (const [id, element] of shown) if (!rendered.has(id)) element.remove();
   let next = list.firstElementChild;
-  for (const [id, element] of renewed) {
+  let isChanged = false;
+  for (const [id, element] of rendered) {
     if (next?.id !== id) list.insertBefore(shown.get(id) ?? document.importNode(element, true), next);
     else next = next.nextElementSibling;
+    if (shown.has(id) && (old.get(id) === element || old.get(id).isEqualNode(element))) continue;
     if (shown.has(id)) patch(shown.get(id), old.get(id), element);
+    isChanged = true;
   }
-  rendered = lines;
+  return isChanged;
 }
 
 // Keeps the parts that are the same, so that a recording goes on playing when somebody reacts.
@@ -93,9 +95,9 @@ function patch(shown, old, renewed) {
   [...shown.children].forEach((part, place) => patch(part, old.children[place], renewed.children[place]));
 }
 
-const mayGrow = () => list.querySelector(":scope > #earlier") && Number(rendered.dataset.size) < most;
+const mayGrow = () => list.querySelector(":scope > #earlier") && Number(current.size) < most;
 const isNearTop = () => topOf(list) > topOf(scroller) - scroller.clientHeight;
-const isDue = () => !document.hidden && (wanted !== rendered.dataset.version || (isUnseen && isAtEnd()) || (!isAtEnd() && isNearTop() && mayGrow()));
+const isDue = () => !document.hidden && (wanted !== current.version || (isUnseen && isAtEnd()) || (!isAtEnd() && isNearTop() && mayGrow()));
 
 let isQueued = false;
 function update() {
@@ -106,7 +108,7 @@ function update() {
     const version = wanted;
     if (!isDue()) return;
     if (!(await refresh())) setTimeout(update, RETRY_MS);
-    else if (wanted === version) wanted = rendered.dataset.version;
+    else if (wanted === version) wanted = current.version;
   });
 }
 
@@ -263,7 +265,7 @@ async function deliver() {
     await kept;
     if (isRefused) await takeBack(body, line, quoted);
     else {
-      fields.since.value = rendered.dataset.since;
+      fields.since.value = current.since;
       for (const each of outbox) each.body.set("since", fields.since.value);
     }
     forget(body.get("draft"));
