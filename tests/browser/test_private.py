@@ -83,6 +83,8 @@ def test_two_people_write_to_each_other(
     choose(ada.page, "Where").get_by_role("button", name="😮").click()
     choose(ada.page, "heron").get_by_role("link", name="Edit").click()
     expect(ada.page.get_by_label("Your text")).to_have_value("The heron is back.")
+    if has_scripts:
+        expect(ada.page.get_by_label("Your text")).to_be_focused()
     ada.page.get_by_label("Your text").fill("The heron is gone.")
     ada.page.get_by_role("button", name="Save").click()
     arrives(bo, "The heron is gone.")

@@ -297,7 +297,9 @@ if (form) {
   button.addEventListener("mousedown", (event) => event.preventDefault()); // a phone's keyboard stays open
   fields.text.addEventListener("input", grow);
   fields.text.selectionStart = fields.text.value.length;
-  if (hasKeyboard()) fields.text.focus({ preventScroll: true });
+  const focus = () => (hasKeyboard() || !hasDrafts) && document.activeElement === document.body && fields.text.focus({ preventScroll: true });
+  focus();
+  addEventListener("load", () => setTimeout(focus)); // going to the fragment of the address takes the focus away
   grow();
 }
 
