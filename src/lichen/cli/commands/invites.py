@@ -257,7 +257,7 @@ async def requests_command(session: Session) -> None:
             state,
         ]
 
-    header, empty = [_("NUMBER"), _("NAME"), _("TIME"), _("STATE")], _("Nobody is waiting.")
+    header, empty = [_("NUMBER"), _("NAME"), _("SINCE"), _("STATE")], _("Nobody is waiting.")
     await list_rows(session, "invite.requests", header=header, row=row, empty=empty)
 
 
