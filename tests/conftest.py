@@ -11,7 +11,7 @@ import shutil
 import signal
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import aclosing, asynccontextmanager, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -238,12 +238,11 @@ async def open_site(directory: Path) -> AsyncIterator[Site]:
         try:
             server = web.WebServer(service, listener)
             transport = httpx.ASGITransport(server.application.asgi, raise_app_exceptions=False)
-            async with httpx.AsyncClient(transport=transport, base_url=server.origin) as browser:
+            client = httpx.AsyncClient(transport=transport, base_url=server.origin)
+            async with aclosing(server), client as browser:
                 came_in = await browser.get(server.access.make_link(server.origin).url)
                 assert came_in.status_code == 200
                 yield Site(service, server, browser)
-            server.close()
-            await server.devices.aclose()
         finally:
             listener.close()
     finally:

@@ -3,7 +3,7 @@
 import plistlib
 from pathlib import Path
 
-from lichen.cli.commands import service
+from lichen.node import autostart
 
 DEPLOY = Path(__file__).parent.parent.parent / "deploy"
 
@@ -15,9 +15,9 @@ def lines_of(text: str) -> set[str]:
 def test_no_service_dumps_core() -> None:
     shipped = [path.read_text() for path in DEPLOY.glob("*.service")]
     assert shipped
-    for unit in (*shipped, service.systemd("lichen", ("python",), {}).text):
+    for unit in (*shipped, autostart.systemd("lichen", ("python",), {}).text):
         assert "LimitCORE=0" in lines_of(unit)
-    agent = plistlib.loads(service.launchd("lichen", ("python",), {}).text.encode())
+    agent = plistlib.loads(autostart.launchd("lichen", ("python",), {}).text.encode())
     assert agent["HardResourceLimits"]["Core"] == 0
 
 

@@ -222,7 +222,7 @@ async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[
                     elif not is_let_in:
                         headers = {"origin": server.origin, "sec-fetch-site": "same-origin"}
                         found[path] = (await browser.post(path, headers=headers)).text
-        server.close()
+        await server.aclose()
         return found
     finally:
         listener.close()

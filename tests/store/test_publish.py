@@ -209,7 +209,7 @@ def test_errors_say_what_to_do(store: Store, author: MakeAuthor) -> None:
     with pytest.raises(StoreError) as caught:
         publish(store, author(1), "x")
     assert str(caught.value).endswith(".")
-    assert "peers" in caught.value.hint
+    assert "two people" in caught.value.hint
 
 
 @pytest.mark.parametrize(

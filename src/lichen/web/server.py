@@ -56,8 +56,9 @@ class WebServer:
         site = Site(apps, frames, Renderer(apps), self._live)
         self.application = Application(site, self.access, self.port)
         self.devices = DeviceServer(service, site)
-        self.methods = {"web.open": answer(partial(_open_link, self)), **self.devices.methods}
-        service.methods.update(self.methods)
+        self._service = service
+        self._methods = {"web.open": answer(partial(_open_link, self)), **self.devices.methods}
+        service.methods.update(self._methods)
         self._listener = listener
         self._server = _Server(
             uvicorn.Config(
@@ -79,14 +80,17 @@ class WebServer:
         return self.access.make_link(self.origin)
 
     async def serve(self) -> None:
-        """Answer requests until ``close``."""
+        """Answer requests until ``aclose``."""
         await self._server.serve(sockets=[self._listener])
 
-    def close(self) -> None:
-        """End the event streams and stop listening."""
+    async def aclose(self) -> None:
+        """Withdraw the methods, end the event streams and stop listening."""
+        for name in self._methods:
+            self._service.methods.pop(name, None)
         self._live.close()
         self._server.stop()
         self.access.close()
+        await self.devices.aclose()
 
 
 class _Server(uvicorn.Server):
@@ -151,10 +155,7 @@ async def open_web(service: Service, port: int | None = None) -> AsyncIterator[W
         await server.devices.start()
         yield server
     finally:
-        for name in server.methods:
-            service.methods.pop(name, None)
-        server.close()
-        await server.devices.aclose()
+        await server.aclose()
         await task
 
 

@@ -39,7 +39,7 @@ def patient_pages(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def number(site: Any, path: str = "/activity/settings") -> str:
     """Open a page, and return the number in its navigation."""
-    (found,) = re.findall(r'"activity.unread"[^>]*>([^<]*)<', (await site.get(path)).text)
+    (found,) = re.findall(r'watch="activity.unread"[^>]*>([^<]*)<', (await site.get(path)).text)
     return str(found)
 
 

@@ -169,6 +169,6 @@ def test_the_result_of_a_closer_who_forks_is_kept_and_marked(visit: Any, writer:
         found = await site.call("polls.get", key)
         assert (found["state"], found["verdict"]["choices"]) == ("checked", [0])
         assert "forked" in [each["code"] for each in found["notes"]]
-        assert "has split in two" in (await site.get(f"/questions/{segment_of(key)}")).text
+        assert "have split in two" in (await site.get(f"/questions/{segment_of(key)}")).text
 
     visit(scene)

@@ -40,7 +40,8 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
         members = {"people": people, "text": 7, "root": None, "recps": [writer(2).id]}
         preview = await site.call("private.write", {**members, "dryRun": 1})
         content = {"type": "post", "text": "7", "recps": sorted([site.own, *people])}
-        assert preview == {"content": content, "people": people}
+        unreachable = {people[0]: "no-route"}
+        assert preview == {"content": content, "people": people, "unreachable": unreachable}
         sent = await site.call("private.write", {**members, "dryRun": 0})
         assert list(sent) == ["message", "people"]
         assert sent["people"] == people
