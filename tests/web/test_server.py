@@ -152,7 +152,7 @@ def test_a_stop_while_pages_are_open_leaves_nothing(serve: Any) -> None:
                 lines = [asyncio.create_task(listen()) for _ in range(8)]
                 for _ in lines:
                     await ready.get()
-                server.close()
+                await server.aclose()
                 await asyncio.wait_for(asyncio.gather(*lines, return_exceptions=True), WAIT_S_MAX)
         left = asyncio.all_tasks() - {asyncio.current_task()}
         assert not left

@@ -337,6 +337,7 @@ class Groups:
         Raises ApiError if the owner is not in the group, or the content cannot be published.
         """
         sealed: list[OwnContent] = []
+        tips: dict[GroupId, Tips] = {}
         for index, content in enumerate(contents):
             if callable(content):
                 sealed.append(partial(_encode_sequel, content))
@@ -352,7 +353,9 @@ class Groups:
                 reason = Phrase(error.template, error.values)
                 raise from_store_error(ContentRefused(index, reason)) from error
             group, feeds = await self._own_group(named), recipients_of(content, own)
-            data = encode_for_group(content, group, await self._tips(group), feeds)
+            if group.id not in tips:
+                tips[group.id] = await self._tips(group)
+            data = encode_for_group(content, group, tips[group.id], feeds)
             sealed.append(self._letter(data, group, feeds))
         return sealed
 

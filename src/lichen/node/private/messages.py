@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.opener import Unsealed
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
@@ -38,6 +39,8 @@ from lichen.store.views.rows import decode_value
 from lichen.words import N_
 
 BASE_VIEWS = frozenset(view.name for view in private_base_views())
+UNSEALED_MAX = 1_000
+"""Decrypted messages that stay in memory: twice the longest page of a chat."""
 _CHANGES = (PrivateRevisionsView.name, PrivateVotesView.name)
 # An edit is looked up by its original, because deleting that deletes its text too.
 _LAST_REVISION = """
@@ -72,7 +75,7 @@ class PrivateMessages:
     Decrypted text is stored only in private.db. Never write it to another file or a log.
     """
 
-    __slots__ = ("_allowed", "_context", "_names", "_path_of", "_views")
+    __slots__ = ("_allowed", "_context", "_names", "_path_of", "_unsealed", "_views")
 
     def __init__(
         self, context: Context, views: Collection[str] = (), path_of: PathOf | None = None
@@ -83,6 +86,7 @@ class PrivateMessages:
         self._allowed = {*BASE_VIEWS, *views}
         self._views: LimitedViews | None = None
         self._names: tuple[int, Mapping[str, str]] = (-1, {})
+        self._unsealed: dict[MsgId, Unsealed] = {}
 
     @property
     def views(self) -> Views:
@@ -166,8 +170,18 @@ class PrivateMessages:
         found = self._context.store.log.at_numbers([int(str(number)) for (number,) in rows])
         return self._open(found[0]) if found else None
 
+    def _unseal(self, stored: Stored) -> Unsealed | None:
+        """Decrypt through a cache, because an open chat reads its messages at every change."""
+        found = self._unsealed.get(stored.key) or unseal(self._context.keyring, stored)
+        # A direct box2 message may turn out to be a group's, once that key is known.
+        if found is not None and (found.group or b'.box2"' not in stored.data):
+            if len(self._unsealed) >= UNSEALED_MAX:
+                self._unsealed = {}
+            self._unsealed[stored.key] = found
+        return found
+
     def _open(self, stored: Stored | None) -> Opened | None:
-        unsealed = None if stored is None else unseal(self._context.keyring, stored)
+        unsealed = None if stored is None else self._unseal(stored)
         if stored is None or unsealed is None:
             return None
         content = decode_value(unsealed.content.data)
