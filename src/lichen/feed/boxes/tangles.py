@@ -6,12 +6,15 @@ that its author knew (``previous``). The next writer names the tips.
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping
+from typing import TypeVar
 
 import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
+
+Key = TypeVar("Key", MsgId, bytes)
 
 
 class Tangle(msgspec.Struct, frozen=True):
@@ -43,13 +46,13 @@ def encode_tangle(tangle: Tangle) -> JsonValue:
     return {"root": tangle.root, "previous": list(tangle.previous)}
 
 
-def find_tips(root: MsgId, previous_of: Mapping[MsgId, Collection[MsgId]]) -> tuple[MsgId, ...]:
+def find_tips(root: Key, previous_of: Mapping[Key, Collection[Key]]) -> tuple[Key, ...]:
     """Return the messages of a tangle that no other follows; the root if it is alone.
 
     A message counts only if all its predecessors are present and count.
     """
-    followers: defaultdict[MsgId, list[MsgId]] = defaultdict(list)
-    awaited: dict[MsgId, int] = {}
+    followers: defaultdict[Key, list[Key]] = defaultdict(list)
+    awaited: dict[Key, int] = {}
     for key, previous in previous_of.items():
         before = set(previous)
         awaited[key] = len(before)

@@ -155,13 +155,15 @@ def tips_of(views: Views, root: MsgId, name: TangleName) -> tuple[MsgId, ...]:
         " ORDER BY received_no DESC LIMIT ?",
         (link_mark(root), name, TANGLE_ROWS),
     )
+    first = msg_key_bytes(root)  # turning every key into an id would be most of the work
     previous_of = {_key(key): _keys(previous) for key, previous in rows}
-    older = {each for keys in previous_of.values() for each in keys} - {*previous_of, root}
+    older = {each for keys in previous_of.values() for each in keys} - {*previous_of, first}
     known = _known(views, root, name, older) if older else set()
     rooted = {
-        key: [root if each in known else each for each in keys] for key, keys in previous_of.items()
+        key: [first if each in known else each for each in keys]
+        for key, keys in previous_of.items()
     }
-    return find_tips(root, rooted)
+    return tuple(map(msg_id_from_bytes, find_tips(first, rooted)))
 
 
 def groups_read(views: Views) -> set[str]:
@@ -174,9 +176,9 @@ def note_read(db: apsw.Connection, groups: Iterable[str]) -> None:
     db.executemany("INSERT OR IGNORE INTO group_keys_used VALUES(?)", [(each,) for each in groups])
 
 
-def _known(views: Views, root: MsgId, name: TangleName, keys: Iterable[MsgId]) -> set[MsgId]:
+def _known(views: Views, root: MsgId, name: TangleName, keys: Iterable[bytes]) -> set[bytes]:
     """Return which of these messages are in a tangle."""
-    asked = orjson.dumps([msg_key_bytes(key).hex() for key in keys]).decode()
+    asked = orjson.dumps([key.hex() for key in keys]).decode()
     rows = views.read(
         "SELECT t.key FROM json_each(?) asked CROSS JOIN group_tangles t"
         " ON t.root = ? AND t.name = ? AND t.key = unhex(asked.value)",
@@ -189,11 +191,11 @@ def _numbers(rows: Iterable[Sequence[SqlValue]]) -> list[int]:
     return [number for (number,) in rows if isinstance(number, int)]
 
 
-def _key(key: SqlValue) -> MsgId:
+def _key(key: SqlValue) -> bytes:
     assert isinstance(key, bytes), "the column holds keys"
-    return msg_id_from_bytes(key)
+    return key
 
 
-def _keys(keys: SqlValue) -> list[MsgId]:
+def _keys(keys: SqlValue) -> list[bytes]:
     assert isinstance(keys, bytes), "the column holds keys"
-    return [_key(keys[at : at + _KEY_BYTES]) for at in range(0, len(keys), _KEY_BYTES)]
+    return [keys[at : at + _KEY_BYTES] for at in range(0, len(keys), _KEY_BYTES)]
