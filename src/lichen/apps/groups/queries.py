@@ -177,14 +177,22 @@ def summaries(peer: Peer) -> list[Summary]:
     return sorted(found, key=lambda each: (each.group.info.is_left, not each.unread))
 
 
-def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
+def count_with_unread(peer: Peer, groups: Sequence[Group]) -> int:
+    """Count the groups with unread messages. The newest few threads usually settle that."""
+    found = count_unread(peer, groups, threads_max=10)
+    return len(found) + len(count_unread(peer, (each for each in groups if each.mark not in found)))
+
+
+def count_unread(
+    peer: Peer, groups: Iterable[Group], threads_max: int | None = None
+) -> Counter[bytes]:
     """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
     unread, types = [], shown_types(peer)
     for group in (each for each in groups if not each.info.is_left):
         for thread, newest_no in peer.private.views.read(
             "SELECT thread, newest_no FROM groups_threads WHERE group_id = ? AND newest_no > ?"
             " AND type IN (SELECT value FROM json_each(?)) ORDER BY newest_no DESC LIMIT ?",
-            (group.mark, read_to(peer, group), types, UNREAD_SEARCH_MAX),
+            (group.mark, read_to(peer, group), types, threads_max or UNREAD_SEARCH_MAX),
         ):
             read_no = _read_to(peer, group, msg_id_from_bytes(_bytes(thread)))
             if _number(newest_no) > read_no:

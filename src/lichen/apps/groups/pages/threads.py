@@ -206,7 +206,7 @@ async def watch_unread(visit: Visit) -> JsonValue:
 
 def _count_unread(peer: Peer) -> int:
     groups = queries.groups_of(peer, peer.groups.all())
-    return len(queries.count_unread(peer, groups)) + len(peer.groups.invitations())
+    return queries.count_with_unread(peer, groups) + len(peer.groups.invitations())
 
 
 async def watch_new(visit: Visit) -> JsonValue:
