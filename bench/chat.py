@@ -51,9 +51,9 @@ def measure(folder: Path) -> list[Row]:
         with Visitor(reader.open_web()) as visitor:
             rows = [_open(visitor, kind, short[kind], long[kind]) for kind in short]
         with sync_playwright() as playwright:
-            pages = [_open_browser(playwright, peer, NOTE_TIMES) for peer in (talker, reader)]
+            ours, theirs = (_open_browser(playwright, one, NOTE_TIMES) for one in (talker, reader))
             paths = {"conversation": f"/private/{segment_of(reader.feed)}", "group": long["group"]}
-            return rows + [_appear(*pages, kind, paths[kind], long[kind]) for kind in long]
+            return rows + [_appear(ours, theirs, kind, paths[kind], long[kind]) for kind in long]
 
 
 def is_missed(row: Row) -> bool:
