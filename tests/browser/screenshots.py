@@ -1,6 +1,6 @@
 """``make screenshots``: every page of a peer in a made-up village, light and dark, wide and narrow.
 
-They go to ``build/screenshots``; the one in the README also goes to ``docs/screenshots``, small
+They go to ``build/screenshots``; those in the docs also go to ``docs/screenshots``, small
 enough for the repository.
 """
 
@@ -18,12 +18,12 @@ ROOT = HERE.parent.parent
 sys.path[:0] = [str(HERE.parent / "js")]
 
 from places import CLOSED_PLACES, PLACES, path_of  # noqa: E402 (found by the line above)
-from village import Village, settle_village  # noqa: E402
+from village import Village, add_chat, settle_village  # noqa: E402
 from windows import WebPeer, Window, open_browser  # noqa: E402
 
 TARGET = ROOT / "build" / "screenshots"
 SHOWN = ROOT / "docs" / "screenshots"
-SHOWN_NAME = "home-1280-light"
+SHOWN_NAMES = ("home-1280-light", "private-with-two-360-light")
 SHOWN_BYTES_MAX = 150_000
 HEIGHT_MAX = 2400
 SHOWN_HEIGHT = 1100
@@ -32,7 +32,7 @@ THEMES: tuple[Literal["light", "dark"], ...] = ("light", "dark")
 
 
 def main() -> int:
-    """Take every screenshot, and write a smaller copy of the README's."""
+    """Take every screenshot, and write smaller copies of those in the docs."""
     TARGET.mkdir(parents=True, exist_ok=True)
     SHOWN.mkdir(parents=True, exist_ok=True)
     started: list[WebPeer] = []
@@ -48,14 +48,16 @@ def main() -> int:
         finally:
             for peer in started:
                 peer.kill()
-    data = shrink((TARGET / f"{SHOWN_NAME}.png").read_bytes())
-    assert len(data) <= SHOWN_BYTES_MAX, f"{SHOWN_NAME} takes {len(data)} bytes"
-    (SHOWN / f"{SHOWN_NAME}.png").write_bytes(data)
+    for name in SHOWN_NAMES:
+        data = shrink((TARGET / f"{name}.png").read_bytes())
+        assert len(data) <= SHOWN_BYTES_MAX, f"{name} takes {len(data)} bytes"
+        (SHOWN / f"{name}.png").write_bytes(data)
     print(f"{len(list(TARGET.glob('*.png')))} pictures in {TARGET}")
     return 0
 
 
 def _take_all(browser: Browser, village: Village, newcomer: WebPeer) -> None:
+    add_chat(village)
     for theme in THEMES:
         window = Window(browser, village.peer, is_plain=False, color_scheme=theme)
         for name, path in CLOSED_PLACES.items():

@@ -4,7 +4,9 @@ Everything is signed here and imported from a file, so pages show it as they sho
 messages. All of these people and their texts are fictional.
 """
 
+import os
 import time
+from base64 import b64encode
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -14,6 +16,7 @@ import orjson
 from peers import wait_until
 from windows import WebPeer
 
+from lichen.feed.boxes.private_box import box1
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus.feed import SignedFeed
@@ -33,8 +36,10 @@ class Person(SignedFeed):
             self.say(type="about", about=self.id, name=name)
 
     def say(self, at_ms: float | None = None, **content: Any) -> MsgId:
-        """Sign a message and return its id."""
-        message = self.add(content, at_ms or now_ms() - 9 * DAY_MS)
+        """Sign a message and return its id. With ``recps`` it is encrypted."""
+        message = self.add(
+            _boxed(content) if "recps" in content else content, at_ms or now_ms() - 9 * DAY_MS
+        )
         self.lines.append(
             orjson.dumps(
                 {"key": message.key, "value": orjson.Fragment(message.data), "timestamp": 0}
@@ -55,6 +60,15 @@ class Person(SignedFeed):
     def like(self, key: MsgId, expression: str = "") -> None:
         """Like a message."""
         self.say(type="vote", vote={"link": key, "value": 1, "expression": expression})
+
+
+def _boxed(content: dict[str, Any]) -> str:
+    secrets = {
+        "nonce": os.urandom(24),
+        "one_time_secret": os.urandom(32),
+        "body_key": os.urandom(32),
+    }
+    return f"{b64encode(box1(orjson.dumps(content), content['recps'], **secrets)).decode()}.box"
 
 
 class Village(msgspec.Struct):
@@ -107,6 +121,26 @@ def settle_village(start: Callable[..., WebPeer], folder: Path) -> Village:
     wait_until(lambda: ilse.feed in peer.connected())
     wait_until(lambda: ilse.received(peer.feed) >= peer.call("status")["ownSequence"])
     return village
+
+
+def add_chat(village: Village) -> None:
+    """Fill the conversation with Joaquín and Aoi: a year of messages, then today's."""
+    peer, joaquin, aoi = village.peer, village.people["joaquin"], village.people["aoi"]
+    recps, file = [peer.feed, joaquin.id, aoi.id], village.folder / "chat.jsonl"
+    for days in range(365, 0, -1):
+        (joaquin, aoi)[days % 2].post(days * DAY_MS, "Hens fed, gate shut.", recps=recps)
+    asked = joaquin.post(
+        50 * MINUTE_MS, "The oven is dry. Shall we fire it on Saturday?", recps=recps
+    )
+    bring(peer, file, aoi, joaquin)
+    post = {"type": "post", "root": asked, "recps": recps}
+    own = peer.call("publish", {**post, "text": "Yes! I'll bring the dough.", "quote": asked})[
+        "key"
+    ]
+    aoi.post(0, "薪は私が持っていきます", root=asked, branch=own, recps=recps)
+    joaquin.say(type="vote", vote={"link": own, "value": 1, "expression": "🍞"}, recps=recps)
+    bring(peer, file, aoi, joaquin)
+    peer.publish({**post, "text": "Ten o'clock, at the second gate."})
 
 
 def _people() -> dict[str, Person]:

@@ -43,7 +43,7 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
         unreachable = {people[0]: "no-route"}
         assert preview == {"content": content, "people": people, "unreachable": unreachable}
         sent = await site.call("private.write", {**members, "dryRun": 0})
-        assert list(sent) == ["message", "people"]
+        assert list(sent) == ["message", "people", "unreachable"]
         assert sent["people"] == people
         assert sent["message"]["value"]["content"].endswith(".box")
 

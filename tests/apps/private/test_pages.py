@@ -7,6 +7,8 @@ from urllib.parse import urlsplit
 
 from lichen.api.client import OfflineClient
 from lichen.apps.private.queries import MESSAGES_MAX
+from lichen.lab.corpus.feed import BEGAN_MS
+from lichen.node.hub import content_of
 from lichen.node.paths import segment_of
 
 Visit = Callable[[Any], None]
@@ -275,5 +277,36 @@ def test_a_browser_caches_no_private_page(visit: Visit) -> None:
         for path in ("/private", path_of(site.own)):
             assert (await site.get(path)).headers["cache-control"] == "no-store"
         assert (await site.get("/people")).headers["cache-control"] == "private, no-cache"
+
+    visit(scene)
+
+
+def test_feeds_that_arrive_one_after_another_are_shown_by_time(
+    visit: Visit, writer: Any, seal: Any
+) -> None:
+    """So they do after a restore from the secret."""
+
+    async def shown(site: Any, path: str) -> list[int]:
+        return [
+            *map(int, dict.fromkeys(re.findall(r"<p>No\. (\d+)<", (await site.get(path)).text)))
+        ]
+
+    async def scene(site: Any) -> None:
+        anna, bert = writer(1), writer(2)
+        people, path = [site.own, anna.id, bert.id], path_of(anna.id, bert.id)
+
+        def write(author: Any, number: int) -> None:
+            seal(scribe := writer(9), people, text=f"No. {number}")
+            author.add(content_of(scribe.messages[0]), BEGAN_MS + 1000 * number)
+
+        for number in range(2, 122):
+            write((anna, bert)[number % 2], number)
+        await site.receive(anna, bert)
+        assert await shown(site, path) == [*range(72, 122)]
+        (before,) = {*re.findall(r"\?before=\d+", (await site.get(path)).text)}
+        assert await shown(site, path + before) == [*range(22, 72)]
+        write(anna, 1)  # written long ago while apart, and still unread
+        await site.receive(anna)
+        assert (await shown(site, path))[0] == 1
 
     visit(scene)

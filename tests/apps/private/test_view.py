@@ -57,7 +57,7 @@ def test_a_conversation_stores_authors_and_times_and_no_text() -> None:
     assert found == {
         "private_conversations": [(together, people, 2, "post")],
         "private_said": [
-            (together, 1, feed_mark(FEEDS[0]), 1.0, "post"),
-            (together, 2, feed_mark(FEEDS[1]), 1.0, "post"),
+            (together, 1, feed_mark(FEEDS[0]), 1.0, "post", 2),
+            (together, 2, feed_mark(FEEDS[1]), 1.0, "post", 2),
         ],
     }

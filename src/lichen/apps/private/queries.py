@@ -5,6 +5,7 @@ Messages by blocked people are left out and counted.
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from operator import itemgetter
 from weakref import WeakKeyDictionary
 
 import msgspec
@@ -30,6 +31,22 @@ LISTED_MAX = 30
 """Conversations per page."""
 MESSAGES_MAX = 50
 """Messages per page."""
+LATE_MAX = 50
+"""Unread messages that join a page although they are older. More are history, as after a restore."""
+
+_WRITTEN_BEFORE = """
+SELECT at_ms, received_no FROM private_said WHERE conversation = ?
+AND +type IN (SELECT value FROM json_each(?)) AND (at_ms, received_no) < (?, ?)
+ORDER BY at_ms DESC, received_no DESC LIMIT ?
+"""
+_RECEIVED_AFTER = """
+SELECT at_ms, received_no FROM private_said WHERE conversation = ?
+AND +type IN (SELECT value FROM json_each(?)) AND received_no > ? ORDER BY received_no LIMIT ?
+"""
+_RECEIVED_LAST = """
+SELECT at_ms, received_no FROM private_said WHERE conversation = ?
+AND +type IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT 1
+"""
 
 
 class Message(PrivatePost, frozen=True):
@@ -169,22 +186,30 @@ def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:
 
 
 def read_conversation(
-    peer: Peer, others: Collection[FeedId], *, before: int | None = None, limit: int = MESSAGES_MAX
+    peer: Peer,
+    others: Collection[FeedId],
+    *,
+    before: int | None = None,
+    limit: int = MESSAGES_MAX,
+    late_after: int = 0,
 ) -> Conversation:
-    """Return the newest messages of a conversation, or those before a ``received_no``."""
+    """Return the newest messages of a conversation by their time, or those before one.
+
+    ``before`` is that one's ``received_no``. Older messages that were received after ``late_after``
+    are added, if they are few. The order of receipt would show one side only after a restore.
+    """
     people = frozenset({peer.id, *others})
     ids = conversation_ids(others, peer.id)
-    numbers = [
-        int(str(number))
-        for (number,) in peer.private.views.read(
-            "SELECT received_no FROM private_said"
-            " WHERE conversation IN (?, ?) AND received_no < ?"
-            " AND type IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
-            (ids[0], ids[-1], before or EVERYTHING, shown_types(peer), limit + 1),
-        )
-    ]
-    shown = sorted(numbers[:limit])
-    opened = [read_message(peer, stored.key) for stored in peer.log.at_numbers(shown)]
+    until = _places(peer, ids, _RECEIVED_AFTER, before - 1, 1) if before else []
+    start = min(until, key=itemgetter(1), default=(EVERYTHING, 0))
+    places = sorted(_places(peer, ids, _WRITTEN_BEFORE, *start, limit + 1), reverse=True)
+    shown, has_earlier = {*places[:limit]}, len(places) > limit
+    if has_earlier and late_after:
+        late = {*_places(peer, ids, _RECEIVED_AFTER, late_after, limit + LATE_MAX + 1)} - shown
+        shown |= late if len(late) <= LATE_MAX else set()
+    stored = {each.received_no: each for each in peer.log.at_numbers([no for _, no in shown])}
+    opened = [read_message(peer, stored[no].key) for _, no in sorted(shown) if no in stored]
+    newest = shown if before else _places(peer, ids, _RECEIVED_LAST)
     blocks = network_of(peer, peer.id).blocks
     found = {each.key: each for each in opened if each is not None}
     seen = {key: each for key, each in found.items() if each.feed not in blocks}
@@ -193,11 +218,18 @@ def read_conversation(
         others_of(people, peer.id),
         tuple(seen[key] for key in order),
         _roots(peer, people, seen),
-        peer.read_to(peer.private.mark_of(ids[0])),
-        shown[-1] if shown else 0,
+        read_to(peer, others),
+        max((no for _, no in newest), default=0),
         len(found) - len(seen),
-        shown[0] if len(numbers) > limit else None,
+        places[limit - 1][1] if has_earlier else None,
     )
+
+
+def _places(peer: Peer, ids: Iterable[bytes], query: str, *values: int) -> list[tuple[int, int]]:
+    """Run a query for each id of a conversation, and return the rows' time and ``received_no``."""
+    types = shown_types(peer)
+    rows = (row for id_ in ids for row in peer.private.views.read(query, (id_, types, *values)))
+    return [(int(str(at_ms)), int(str(number))) for at_ms, number in rows]
 
 
 def _roots(
@@ -228,6 +260,11 @@ def place_in(
             N_("Reply to it in its own conversation."),
         )
     return place_of_answer(found, answered.placed)
+
+
+def read_to(peer: Peer, others: Collection[FeedId]) -> int:
+    """Return the read mark of a conversation."""
+    return peer.read_to(peer.private.mark_of(conversation_ids(others, peer.id)[0]))
 
 
 def mark_read(peer: Peer, found: Conversation) -> None:

@@ -14,7 +14,7 @@ import apsw
 import orjson
 
 from lichen.apps.private.rules import conversation_id, parse_people
-from lichen.sdk import FoldRow, feed_mark
+from lichen.sdk import FoldRow, believable_ms, feed_mark
 from lichen.sdk.private_posts import listed_type
 from lichen.words import N_
 
@@ -23,8 +23,8 @@ INSERT INTO private_conversations(conversation, people, last_no, type) VALUES (?
 ON CONFLICT DO UPDATE SET last_no = excluded.last_no WHERE excluded.last_no > last_no
 """
 _ADD_MESSAGE = """
-INSERT INTO private_said(conversation, received_no, feed, claimed_ms, type) VALUES (?, ?, ?, ?, ?)
-ON CONFLICT DO NOTHING
+INSERT INTO private_said(conversation, received_no, feed, claimed_ms, type, at_ms)
+VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING
 """
 
 
@@ -33,7 +33,7 @@ class ConversationsView:
 
     name = "private_conversations"
     title = N_("Private messages")
-    version = 3
+    version = 4
     schema = """
     CREATE TABLE private_conversations(
         conversation BLOB NOT NULL, people TEXT NOT NULL, last_no INTEGER NOT NULL,
@@ -41,8 +41,9 @@ class ConversationsView:
     CREATE INDEX private_conversations_newest ON private_conversations(last_no);
     CREATE TABLE private_said(
         conversation BLOB NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
-        claimed_ms REAL NOT NULL, type TEXT NOT NULL,
+        claimed_ms REAL NOT NULL, type TEXT NOT NULL, at_ms INTEGER NOT NULL,
         PRIMARY KEY (conversation, received_no)) STRICT, WITHOUT ROWID;
+    CREATE INDEX private_said_time ON private_said(conversation, at_ms, received_no, type);
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
@@ -55,8 +56,9 @@ class ConversationsView:
                 conversation = conversation_id(people)
                 listed = orjson.dumps(sorted(people)).decode()
                 conversations.append((conversation, listed, row.received_no, type_))
+                author, at_ms = feed_mark(row.author), believable_ms(row.timestamp, row.received_ms)
                 messages.append(
-                    (conversation, row.received_no, feed_mark(row.author), row.timestamp, type_)
+                    (conversation, row.received_no, author, row.timestamp, type_, int(at_ms))
                 )
         if messages:
             db.executemany(_ADD_CONVERSATION, conversations)

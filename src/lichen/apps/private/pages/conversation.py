@@ -74,7 +74,9 @@ async def _show(chat: Chat, form: Form) -> Answer:
 
     def read(size: int) -> Window:
         nonlocal found
-        found = queries.read_conversation(peer, others, before=before, limit=size)
+        # An open page passes the mark that it began with, so that late messages stay on it.
+        late = 0 if before else query_number(chat.visit, "read") or queries.read_to(peer, others)
+        found = queries.read_conversation(peer, others, before=before, limit=size, late_after=late)
         numbers = found.read_to_no, found.newest_no, found.hidden_count
         return Window(found.messages, *numbers, found.earlier_before)
 
