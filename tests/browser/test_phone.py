@@ -155,7 +155,7 @@ def test_with_lichens_own_certificate(
     computer, mobile = machines
     anna, cleo = friends_on(computer, make_web_peer)
     links = anna.call("web.pairDevice")["pairing"]["links"]
-    assert any(link.startswith(f"https://{computer.host}:8991/") for link in links)
+    assert any(link.startswith(f"https://{computer.host}:8992/") for link in links)
     (link,) = (each for each in links if ".local:" in each)
     with phone_on(mobile, browser, tmp_path, computer.host) as phone:
         pair(phone, anna, link)
@@ -172,11 +172,11 @@ def test_through_nginx(
 ) -> None:
     computer, mobile = machines
     anna, cleo = friends_on(computer, make_web_peer)
-    anna.call("web.deviceListener", {"url": PUBLIC_NAME, "isProxied": True, "port": 8991})
+    anna.call("web.deviceListener", {"url": PUBLIC_NAME, "isProxied": True, "port": 8992})
     (link,) = anna.call("web.pairDevice")["pairing"]["links"]
     with nginx_on(computer, tmp_path), phone_on(mobile, browser, tmp_path, computer.host) as phone:
         with pytest.raises(BrowserError, match="ERR_CONNECTION_REFUSED"):
-            phone.context.new_page().goto(f"http://{computer.host}:8991/")
+            phone.context.new_page().goto(f"http://{computer.host}:8992/")
         phone.bring_to_front()
         pair(phone, anna, link)
         chat_post_and_be_revoked(phone, f"https://{PUBLIC_NAME}", anna, cleo)

@@ -161,8 +161,8 @@ def test_settings_that_do_not_fit(settings: Address, words: str) -> None:
 
 def test_an_address_as_people_type_it() -> None:
     assert parse_url(" HTTPS://Anna.Example.org:443/ ") == "https://anna.example.org"
-    assert parse_url("bär.local:8991") == "https://xn--br-via.local:8991"
-    assert parse_url("https://[fd00::1]:8991") == "https://[fd00::1]:8991"
+    assert parse_url("bär.local:8992") == "https://xn--br-via.local:8992"
+    assert parse_url("https://[fd00::1]:8992") == "https://[fd00::1]:8992"
 
 
 @pytest.mark.parametrize("resolves", [True, False])
@@ -177,7 +177,7 @@ def test_the_local_name_comes_first_if_it_resolves(
     monkeypatch.setattr(socket, "gethostname", lambda: "Kitchen.fritz.box")
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
     monkeypatch.setattr(address, "own_networks", lambda: [Network("10.0.0.2", "10.0.0.255")])
-    names, settings = ["kitchen.local:8991", "10.0.0.2:8991"], Address(8991)
+    names, settings = ["kitchen.local:8992", "10.0.0.2:8992"], Address(8992)
     origins = asyncio.run(settings.origins("", may_look_up=True))
     assert origins == [f"https://{name}" for name in names[:: 1 if resolves else -1]]
     assert settings.hosts("::ffff:10.0.0.2") == names

@@ -145,8 +145,8 @@ async def revoke_command(session: Session, device: str) -> None:
     "address",
     examples=(
         "lichen devices address",
-        "lichen devices address --url https://anna.example.org --behind-proxy --listen-port 8991",
-        "lichen devices address --url https://anna.example.org:8991 --certificate all.pem",
+        "lichen devices address --url https://anna.example.org --behind-proxy --listen-port 8992",
+        "lichen devices address --url https://anna.example.org:8992 --certificate all.pem",
         "lichen devices address --reset",
     ),
     exits=WEB_EXITS,
@@ -157,7 +157,7 @@ async def revoke_command(session: Session, device: str) -> None:
     "port_number",
     type=click.IntRange(1, 65535),
     metavar="PORT",
-    help=_("The port to listen on; default: 8991, or a free one."),
+    help=_("The port to listen on; default: 8992, or a free one."),
 )
 @click.option("--interface", metavar="IP", help=_("Listen on this address only."))
 @click.option("--certificate", type=FILE, help=_("Your own certificate, as a PEM file."))

@@ -33,7 +33,8 @@ from lichen.words import N_
 if TYPE_CHECKING:
     from lichen.web.devices.certificate import Facts
 
-PORT_DEFAULT = 8991
+PORT_DEFAULT = 8992
+"""8991 belongs to the website of a room."""
 CHECK_S = 30.0
 """Between attempts to open the listener, and checks of the certificate."""
 
