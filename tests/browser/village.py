@@ -6,7 +6,6 @@ messages. All of these people and their texts are fictional.
 
 import os
 import time
-from base64 import b64encode
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -16,7 +15,7 @@ import orjson
 from peers import wait_until
 from windows import WebPeer
 
-from lichen.feed.boxes.private_box import box1
+from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus.feed import SignedFeed
@@ -37,9 +36,11 @@ class Person(SignedFeed):
 
     def say(self, at_ms: float | None = None, **content: Any) -> MsgId:
         """Sign a message and return its id. With ``recps`` it is encrypted."""
-        message = self.add(
-            _boxed(content) if "recps" in content else content, at_ms or now_ms() - 9 * DAY_MS
-        )
+        said: object = content
+        if "recps" in content:
+            box = seal_content(orjson.dumps(content), self.id, os.urandom(SEAL_BYTES))
+            said = orjson.loads(box)
+        message = self.add(said, at_ms or now_ms() - 9 * DAY_MS)
         self.lines.append(
             orjson.dumps(
                 {"key": message.key, "value": orjson.Fragment(message.data), "timestamp": 0}
@@ -60,15 +61,6 @@ class Person(SignedFeed):
     def like(self, key: MsgId, expression: str = "") -> None:
         """Like a message."""
         self.say(type="vote", vote={"link": key, "value": 1, "expression": expression})
-
-
-def _boxed(content: dict[str, Any]) -> str:
-    secrets = {
-        "nonce": os.urandom(24),
-        "one_time_secret": os.urandom(32),
-        "body_key": os.urandom(32),
-    }
-    return f"{b64encode(box1(orjson.dumps(content), content['recps'], **secrets)).decode()}.box"
 
 
 class Village(msgspec.Struct):
@@ -127,8 +119,9 @@ def add_chat(village: Village) -> None:
     """Fill the conversation with Joaquín and Aoi: a year of messages, then today's."""
     peer, joaquin, aoi = village.peer, village.people["joaquin"], village.people["aoi"]
     recps, file = [peer.feed, joaquin.id, aoi.id], village.folder / "chat.jsonl"
+    chores = ("Hens fed, gate shut.", "Watered the beans.", "Turned the bricks.")
     for days in range(365, 0, -1):
-        (joaquin, aoi)[days % 2].post(days * DAY_MS, "Hens fed, gate shut.", recps=recps)
+        (joaquin, aoi)[days % 2].post(days * DAY_MS, chores[days % 3], recps=recps)
     asked = joaquin.post(
         50 * MINUTE_MS, "The oven is dry. Shall we fire it on Saturday?", recps=recps
     )
