@@ -32,7 +32,7 @@ LISTED_MAX = 30
 MESSAGES_MAX = 50
 """Messages per page."""
 LATE_MAX = 50
-"""Unread messages that join a page although they are older. More are history, as after a restore."""
+"""Unread messages that join a page although they are older. More are past ones, being fetched."""
 
 _WRITTEN_BEFORE = """
 SELECT at_ms, received_no FROM private_said WHERE conversation = ?
