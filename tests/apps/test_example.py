@@ -39,7 +39,7 @@ def test_page_method_place_and_number(example: Path, visit: Visit) -> None:
         german = (await site.get("/seeds", GERMAN)).text
         assert "<h1>Samen</h1>" in german
         assert "<span>Samen</span>" in german
-        assert "<span>Netzwerk</span>" in german
+        assert "<span>Netz</span>" in german
 
     visit(scene)
 

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -24,11 +25,11 @@ def browser() -> Iterator[Browser]:
         yield opened
 
 
-@pytest.fixture(scope="session")
-def make_web_peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MakeWebPeer]:
-    """Return a function that starts a peer with a web app; all of them end with the tests."""
+@contextmanager
+def _web_peers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MakeWebPeer]:
     folder = tmp_path_factory.mktemp("peers")
-    templates = tmp_path_factory.mktemp("templates")
+    templates = tmp_path_factory.getbasetemp() / "templates"
+    templates.mkdir(exist_ok=True)
     started: list[WebPeer] = []
 
     def make(kind: type[WebPeer] = WebPeer, **settings: Any) -> WebPeer:
@@ -45,10 +46,18 @@ def make_web_peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MakeWebP
             peer.kill()
 
 
+@pytest.fixture(scope="module")
+def make_web_peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MakeWebPeer]:
+    """Return a function that starts a peer with a web app; all of them end with the test file."""
+    with _web_peers(tmp_path_factory) as make:
+        yield make
+
+
 @pytest.fixture(scope="session")
-def village(make_web_peer: MakeWebPeer, tmp_path_factory: pytest.TempPathFactory) -> Village:
+def village(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Village]:
     """Return a connected peer with many people in its log, so that pages have content."""
-    return settle_village(make_web_peer, tmp_path_factory.mktemp("village"))
+    with _web_peers(tmp_path_factory) as make:
+        yield settle_village(make, tmp_path_factory.mktemp("village"))
 
 
 @pytest.fixture

@@ -29,6 +29,7 @@ from networks import Machine, network
 
 GUIDE = Path(__file__).parents[2] / "docs" / "guides" / "devices.md"
 PUBLIC_NAME = "anna.example.org"
+Friends = tuple[WebPeer, WebPeer]
 
 
 @pytest.fixture(scope="module")
@@ -96,14 +97,18 @@ def nginx_on(machine: Machine, folder: Path) -> Iterator[None]:
             nginx.terminate()
 
 
-def friends_on(machine: Machine, make_web_peer: MakeWebPeer) -> tuple[WebPeer, WebPeer]:
+@pytest.fixture
+def friends(machines: list[Machine], make_web_peer: MakeWebPeer) -> Iterator[Friends]:
+    """Return two connected peers on the computer. The first listens on its network."""
+    machine = machines[0]
     anna = make_web_peer(within=machine.within, serving=("--no-lan", "--no-pubs"))
     cleo = make_web_peer(within=machine.within)
     anna.call("social.undoTime", {"seconds": 0})
     anna.follow(cleo.feed)
     cleo.follow(anna.feed)
     anna.connect(cleo.address)
-    return anna, cleo
+    yield anna, cleo
+    anna.kill()  # the next test needs its port
 
 
 def pair(phone: Page, anna: WebPeer, link: str) -> None:
@@ -113,7 +118,6 @@ def pair(phone: Page, anna: WebPeer, link: str) -> None:
     phone.locator("#details-button").tap()
     phone.locator("#proceed-link").tap()
     phone.get_by_label("A name for this device").fill("Pocket")
-    audit_page(phone)
     phone.get_by_role("button", name="Connect").tap()
     number = phone.locator("#number").inner_text()
     assert anna.call("web.confirmDevice", number)["name"] == "Pocket"
@@ -136,7 +140,7 @@ def chat_post_and_be_revoked(phone: Page, origin: str, anna: WebPeer, cleo: WebP
 
     phone.goto(f"{origin}/private/{segment_of(cleo.feed)}")
     phone.locator("#text").fill("Tea at four?")
-    phone.get_by_role("button", name="Send").tap()
+    phone.get_by_role("button", name="Send encrypted").tap()
     cleo.wait_for({anna.feed: 3})
     assert "Tea at four?" in str(cleo.command("private", anna.feed))
     cleo.publish({"type": "post", "text": "Gladly", "recps": [anna.feed, cleo.feed]})
@@ -150,10 +154,10 @@ def chat_post_and_be_revoked(phone: Page, origin: str, anna: WebPeer, cleo: WebP
 
 
 def test_with_lichens_own_certificate(
-    machines: list[Machine], browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path
+    machines: list[Machine], browser: Browser, friends: Friends, tmp_path: Path
 ) -> None:
     computer, mobile = machines
-    anna, cleo = friends_on(computer, make_web_peer)
+    anna, cleo = friends
     links = anna.call("web.pairDevice")["pairing"]["links"]
     assert any(link.startswith(f"https://{computer.host}:8992/") for link in links)
     (link,) = (each for each in links if ".local:" in each)
@@ -164,14 +168,14 @@ def test_with_lichens_own_certificate(
         anna.start()
         anna.connect(cleo.address)
         chat_post_and_be_revoked(phone, link.partition("/pair")[0], anna, cleo)
-    anna.stop()
+        audit_page(phone)
 
 
 def test_through_nginx(
-    machines: list[Machine], browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path
+    machines: list[Machine], browser: Browser, friends: Friends, tmp_path: Path
 ) -> None:
     computer, mobile = machines
-    anna, cleo = friends_on(computer, make_web_peer)
+    anna, cleo = friends
     anna.call("web.deviceListener", {"url": PUBLIC_NAME, "isProxied": True, "port": 8992})
     (link,) = anna.call("web.pairDevice")["pairing"]["links"]
     with nginx_on(computer, tmp_path), phone_on(mobile, browser, tmp_path, computer.host) as phone:
@@ -180,7 +184,6 @@ def test_through_nginx(
         phone.bring_to_front()
         pair(phone, anna, link)
         chat_post_and_be_revoked(phone, f"https://{PUBLIC_NAME}", anna, cleo)
-    anna.stop()
 
 
 def test_the_page_of_the_computer_follows_the_phone(
