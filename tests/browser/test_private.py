@@ -130,7 +130,7 @@ def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     page.get_by_role("button", name="Write to them").click()
     expect(page.get_by_role("alert")).to_contain_text("at most 6")
     audit_page(page)
-    for box in page.get_by_role("checkbox").all()[:2]:
+    for box in page.get_by_role("checkbox").all()[6:]:  # other tests add people
         box.uncheck()
     page.get_by_role("button", name="Write to them").click()
     page.get_by_label("Your text").fill(f"{LONG * 5}\n\n```\n{'code ' * 99}\n```")
