@@ -189,7 +189,7 @@ def test_a_private_circle_finds_a_date(open_window: OpenWindow, make_web_peer: M
 
     expect(ben.locator("#question-state")).to_contain_text("Chosen")
     click(ben, "Discussion")
-    ben.get_by_role("textbox", name="Your reply").fill("I bring quince jelly.")
+    ben.get_by_role("textbox", name="Your text").fill("I bring quince jelly.")
     ben.get_by_role("button", name="Send encrypted").click()
     expect(ben.get_by_role("article").filter(has_text="quince jelly")).to_be_visible()
     deliver(*peers)
