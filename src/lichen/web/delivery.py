@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Collection, Sequence
+from functools import partial
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -9,6 +10,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.node.delivery_state import Delivery
 from lichen.node.page import Visit
 from lichen.people.faces import faces
+from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
 from lichen.web.rendering import short_id
 
@@ -38,16 +40,15 @@ class DeliveryTexts:
         )
         return text.format(n=words.number(count))
 
-    def state(self, sequence: int) -> JsonValue:
+    def state(self, stored: Stored | None) -> JsonValue:
         """Return ``text`` for an own message, with ``state`` and ``title`` if it is private.
 
-        Returns None for a note to oneself, and for a sequence that the own feed lacks.
+        Returns None for a note to oneself, and for no message.
         """
-        stored = self._peer.log.at(self._peer.id, sequence)
         if stored is None:
             return None
         if not isinstance(decode_value(stored.signed.data).get("content"), str):
-            return {"text": self.copies(sequence), "mayChange": True}
+            return {"text": self.copies(stored.sequence), "mayChange": True}
         delivery = self._peer.delivery(stored.key)
         if delivery is None:
             return None
@@ -126,8 +127,8 @@ async def watch_copies(visit: Visit) -> JsonValue:
     # Oldest first, so that one search for references covers all of them.
     asked = sorted({int(each) for each in listed if each.isdecimal() and len(each) <= _DIGITS_MAX})
     await visit.peer.private.folded()
-    state = DeliveryTexts(visit).state
-    return await asyncio.to_thread(lambda: {str(sequence): state(sequence) for sequence in asked})
+    state, own = DeliveryTexts(visit).state, partial(visit.peer.log.at, visit.peer.id)
+    return await asyncio.to_thread(lambda: {str(each): state(own(each)) for each in asked})
 
 
 async def watch_route(visit: Visit) -> JsonValue:

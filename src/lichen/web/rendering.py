@@ -75,8 +75,8 @@ class Frame(msgspec.Struct, frozen=True):
     """Returns a message of the log, so that a card can name what it links to."""
     device: str = ""
     """The name of the paired device that gets the page, or empty."""
-    delivery: Callable[[int], JsonValue] = lambda _sequence: None
-    """Returns how far the owner's message with a sequence has come, or None if it has no state."""
+    delivery: Callable[[Stored], JsonValue] = lambda _stored: None
+    """Returns how far one of the owner's messages has come, or None if it has no state."""
     route_warning: Callable[..., JsonValue] = lambda *_readers: None
     """Returns the warning about those readers to whom no route is known, or None."""
 

@@ -80,9 +80,9 @@ async def show_group(visit: Visit) -> Answer:
 async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
     visit, peer = chat.visit, chat.visit.peer
     before = parse_cursor(visit.query.get("before", ""))
-    newest_no = await asyncio.to_thread(queries.last_received, peer, group)
-    unread = await asyncio.to_thread(queries.count_unread, peer, [group])
-    _keys, older = await asyncio.to_thread(queries.thread_keys, peer, group, before)
+    released = (
+        {} if "part" in visit.query else await asyncio.to_thread(_released, peer, group, before)
+    )
 
     def read(size: int) -> Window:
         read_no = queries.read_to(peer, group)
@@ -100,12 +100,19 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         **_group_data(peer, group),
         "threads": _LazyThreads(lambda: queries.read_threads(peer, group, before).threads),
         "circles": await asyncio.to_thread(queries.circles_in, peer, group.info.id),
-        "older": cursor_text(older),
         "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
-        "newest_no": newest_no,
-        "unread": unread[group.mark],
+        **released,
     }
     return replace(shown, template="groups/group.html", data=data)
+
+
+def _released(peer: Peer, group: Group, before: queries.Cursor | None) -> dict[str, object]:
+    """Return the fields that only the JSON twin has. An open chat does without them."""
+    return {
+        "newest_no": queries.last_received(peer, group),
+        "unread": queries.count_unread(peer, [group])[group.mark],
+        "older": cursor_text(queries.thread_keys(peer, group, before)[1]),
+    }
 
 
 async def show_thread(visit: Visit) -> Answer:
