@@ -23,8 +23,8 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.circle_links import AWAITED_S_MAX, CircleLinks
 from lichen.node.invites.errors import ASK_FOR_NEW, FRIEND_OFFLINE, NOT_ACCEPTED
 from lichen.node.invites.friend_links import Reply
+from lichen.node.invites.guest_call import follow_back, redeem
 from lichen.node.invites.own_requests import SETTING, OwnRequest, own_requests
-from lichen.node.invites.redeeming import follow_back, redeem
 from lichen.node.invites.rooms import Rooms
 from lichen.node.invites.websites import link_in
 from lichen.node.values import to_json

@@ -21,7 +21,7 @@ from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
 from lichen.node.invites.errors import FRIEND_OFFLINE, flaw_error
-from lichen.node.invites.redeeming import follow_back, redeem
+from lichen.node.invites.guest_call import follow_back, redeem
 from lichen.node.invites.rooms import NoRoomError
 from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
 from lichen.node.net.relays import RefusalError
