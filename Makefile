@@ -84,6 +84,8 @@ NEAREST += text apps/social/test_pages_files.py \
 NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
 # h11, socksio, wsproto; pillow; segno
 NEAREST += node/net/transports node/attachments node/invites/test_qr.py
+# mnemonic, shamir-mnemonic
+NEAREST += node/recovery/test_words.py node/recovery/test_slip39.py
 # pyserial
 NEAREST += node/radio/test_modem.py
 # platformdirs, psutil, structlog

@@ -76,6 +76,11 @@ OWN_GROUPS = {
     "Radio": "radio",
     "Sync and bundles": "offline",
     "Maintenance": "maintenance",
+    "Recovery words": "recovery.words",
+    "Coming back": "recovery.comeback",
+    "Automatic backups": "recovery.backups",
+    "Shares": "recovery.shares",
+    "Moving to a new identity": "recovery.move",
     "Tokens": "tokens",
     "Paired devices": "devices",
 }

@@ -198,13 +198,16 @@ METHODS: dict[str, Method] = {
 }
 
 
+RECOVERY = [f"recovery.{part}" for part in ("words", "comeback", "backups", "shares", "move")]
+
+
 def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     """Return every method of a peer with these apps. Each app's methods get that app's ``Peer``.
 
     A table is imported when a name is looked up that no earlier table has.
     """
     before_apps = ("status", "connections", "ssb_server.methods", "blobs", "maintenance", "pause")
-    after_apps = ("invites", "offline", "tokens", "devices", "reach", "radio")
+    after_apps = ("invites", "offline", "tokens", "devices", "reach", "radio", *RECOVERY)
     return ChainMap(
         dict(METHODS),
         *(later(f"lichen.api.{module}:METHODS") for module in before_apps),

@@ -54,6 +54,11 @@ class Identity(msgspec.Struct, frozen=True):
         """The public key, 32 bytes."""
         return self.secret[32:]
 
+    @property
+    def seed(self) -> bytes:
+        """The 32 bytes from which the key pair is derived."""
+        return self.secret[:32]
+
     def sign(self, data: bytes) -> bytes:
         """Return the detached signature, 64 bytes."""
         return bytes(crypto_sign(data, self.secret)[:64])

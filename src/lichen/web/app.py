@@ -8,7 +8,18 @@ from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
 from lichen.web.navigation import switch_place
-from lichen.web.pages import data, devices, files, invites, network, radio, reach, settings, status
+from lichen.web.pages import (
+    data,
+    devices,
+    files,
+    invites,
+    network,
+    radio,
+    reach,
+    recovery,
+    settings,
+    status,
+)
 from lichen.words import N_
 
 
@@ -43,6 +54,7 @@ PAGES = (
     *invites.PAGES,
     *reach.PAGES,
     *radio.PAGES,
+    *recovery.PAGES,
     Page("/network/lan", network.allow_lan, "POST"),
     Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/publishing", status.allow_publishing, "POST"),
@@ -76,6 +88,7 @@ WEB_APP = App(
         "/settings/data",
         "/settings/devices",
         "/settings/devices/code.svg",
+        *(page.path for page in recovery.PAGES),
     ),
     watches=(
         *FRAME_WATCHES,
@@ -83,6 +96,7 @@ WEB_APP = App(
         *invites.WATCHES,
         *reach.WATCHES,
         *radio.WATCHES,
+        *recovery.WATCHES,
         Watch("web.devices", devices.watch_devices, is_polled=True),
     ),
     places=(

@@ -8,9 +8,11 @@ from lichen.api.tokens import create_token
 from lichen.node.paths import segment_of
 from lichen.web.access import FEEDS_SETTING, feed_url
 from lichen.web.app import WEB_APP
+from lichen.web.pages import recovery
 
 NAME = "Zephyrine"
 CLOSED = {
+    *(f"{page.method} {page.path}" for page in recovery.PAGES),
     *(f"GET /{kind}/people/{{feed}}" for kind in ("atom", "subscribe")),
     *(f"GET /{kind}/channel/{{channel:path}}" for kind in ("atom", "subscribe")),
     *(f"GET /{kind}/thread/{{message}}" for kind in ("atom", "subscribe")),

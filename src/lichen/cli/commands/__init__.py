@@ -45,7 +45,10 @@ COMMANDS = Commands(
         },
         _("Identity and data"): {
             "whoami": ("peer.status", _("Print your feed id.")),
-            "identity": ("identity", _("Import an existing identity.")),
+            "identity": (
+                "identity",
+                _("Keep your identity safe, get it back, or move to a new one."),
+            ),
             "allow-publishing": (
                 "identity",
                 _("Allow publishing while it waits or is paused."),

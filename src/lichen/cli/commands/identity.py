@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
+from lichen.cli.commands.recovery import backups, move
+from lichen.cli.commands.recovery import words as recovery_words
 from lichen.cli.exits import Exit
 from lichen.cli.notices import pause_words
 from lichen.cli.session import Session, member, number_member, text_member
@@ -99,7 +101,14 @@ async def _set_aside(session: Session) -> Path:
     return set_identity_aside(session.home, FeedId(own))
 
 
-identity_command = command_group("identity", _("Import an existing identity."), import_command)
+identity_command = command_group(
+    "identity",
+    _("Keep your identity safe, get it back, or move to a new one."),
+    *recovery_words.COMMANDS,
+    import_command,
+    *backups.COMMANDS,
+    *move.COMMANDS,
+)
 
 
 @command(

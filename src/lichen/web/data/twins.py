@@ -40,8 +40,8 @@ STATUSES = {
 """The HTTP status for each error slug. Any other gives 500."""
 OWN_PUBLIC_PAGES = frozenset({"/status"})
 """The web app's own pages see the whole peer, so all but these count as private."""
-WITHOUT_TWIN = frozenset({"/settings/devices"})
-"""A token that only reads must not learn the code for pairing."""
+WITHOUT_TWIN = ("/settings/devices", "/recovery")
+"""How the paths begin that show what no token may read: the code for pairing, words and shares."""
 
 
 async def _show_nothing(_visit: Visit) -> NoReturn:
@@ -54,7 +54,7 @@ NOWHERE = Page("/{path:path}", _show_nothing)
 
 def has_twin(page: Page) -> bool:
     """Return whether a page has a twin. Forms, feeds and paths of files have none."""
-    is_excluded = page.is_feed or page.is_fetch or page.path in WITHOUT_TWIN
+    is_excluded = page.is_feed or page.is_fetch or page.path.startswith(WITHOUT_TWIN)
     return page.method == "GET" and not is_excluded and "." not in page.path.rpartition("/")[2]
 
 

@@ -1,0 +1,5 @@
+"""The methods for backups."""
+
+from lichen.node.app import Method
+
+METHODS: dict[str, Method] = {}

@@ -1,0 +1,5 @@
+"""The methods for move."""
+
+from lichen.node.app import Method
+
+METHODS: dict[str, Method] = {}

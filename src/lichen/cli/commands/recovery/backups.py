@@ -1,0 +1,5 @@
+"""The commands for backups."""
+
+import click
+
+COMMANDS: tuple[click.Command, ...] = ()

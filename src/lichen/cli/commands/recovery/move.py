@@ -1,0 +1,5 @@
+"""The commands for move."""
+
+import click
+
+COMMANDS: tuple[click.Command, ...] = ()

@@ -1,0 +1,5 @@
+"""The commands for words."""
+
+import click
+
+COMMANDS: tuple[click.Command, ...] = ()
