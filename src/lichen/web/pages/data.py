@@ -4,7 +4,6 @@ import asyncio
 import os
 import time
 from pathlib import Path
-from urllib.parse import unquote
 
 import msgspec
 
@@ -12,12 +11,12 @@ from lichen.api import tokens
 from lichen.api.client import OfflineClient
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.node.folders import parse_folder
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.store.pending_writes import track_writes
 from lichen.web.access import revoke_feeds
 from lichen.web.data.readonly import ScriptPeer
 from lichen.web.pages.files import show_blob
-from lichen.words import N_
 
 PATH = "/settings/data"
 BACKUP = "web_backup"
@@ -78,19 +77,7 @@ async def _back_up(visit: OwnVisit) -> None:
 
 
 def _new_folder(typed: str, day: str) -> Path:
-    text = typed.strip().strip("\"'“”„")
-    if text.startswith("file://"):  # as file managers copy it
-        text = unquote(text.removeprefix("file://"))
-    # Unlike Path's methods, these functions do not raise for a long or forbidden name.
-    parent = Path(os.path.expanduser(text.replace("\0", "\ufffd")))  # noqa: PTH111
-    if not parent.is_absolute():
-        raise ApiError("usage", N_("A backup needs the full path of its folder."))
-    if not os.path.isdir(parent):  # noqa: PTH112
-        raise ApiError(
-            "not-found",
-            N_("There is no folder {path}.", path=parent),
-            N_("Check the spelling, and that the disk is connected."),
-        )
+    parent = parse_folder(typed)
     path, number = parent / f"lichen-{day}", 1
     while os.path.lexists(path):
         number += 1
