@@ -12,7 +12,7 @@ import shutil
 import signal
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
-from contextlib import aclosing, asynccontextmanager, contextmanager
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -191,6 +191,15 @@ class Site:
         self.server = server
         self.browser = browser
         self.own = service.keyring.id
+        self.stack = AsyncExitStack()
+
+    async def reopen(self) -> None:
+        """Close the peer and open it again, as the daemon does. The browser keeps its cookies."""
+        cookies = self.browser.cookies
+        await self.stack.aclose()
+        parts = await self.stack.enter_async_context(_open_parts(self.service.home.directory))
+        self.service, self.server, self.browser = parts
+        self.own, self.browser.cookies = self.service.keyring.id, cookies
 
     async def get(self, path: str, headers: Mapping[str, str] | None = None) -> Any:
         """Open a page."""
@@ -235,6 +244,16 @@ Scene = Callable[[Site], Awaitable[None]]
 
 @asynccontextmanager
 async def open_site(directory: Path) -> AsyncIterator[Site]:
+    async with AsyncExitStack() as stack:
+        site = Site(*await stack.enter_async_context(_open_parts(directory)))
+        site.stack = stack
+        came_in = await site.get(site.server.access.make_link(site.server.origin).url)
+        assert came_in.status_code == 200
+        yield site
+
+
+@asynccontextmanager
+async def _open_parts(directory: Path) -> AsyncIterator[tuple[Any, Any, Any]]:
     service = Service(Home(directory), Settings(port=0, host="127.0.0.1"), all_apps(), LOCAL_API)
     await service.open()
     try:
@@ -245,9 +264,7 @@ async def open_site(directory: Path) -> AsyncIterator[Site]:
             transport = httpx.ASGITransport(server.application.asgi, raise_app_exceptions=False)
             client = httpx.AsyncClient(transport=transport, base_url=server.origin)
             async with aclosing(server), client as browser:
-                came_in = await browser.get(server.access.make_link(server.origin).url)
-                assert came_in.status_code == 200
-                yield Site(service, server, browser)
+                yield service, server, browser
         finally:
             listener.close()
     finally:

@@ -1,7 +1,7 @@
 """Runs a peer until SIGINT, SIGTERM or SIGHUP.
 
-For a repair of its data directory, the peer is closed completely and a new one is opened
-afterwards. That one reads the directory as at any start, including the publishing guard.
+For a repair of its data directory or a change of identity, the peer is closed completely and a new
+one is opened afterwards. That one reads the directory as at any start, including the guard.
 """
 
 import asyncio
@@ -34,7 +34,7 @@ Frontend = Callable[[Service], AbstractAsyncContextManager[object]]
 
 
 class Run(msgspec.Struct):
-    """One run of the program: a peer, and its successors after repairs."""
+    """One run of the program: a peer, and those that replace it at restarts."""
 
     home: Home
     apps: Sequence[App]
@@ -50,7 +50,7 @@ class Run(msgspec.Struct):
         chosen = settings
         while True:
             service = await self._serve(chosen)
-            if not service.is_stopped_for_repair or not await self._is_free():
+            if not service.is_restarting or not await self._is_free():
                 return
             assert service.listeners is not None, "it was listening"
             # Keep the port, and use the saved settings: they may have changed since the start.

@@ -96,7 +96,7 @@ def test_a_log_that_was_deleted_under_its_peer(open_peer: OpenPeer, tmp_path: Pa
                     "damaged",
                     True,
                 )
-            assert not peer.is_stopped_for_repair
+            assert not peer.is_restarting
             assert peer.store.log.count() == 20
 
     asyncio.run(run())

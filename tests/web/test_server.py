@@ -130,7 +130,7 @@ def test_a_file_that_cannot_be_written_is_reported(
 def test_only_this_machine_is_listened_to(serve: Any) -> None:
     async def scene() -> None:
         async with serve() as (_service, server):
-            assert server._listener.getsockname()[0] == "127.0.0.1"
+            assert server.listener.getsockname()[0] == "127.0.0.1"
 
     asyncio.run(scene())
 

@@ -45,6 +45,7 @@ SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
 _NO_PERMISSIONS = {errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EROFS}
 _NO_LINKS = {errno.EPERM, *_NO_PERMISSIONS}
+SESSIONS_SETTING = "web_sessions"
 NEW_IDENTITY = "identity-being-made"
 """The setting that names a new identity until the log is bound to it.
 
@@ -235,7 +236,7 @@ def write_secret(home: Home, identity: Identity) -> None:
     with store_errors():
         refuse_unfinished_restore(home.directory)
     if home.secret.exists():
-        raise _secret_exists(home)
+        raise identity_exists(home)
     temporary = home.secret.with_name(f"secret.{os.getpid()}{_TEMPORARY}")
     temporary.unlink(missing_ok=True)
     with new_file(temporary, 0o400) as file:
@@ -244,12 +245,12 @@ def write_secret(home: Home, identity: Identity) -> None:
         # Unlike a rename, a link fails if the file has appeared meanwhile.
         os.link(temporary, home.secret)
     except FileExistsError as error:
-        raise _secret_exists(home) from error
+        raise identity_exists(home) from error
     except OSError as error:
         if error.errno not in _NO_LINKS:
             raise
         if home.secret.exists():
-            raise _secret_exists(home) from error
+            raise identity_exists(home) from error
         temporary.replace(home.secret)  # the disk has no links (FAT)
     finally:
         temporary.unlink(missing_ok=True)
@@ -265,7 +266,7 @@ def set_identity_aside(home: Home, own: FeedId) -> Path:
 
     with store_errors(), DirectoryLock(home.directory):
         if not release_feed(home.directory, own, NEW_IDENTITY):
-            raise _secret_exists(home)
+            raise identity_exists(home)
         kept = home.secret.with_name(f"secret.unused-{feed_key_bytes(own).hex()[:8]}")
         home.secret.replace(kept)
         flush_folder(home.directory)
@@ -282,7 +283,8 @@ def remove_temporary(home: Home) -> None:
             temporary.unlink(missing_ok=True)
 
 
-def _secret_exists(home: Home) -> ApiError:
+def identity_exists(home: Home) -> ApiError:
+    """Return the error that refuses a second identity."""
     return ApiError(
         "refused",
         N_("An identity already exists in {path}.", path=home.secret),

@@ -123,7 +123,9 @@ class Service:
         self.started_at = time.time()
         self.is_clean_start = True
         self.is_new_identity = False
-        self.is_stopped_for_repair = False
+        self.is_restarting = False
+        self.is_handing_over = False
+        """The directory is about to get another identity, so this one must publish no more."""
         self._api = api
         self._clocks = read_clocks()
         self._lan: Lan | None = None
@@ -250,11 +252,20 @@ class Service:
         """Ask ``run_until_stopped`` to return."""
         self._stopped.set()
 
-    def stop_for_repair(self) -> None:
-        """Stop, and ask the daemon to reopen the peer once the data directory is repaired."""
-        self.is_stopped_for_repair = True
-        self.hub.notify("aside")
+    def restart(self) -> None:
+        """Stop, and ask the daemon to reopen the peer once the data directory is free."""
+        self.is_restarting = True
         self.stop()
+
+    def stop_for_repair(self) -> None:
+        """Restart after a repair of the data directory."""
+        self.hub.notify("aside")
+        self.restart()
+
+    def refuse_if_handing_over(self) -> None:
+        """Raise ApiError if the identity is about to change."""
+        if self.is_handing_over:
+            raise ApiError("refused", N_("Lichen is restarting with another identity."))
 
     async def run_until_stopped(self) -> None:
         """Wait for ``stop``."""
@@ -288,6 +299,7 @@ class Service:
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
+        self.refuse_if_handing_over()
         try:
             now_ms = float(int(time.time() * 1000))
             future = self.store.publish(texts, self.keyring.identity, now_ms)

@@ -7,7 +7,7 @@ returns an error and leaves the in-memory clock unchanged; the next batch is tri
 
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Literal
@@ -44,6 +44,7 @@ from lichen.store.errors import (
     opening,
     writing,
 )
+from lichen.store.handover import finish_handover
 from lichen.store.ingest import Claimed, IngestResult, decide
 from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
 from lichen.store.lock import DirectoryLock
@@ -109,6 +110,7 @@ class Store:
         self._threads: SignatureThreads
         self._auditor: Auditor
         self._publishing = Lane(self._publish, weight_max=TOGETHER_MAX)
+        self._last_publication: tuple[Future[list[Message]], ...] = ()
         self._ingesting = Lane(self._ingest, weight_max=TOGETHER_MAX)
         self._auditing = Lane(do_jobs, weight_max=1)
         self._noting = Lane(do_jobs, weight_max=TOGETHER_MAX)
@@ -212,7 +214,13 @@ class Store:
         ``PublishPaused``, ``OwnFeedUnaudited`` or ``StoreWriteFailed``.
         """
         asked = Publication(contents, identity, now_ms)
-        return self._writer.submit(self._publishing, asked, weight=len(contents))
+        future = self._writer.submit(self._publishing, asked, weight=len(contents))
+        self._last_publication = (future,)
+        return future
+
+    def wait_published(self) -> None:
+        """Block until the publications asked for so far have succeeded or failed."""
+        wait(self._last_publication)
 
     @property
     def pause(self) -> PublishPaused | None:
@@ -418,6 +426,7 @@ class Store:
         refuse_unfinished_restore(directory)
         # Before any migration: an older version could not open a half-migrated directory.
         refuse_newer_files(directory)
+        finish_handover(directory)
         with opening(directory / LOG_FILE):
             db = open_for_writing(directory / LOG_FILE, LOG_SCHEMA)
             opened.callback(db.close, True)

@@ -17,18 +17,17 @@ import html
 import os
 import secrets
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from urllib.parse import unquote
 
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.node.home import SESSIONS_SETTING
 from lichen.store.local import Local
 from lichen.web import limits
 from lichen.words.words import DAY_S
-
-SESSIONS_SETTING = "web_sessions"
 
 
 class Link(msgspec.Struct, frozen=True):
@@ -79,6 +78,11 @@ class Access:
         self._sessions[_digest(value).hex()] = self._today()
         self._save()
         return value
+
+    def session_in(self, cookies: Mapping[str, str]) -> str | None:
+        """Return the cookie of a session. After a change of identity, it has the old name."""
+        values = (value for name, value in cookies.items() if name.startswith("lichen-"))
+        return next((value for value in values if _digest(value).hex() in self._sessions), None)
 
     def is_session(self, value: str | None) -> bool:
         """Return whether a cookie belongs to a session, and mark it as used today."""

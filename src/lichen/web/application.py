@@ -127,6 +127,8 @@ class PageServer(ABC):
                     handle = partial(_handle_form, page, seen)
                     guarded = partial(answer_form, visit, _path_of(request), handle)
                     answer = await self._forms.answer(request.url.path, fields, uploads, guarded)
+                elif visit.service.is_handing_over:
+                    answer = Shown("web/recovery/restarting.html", {"path": _path_of(request)}, 503)
                 else:
                     answer = await page.function(seen)
             except (ApiError, StoreError) as error:
@@ -266,14 +268,15 @@ class Application(PageServer):
         )
 
     def _renew_cookie(self, request: Request, response: Response) -> None:
-        self._set_cookie(response, request.cookies[self._access.cookie])
+        if value := self._access.session_in(request.cookies):
+            self._set_cookie(response, value)
 
     async def _leave(self, request: Request) -> Response:
         """End a session: this browser's, or with ``others`` all but this one's."""
         if not self._is_signed_in(request):
             return await self._signed_out(request)
         fields, _ = await read_form(request)
-        cookie = request.cookies.get(self._access.cookie)
+        cookie = self._access.session_in(request.cookies)
         if fields.get("others"):
             try:
                 with track_writes() as writes:
@@ -289,7 +292,7 @@ class Application(PageServer):
         return response
 
     def _is_signed_in(self, request: Request) -> bool:
-        return self._access.is_session(request.cookies.get(self._access.cookie))
+        return self._access.is_session(self._access.session_in(request.cookies))
 
     async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
         shown = Shown("web/closed.html", {"is_stale": False}, status)

@@ -59,7 +59,7 @@ class WebServer:
         self._service = service
         self._methods = {"web.open": answer(partial(_open_link, self)), **self.devices.methods}
         service.methods.update(self._methods)
-        self._listener = listener
+        self.listener = listener
         self._server = _Server(
             uvicorn.Config(
                 self.application.asgi,
@@ -81,7 +81,7 @@ class WebServer:
 
     async def serve(self) -> None:
         """Answer requests until ``aclose``."""
-        await self._server.serve(sockets=[self._listener])
+        await self._server.serve(sockets=[self.listener])
 
     async def aclose(self) -> None:
         """Withdraw the methods, end the event streams and stop listening."""
@@ -143,13 +143,16 @@ class _OwnProtocol(H11Protocol):
 
 
 @asynccontextmanager
-async def open_web(service: Service, port: int | None = None) -> AsyncIterator[WebServer]:
+async def open_web(
+    service: Service, port: int | None = None, listener: socket.socket | None = None
+) -> AsyncIterator[WebServer]:
     """Run a peer's web app. Without a port, use the default, or a free one if that is taken.
 
-    Raises ApiError if the port is unavailable, or an app uses a name that the web app reserves.
+    ``listener`` is a socket to use instead. Raises ApiError if the port is unavailable, or an app
+    uses a name that the web app reserves.
     """
     check_names([WEB_APP, *service.apps], methods_of(()), TAKEN)
-    server = WebServer(service, _listen(port))
+    server = WebServer(service, listener or _listen(port))
     task = asyncio.create_task(server.serve())
     try:
         await server.devices.start()

@@ -2,6 +2,7 @@
 
 import asyncio
 import importlib
+import socket
 import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext, redirect_stderr, suppress
@@ -101,7 +102,7 @@ def _save_flags(session: Session) -> None:
 
 
 class _Run:
-    """One run of ``start``. A repair replaces the service in the course of a run."""
+    """One run of ``start``. A restart replaces the service in the course of a run."""
 
     def __init__(
         self, session: Session, web_port: int | None, autostart: Autostart, *, is_opened: bool
@@ -110,6 +111,7 @@ class _Run:
         self._out = session.out
         self._save_to_config = session.save_to_config
         self._web_port = web_port
+        self._listener: socket.socket | None = None
         self._autostart = autostart
         self._is_opened = is_opened
         self._printing: list[asyncio.Task[None]] = []
@@ -138,7 +140,8 @@ class _Run:
         loop, out = asyncio.get_running_loop(), self._out
         # Import in a thread, so that the peer goes on serving meanwhile.
         web = await asyncio.to_thread(importlib.import_module, "lichen.web.server")
-        async with web.open_web(service, self._web_port) as server:
+        listener, self._listener = self._listener, None
+        async with web.open_web(service, self._web_port, listener) as server:
             self._web_port = server.port  # open pages reconnect to the same port
             record = {"topic": "web", "origin": server.origin}
             text = f"{_('Web app'):<14} {server.origin}"
@@ -155,6 +158,8 @@ class _Run:
                     )
                     out.warning(link.url)
             yield
+            if service.is_handing_over:  # the browser's next request waits for the new peer
+                self._listener = server.listener.dup()
 
 
 async def _write_line(out: Output, line: bytes) -> None:
