@@ -293,12 +293,23 @@ class BackupRefused(StoreError):
 
 
 class BackupDamaged(BackupRefused):
-    """A backup has changed since it was written."""
+    """A backup has changed since it was written; ``message`` can name a more exact cause."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, message: str = "") -> None:
         super().__init__(
-            N_("The backup is damaged: {path} has changed since it was written.", path=path),
+            message
+            or N_("The backup is damaged: {path} has changed since it was written.", path=path),
             N_("Nothing was restored. Use another backup."),
+        )
+
+
+class BackupOfOtherKey(BackupRefused):
+    """An encrypted backup was made by another identity than the given one."""
+
+    def __init__(self, path: Path, given: FeedId) -> None:
+        super().__init__(
+            N_("No backup in {path} belongs to the identity {id}.", path=path, id=given),
+            N_("Use the recovery words of the identity that made the backup."),
         )
 
 
