@@ -1,31 +1,54 @@
 """The only owner of keys: nothing else of the running peer holds a secret.
 
 It signs own messages and announcements, decrypts private messages, and sets up handshakes. Its repr
-shows only the public id.
+shows only the public id. The keys of identities from which the owner has moved only decrypt.
 """
 
+import hmac
 import os
-from collections.abc import Iterable
+from binascii import a2b_base64, b2a_base64
+from collections.abc import Iterable, Mapping
+from struct import Struct
+from typing import Final
+
+from msgspec.structs import replace
+from nacl.exceptions import CryptoError
+from nacl.secret import SecretBox
 
 from lichen.feed.boxes.groups import Group
+from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.opener import Opener, Unsealed
 from lichen.feed.boxes.recipients import Recipient
+from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.rooms import alias_claim, encode_signature, sign_in_claim
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
 
+_EARLIER: Final = b"lichen key for earlier keys"
+_RECORD: Final = Struct(">32sQ")
+"""An earlier key before encryption: its seed, and the last sequence that the owner wrote."""
+
+
+class _EarlierKey(Hidden, frozen=True):
+    seed: bytes
+    last_sequence: int
+    opener: Opener
+
 
 class Keyring:
     """The identity and the network key of one running peer."""
 
-    __slots__ = ("_identity", "_network_key", "_opener")
+    __slots__ = ("_earlier", "_identity", "_network_key", "_opener", "earlier")
 
     def __init__(self, identity: Identity, network_key: bytes) -> None:
         self._identity = identity
         self._network_key = network_key
         self._opener = Opener(identity)
+        self._earlier: tuple[_EarlierKey, ...] = ()
+        self.earlier: Mapping[FeedId, int] = {}
+        """The owner's earlier ids, newest first, each with the last sequence that they wrote."""
 
     def __repr__(self) -> str:
         return f"Keyring({self._identity.id})"
@@ -34,6 +57,11 @@ class Keyring:
     def id(self) -> FeedId:
         """Return the own feed id."""
         return self._identity.id
+
+    @property
+    def own_ids(self) -> tuple[FeedId, ...]:
+        """Return the own feed id and then the earlier ones, newest first."""
+        return (self._identity.id, *self.earlier)
 
     @property
     def identity(self) -> Identity:
@@ -45,7 +73,42 @@ class Keyring:
 
         ``author`` and ``previous`` are those of the message.
         """
-        return self._opener.open(f'"{text}"'.encode("utf-8", "replace"), author, previous)
+        data = f'"{text}"'.encode("utf-8", "replace")
+        if (found := self._opener.open(data, author, previous)) is not None:
+            return found
+        for each in self._earlier:
+            if (found := each.opener.open(data, author, previous)) is not None:
+                return replace(found, is_earlier=True)
+        return None
+
+    def open_sealed(self, box: bytes) -> bytes | None:
+        """Open a sealed box of libsodium for any of ``own_ids``; None if it is for others."""
+        openers = (self._opener, *(each.opener for each in self._earlier))
+        return next(filter(None, (opener.open_sealed(box) for opener in openers)), None)
+
+    def derive_keys(self, purpose: bytes) -> list[bytes]:
+        """Derive a 32-byte key for a purpose from the secret of each of ``own_ids``."""
+        seeds = (self._identity.seed, *(each.seed for each in self._earlier))
+        return [hmac.digest(seed, purpose, "sha256") for seed in seeds]
+
+    def seal_keys(self, new: Identity, last_sequence: int) -> str:
+        """Encrypt the own key and the earlier ones for ``add_earlier`` of a new identity."""
+        earlier = ((each.seed, each.last_sequence) for each in self._earlier)
+        records = (_RECORD.pack(*each) for each in [(self._identity.seed, last_sequence), *earlier])
+        return b2a_base64(_box_of(new).encrypt(b"".join(records)), newline=False).decode()
+
+    def add_earlier(self, sealed: JsonValue) -> bool:
+        """Take the keys from ``seal_keys``; return False if they are for others, or damaged."""
+        if not isinstance(sealed, str):
+            return False
+        try:
+            plain = _box_of(self._identity).decrypt(a2b_base64(sealed))
+        except (ValueError, CryptoError):
+            return False
+        found = [(generate_identity(seed), last) for seed, last in _RECORD.iter_unpack(plain)]
+        self.earlier = {each.id: last for each, last in found}
+        self._earlier = tuple(_EarlierKey(each.seed, last, Opener(each)) for each, last in found)
+        return True
 
     def add_group(self, group: Group) -> None:
         """Add the key of a private group."""
@@ -84,3 +147,7 @@ class Keyring:
     def read_announcement(self, data: bytes) -> Announcement | None:
         """Parse a signed announcement; return None if it is invalid or of another network."""
         return parse_signed(data, self._network_key)
+
+
+def _box_of(identity: Identity) -> SecretBox:
+    return SecretBox(hmac.digest(identity.seed, _EARLIER, "sha256"))

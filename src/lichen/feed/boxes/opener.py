@@ -8,6 +8,9 @@ JavaScript peers open such slots as well.
 from collections.abc import Iterable
 from typing import Final
 
+from nacl.bindings import crypto_box_seal_open
+from nacl.exceptions import CryptoError
+
 from lichen.feed.boxes.curves import curve_keys
 from lichen.feed.boxes.envelope import unbox2
 from lichen.feed.boxes.groups import Group, GroupId
@@ -26,11 +29,13 @@ class Unsealed(Hidden, frozen=True):
     """A decrypted content, and the key that opens only this message.
 
     ``group`` is the group whose key opened it; None if it was addressed to the identity itself.
+    ``is_earlier``: only the key of an identity from which the owner has moved opened it.
     """
 
     content: Content
     key: bytes
     group: GroupId | None = None
+    is_earlier: bool = False
 
 
 class Opener:
@@ -75,6 +80,13 @@ class Opener:
                 return None
             return _read(opened2.plain, opened2.read_key, groups.get(opened2.recipient))
         return None
+
+    def open_sealed(self, box: bytes) -> bytes | None:
+        """Open a sealed box of libsodium; None if it is for others, or damaged."""
+        try:
+            return crypto_box_seal_open(box, self._keys.public, self._keys.secret)
+        except CryptoError:
+            return None
 
     def _recipients(self, feed: FeedId) -> tuple[Recipient, ...]:
         """Return the keys that another feed, or this one, shares with this identity."""

@@ -1,6 +1,7 @@
 """Decrypts stored messages."""
 
 from binascii import b2a_base64
+from math import inf
 
 import msgspec
 
@@ -19,9 +20,10 @@ _CONTENT = b',"content":'
 def unseal(keyring: Keyring, stored: Stored) -> Unsealed | None:
     """Decrypt a stored message; return None if it is public or for others.
 
-    This runs for every private message in the log, so it parses as little as possible.
+    What an earlier identity wrote after the owner moved is not decrypted either: a thief may have
+    its key. This runs for every private message in the log, so it parses as little as possible.
     """
-    if BOXED_MARK not in stored.data:
+    if BOXED_MARK not in stored.data or stored.sequence > keyring.earlier.get(stored.author, inf):
         return None
     # Only ids, numbers and their keys precede the content.
     start = stored.data.index(_CONTENT) + len(_CONTENT)

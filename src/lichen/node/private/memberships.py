@@ -23,6 +23,7 @@ from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.private.boxes import unseal
 from lichen.node.private.messages import PrivateMessages
+from lichen.node.recovery.earlier_keys import EarlierKeys, load_earlier_keys
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.store.views import groups as tables
@@ -64,6 +65,7 @@ class Memberships:
     def __init__(self, context: Context) -> None:
         self._context = context
         self.private = PrivateMessages(context)
+        self._earlier_keys = EarlierKeys(context)
         self._own_contents: dict[int, AddMember | Join | Decline | None] = {}
         self._lock = Lock()
         self._seen_changes = -1
@@ -194,7 +196,8 @@ class Memberships:
     # Keys and replication
 
     def load_keys(self) -> None:
-        """Give the keyring all known group keys, before any message is decrypted."""
+        """Give the keyring all earlier keys and group keys, before any message is decrypted."""
+        load_earlier_keys(self._context)
         try:
             joined = self.joined()
             for membership in joined.values():
@@ -257,6 +260,7 @@ class Memberships:
 
     async def _catch_up(self) -> None:
         """Replicate the members of all groups, and start reading old messages."""
+        await self._earlier_keys.catch_up()
         joined = await asyncio.to_thread(self.joined)
         members = await asyncio.to_thread(self._fetched, joined)
         if members != self.fetched:

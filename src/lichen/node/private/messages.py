@@ -90,6 +90,14 @@ class PrivateMessages:
         self._unsealed: dict[MsgId, Unsealed] = {}
 
     @property
+    def own_ids(self) -> tuple[FeedId, ...]:
+        """Return the owner's id, then those from which the owner has moved, newest first.
+
+        The owner wrote every private message of these feeds that can be decrypted.
+        """
+        return self._context.keyring.own_ids
+
+    @property
     def views(self) -> Views:
         """Return the app's private views, and the shared table ``private_messages``.
 

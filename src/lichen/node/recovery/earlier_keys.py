@@ -1,0 +1,68 @@
+"""The keys of the owner's earlier identities, which keep their private messages readable.
+
+They are stored encrypted under the present key: in local.db, so that every backup has them, and in
+a fact, so that they return with the own feed. Only the keyring decrypts them.
+"""
+
+import asyncio
+from math import inf
+from typing import Final
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.identity import Identity
+from lichen.feed.message import FeedId
+from lichen.gossip.events import FeedsSought
+from lichen.node.context import Context
+from lichen.node.keyring import Keyring
+from lichen.node.private.messages import PrivateMessages
+from lichen.store.views.private import PRIVATE_FILE
+
+SETTING: Final = "earlier keys"
+KIND: Final = "lichen-earlier-keys"
+"""The kind of the fact, which has no name."""
+
+
+def earlier_settings(keyring: Keyring, new: Identity, last_sequence: int) -> dict[str, JsonValue]:
+    """Return the settings with which a new identity keeps all keys of a keyring.
+
+    ``last_sequence`` is the last message that the owner wrote with the keyring's present key.
+    """
+    return {SETTING: keyring.seal_keys(new, last_sequence)}
+
+
+def load_earlier_keys(context: Context) -> None:
+    """Give the keyring the stored keys, before any message is decrypted."""
+    context.keyring.add_earlier(context.store.local.setting(SETTING))
+
+
+async def publish_earlier_keys(context: Context) -> None:
+    """Publish the encrypted keys to oneself, unless that is done. Raises ApiError."""
+    if context.keyring.earlier:
+        await PrivateMessages(context).facts.set(KIND, "", context.store.local.setting(SETTING))
+
+
+class EarlierKeys:
+    """Restores the keys and feeds of earlier identities in a folder that lacks them."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._private = PrivateMessages(context)
+        self._seen_changes: int | None = None
+        self._sought: list[FeedId] = []
+
+    async def catch_up(self) -> None:
+        """Use the keys in the own feed, and have missing messages fetched. Raises StoreError."""
+        keyring, store, facts = self._context.keyring, self._context.store, self._private.facts
+        if not keyring.earlier and (changes := facts.changes()) != self._seen_changes:
+            sealed = facts.get(KIND, "")
+            self._seen_changes = changes
+            if keyring.add_earlier(sealed):
+                numbers = range(1, store.log.last_no + 1)
+                await asyncio.wrap_future(store.read_again(PRIVATE_FILE, numbers))
+                # Saved last, so that the next start repeats all of this after a crash.
+                store.local.set_setting(SETTING, sealed)
+        sought = [feed for feed, last in keyring.earlier.items() if store.log.received(feed) < last]
+        if sought != self._sought:
+            self._sought = sought
+            quotas = dict.fromkeys(sought, inf)
+            self._context.shell.deliver(FeedsSought(SETTING, quotas, inf, is_private=True))
