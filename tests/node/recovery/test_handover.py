@@ -73,6 +73,19 @@ def test_a_key_that_waits_for_its_feed_is_given_up_only_on_request(visit: Any) -
     visit(scene)
 
 
+def test_a_backup_that_was_not_confirmed_is_not_taken(visit: Any, tmp_path: Path) -> None:
+    async def scene(site: Any) -> None:
+        async for _ in back_up(site.service.home.directory, {"path": str(tmp_path / "backup")}):
+            pass
+        list(Restore(tmp_path / "backup", incoming_folder(site.service.home)).run())
+        old = (await site.call("publish", POST))["value"]["author"]
+        await hand_over(site.service, OTHER, is_new=True)
+        await site.reopen()
+        assert site.service.store.log.received(old) == 1
+
+    visit(scene)
+
+
 def test_a_full_disk_leaves_the_old_identity_working(
     visit: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -107,7 +120,7 @@ def test_a_change_with_a_backup_finishes_after_an_interruption_at_any_step(
 
     async def stage(site: Any) -> None:
         list(Restore(backup, incoming_folder(home)).run())
-        await hand_over(site.service, told["identity"])
+        await hand_over(site.service, told["identity"], has_backup=True)
 
     async def check(site: Any) -> None:
         assert (site.own, site.own_messages()) == (told["identity"].id, [POST])

@@ -48,22 +48,25 @@ async def hand_over(
     identity: Identity,
     *,
     is_new: bool = False,
+    has_backup: bool = False,
     replaces_guarded: bool = False,
     settings: Mapping[str, JsonValue] = {},
 ) -> None:
     """Make ``identity`` the owner of the data directory from the next start. Raises ApiError.
 
     An existing key only replaces an unused one, whose secret file is kept, and it cannot publish
-    until peers were asked for its feed. A key that ``is_new`` replaces any.
+    until peers were asked for its feed. A key that ``is_new`` replaces any. ``has_backup`` says
+    that its backup was restored into ``incoming_folder``.
     """
     service.refuse_if_handing_over()
     local, own = service.store.local, service.keyring.id
     # A browser stays signed in, even if a backup replaces local.db.
     changed = {SESSIONS_SETTING: local.setting(SESSIONS_SETTING), NEW_IDENTITY: None, **settings}
+    unused = f"secret.unused-{feed_key_bytes(own).hex()[:8]}"
     handover = Handover(
         identity.id,
-        is_guarded=not is_new and (identity.id != own or service.shell.is_guarded),
-        old_secret=None if is_new else f"secret.unused-{feed_key_bytes(own).hex()[:8]}",
+        is_guarded=not is_new and (identity.id != own or has_backup or service.shell.is_guarded),
+        old_secret=None if is_new or identity.id == own else unused,
         settings={**changed, origin.SETTING: None, ABANDONED: None} if is_new else changed,
     )
 
@@ -73,6 +76,8 @@ async def hand_over(
                 await asyncio.to_thread(service.store.wait_published)
                 if not is_new:
                     refuse_if_used(service, replaces_guarded=replaces_guarded)
+                if not has_backup:
+                    await asyncio.to_thread(discard_incoming, service.home.directory)
                 await asyncio.to_thread(_stage, service.home.directory, handover, identity)
         finally:
             service.is_handing_over = is_staged(service.home.directory)
