@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, encode_secret_file
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.errors import store_errors
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import NEW_IDENTITY, SESSIONS_SETTING, Home, identity_exists
 from lichen.node.values import finish
 from lichen.store import origin
@@ -25,9 +25,13 @@ from lichen.store.handover import (
 )
 from lichen.store.maintenance.manifest import copying_to
 from lichen.store.store import ABANDONED
+from lichen.words import N_
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
+
+RESTORING = "restoring"
+"""The lock to hold from ``incoming_folder`` to the end of ``hand_over``."""
 
 
 def incoming_folder(home: Home) -> Path:
@@ -59,6 +63,8 @@ async def hand_over(
     that its backup was restored into ``incoming_folder``.
     """
     service.refuse_if_handing_over()
+    if service.lock(RESTORING).locked() and not has_backup:
+        raise ApiError("refused", N_("A backup is being restored."))
     local, own = service.store.local, service.keyring.id
     # A browser stays signed in, even if a backup replaces local.db.
     changed = {SESSIONS_SETTING: local.setting(SESSIONS_SETTING), NEW_IDENTITY: None, **settings}
