@@ -120,11 +120,14 @@ class Facts:
             await self._context.folded(FactsView.name)
             if self._read(kind, name) == _encode(value):
                 return False
-            own = self._context.keyring.id
-            content: dict[str, JsonValue] = {"type": TYPE, "kind": kind, "name": name}
-            await self._context.publish([{**content, "value": value, "recps": [own]}])
+            await self._context.publish([self.encode(kind, name, value)])
             await self._context.folded(FactsView.name)
         return True
+
+    def encode(self, kind: str, name: str, value: JsonValue) -> dict[str, JsonValue]:
+        """Return the content that sets a fact, to publish it together with other messages."""
+        own = self._context.keyring.id
+        return {"type": TYPE, "kind": kind, "name": name, "value": value, "recps": [own]}
 
     def _read(self, kind: str, name: str) -> str:
         rows = self._tables().read(
