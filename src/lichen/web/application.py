@@ -299,9 +299,12 @@ class Application(PageServer):
         return await self._show(shown, self._visit(request))
 
     async def _signed_out(self, request: Request) -> Response:
-        """Show the signed-out page, retaining a form's input."""
-        typed, _ = await read_form(request) if request.method == "POST" else ({}, {})
-        data = {"is_stale": False, "typed": typed, "back_to": _path_of(request)}
+        """Show the signed-out page, retaining a form's input unless it may hold a key."""
+        is_form = request.method == "POST"
+        is_secret = is_form and request.url.path.startswith("/recovery")
+        typed, _ = await read_form(request) if is_form and not is_secret else ({}, {})
+        back_to = "/recovery" if is_secret else _path_of(request)
+        data = {"is_stale": False, "typed": typed, "back_to": back_to}
         return await self._show(
             Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._visit(request)
         )
