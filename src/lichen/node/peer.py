@@ -27,6 +27,7 @@ from lichen.node.net.blobs import PeerBlobs
 from lichen.node.private.facts import Facts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import PrivateMessages
+from lichen.node.recovery.words import is_checked
 from lichen.node.released import Desk, Further
 from lichen.node.replication import Replication
 from lichen.node.statements import StatementIndex, Statements
@@ -79,6 +80,8 @@ class Status(msgspec.Struct, frozen=True):
     """The joined rooms, each with its name."""
     device_count: int = 0
     """The number of paired devices."""
+    has_checked_words: bool = False
+    """The owner has shown to have the recovery words."""
 
 
 class Peer:
@@ -413,6 +416,7 @@ class Peer:
             has_met=service.store.local.has_clocks(),
             rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),
             device_count=len(service.devices.all()),
+            has_checked_words=is_checked(service.store.local, self.id),
         )
 
     async def ids_with_prefix(self, prefix: str, kind: str = "any") -> list[str]:

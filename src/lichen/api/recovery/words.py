@@ -4,10 +4,8 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Method, answer
 from lichen.node.errors import ApiError
-from lichen.node.later import later
+from lichen.node.recovery.words import CHECKED
 from lichen.words import N_
-
-_words = later("lichen.node.recovery.words")
 
 
 async def note_checked(call: OwnCall) -> JsonValue:
@@ -18,7 +16,7 @@ async def note_checked(call: OwnCall) -> JsonValue:
     own = call.service.keyring.id
     if call.arg() != own:
         raise ApiError("wrong-key", N_("The own id is {id}.", id=own))
-    call.service.store.local.set_setting(_words.CHECKED, own)
+    call.service.store.local.set_setting(CHECKED, own)
     return {"id": own, "isChecked": True}
 
 

@@ -9,15 +9,18 @@ import re
 import secrets
 import unicodedata
 from collections.abc import Mapping
+from functools import cache
 from itertools import pairwise
-
-from mnemonic import Mnemonic
+from typing import TYPE_CHECKING
 
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
 from lichen.store.local import Local
 from lichen.words import N_, N_many
+
+if TYPE_CHECKING:
+    from mnemonic import Mnemonic
 
 CHECKED = "words-checked"
 """The setting with the id whose words the owner has checked."""
@@ -34,11 +37,6 @@ SUGGESTED_MAX = 3
 TYPED_MAX = 64 * 1024
 """The characters or bytes that are read; a printed sheet has about a thousand."""
 
-_ENGLISH = Mnemonic("english")
-_WORDS = {
-    word[:end]: word for word in _ENGLISH.wordlist for end in range(LETTERS_MIN, len(word))
-} | {word: word for word in _ENGLISH.wordlist}
-"""The words of the list, by each way to type them."""
 # The id and the date of a printed sheet, and the endings of 1st, 2nd, 3rd and 4th.
 _IGNORED = re.compile(r"@\S{43}=\.ed25519|\d{4}-\d\d-\d\d|(?<=\d)(?:st|nd|rd|th)\b")
 _LABEL = re.compile(r"\bword\W{0,2}(?=\d)")
@@ -68,21 +66,35 @@ class Mistyped(ApiError):  # noqa: N818 (the name states the problem)
         ]
 
 
+@cache
+def _english() -> "Mnemonic":
+    from mnemonic import Mnemonic  # noqa: PLC0415 (not at the peer's start)
+
+    return Mnemonic("english")
+
+
+@cache
+def _spellings() -> dict[str, str]:
+    """Return the words of the list, by each way to type them: whole, or cut short."""
+    return {
+        word[:end]: word
+        for word in _english().wordlist
+        for end in (*range(LETTERS_MIN, len(word)), len(word))
+    }
+
+
 def words_of(identity: Identity) -> list[str]:
     """Return the 24 words of an identity."""
-    return _ENGLISH.to_mnemonic(identity.seed).split()
+    return _english().to_mnemonic(identity.seed).split()
 
 
 def read_words(typed: str | bytes) -> Identity:
     """Return the identity of typed words, or of the bytes of a file with them. Raises ApiError."""
-    try:
-        found = split_words(typed if isinstance(typed, str) else decode_text(typed, "latin-1"))
-    except TextError:
-        found = []
+    found = split_words(typed if isinstance(typed, str) else _decode(typed))
     _refuse_unknown(found[:COUNT])
     _refuse_count(found)
     try:
-        seed = _ENGLISH.to_entropy([_WORDS[word] for word in found[:COUNT]])
+        seed = _english().to_entropy([_spellings()[word] for word in found[:COUNT]])
     except ValueError:
         raise ApiError(
             "wrong-key",
@@ -103,12 +115,19 @@ def split_words(typed: str) -> list[str]:
     for token, word in pairwise(tokens):
         place = int(token) if token.isdecimal() and len(token) <= 2 else 0
         # A heading such as "24 words" must not take the place of a word.
-        if 1 <= place <= COUNT and not word.isdecimal() and numbered.get(place) not in _WORDS:
+        if 1 <= place <= COUNT and not word.isdecimal() and numbered.get(place) not in _spellings():
             numbered[place] = word
     # Few numbers count lines. With all words but not all numbers, a number is the mistake.
     if len(numbered) <= COUNT // 2 or len(numbered) < len(plain) == COUNT:
         return plain
     return [numbered.get(place, "") for place in range(1, max(numbered) + 1)]
+
+
+def _decode(data: bytes) -> str:
+    try:
+        return decode_text(data)
+    except TextError:  # the words are ASCII in every older encoding
+        return data.decode("ascii", "replace")
 
 
 def _tokens(typed: str) -> list[str]:
@@ -121,13 +140,13 @@ def _tokens(typed: str) -> list[str]:
     for run in _find_runs(_IGNORED.sub(" ", text)):
         pieces = _find_pieces(run)
         # "1body2hair" is two numbered words, and "ab1e" is one mistyped word.
-        has_inner_digit = len(pieces) == 3 and not any(piece in _WORDS for piece in pieces)
+        has_inner_digit = len(pieces) == 3 and not any(piece in _spellings() for piece in pieces)
         tokens += [run] if has_inner_digit else pieces
     return tokens
 
 
 def _refuse_unknown(found: list[str]) -> None:
-    unknown = {place: word for place, word in enumerate(found, 1) if word and word not in _WORDS}
+    unknown = {at: word for at, word in enumerate(found, 1) if word and word not in _spellings()}
     if len(unknown) * 2 >= len(found):
         raise ApiError(
             "wrong-key",
@@ -151,8 +170,9 @@ def _refuse_count(found: list[str]) -> None:
 
 def _similar(word: str) -> list[str]:
     """Return the words of the list that may be meant, the likeliest first."""
-    begun = [_WORDS[word[:LETTERS_MIN]]] if word[:LETTERS_MIN] in _WORDS else []
-    return list(dict.fromkeys(begun + difflib.get_close_matches(word, _ENGLISH.wordlist, 4)))
+    begun = _spellings().get(word[:LETTERS_MIN])
+    close = difflib.get_close_matches(word, _english().wordlist)
+    return list(dict.fromkeys([begun, *close] if begun else close))
 
 
 def draw_places() -> list[int]:
@@ -164,7 +184,7 @@ def check_answers(identity: Identity, answers: Mapping[int, str]) -> None:
     """Raise ApiError unless three words were typed, each the identity's word at its position."""
     own = dict(enumerate(words_of(identity), 1))
     is_right = len(answers) == ASKED_COUNT and all(
-        place in own and [_WORDS.get(word) for word in split_words(typed)] == [own[place]]
+        place in own and [_spellings().get(word) for word in split_words(typed)] == [own[place]]
         for place, typed in answers.items()
     )
     if not is_right:

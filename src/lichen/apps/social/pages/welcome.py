@@ -40,6 +40,9 @@ class Steps(msgspec.Struct, frozen=True):
     rooms: tuple[tuple[FeedId, str], ...] = ()
     """The joined rooms, each with its name."""
     has_device: bool = False
+    has_checked_words: bool = False
+    is_unused: bool = False
+    """The key has published nothing, here or elsewhere, so an existing identity can replace it."""
 
 
 async def show_retry(visit: Visit, address: str, error: ApiError) -> Answer:
@@ -101,6 +104,8 @@ async def read_steps(visit: Visit) -> Steps:
         has_proxy=status.has_proxy,
         rooms=status.rooms,
         has_device=status.device_count > 0,
+        has_checked_words=status.has_checked_words,
+        is_unused=not peer.log.received(own) and not status.is_guarded,
     )
 
 

@@ -41,13 +41,13 @@ words_option = click.option(
     exits=(Exit.NO_IDENTITY, Exit.REFUSED, Exit.WRONG_KEY),
 )
 @click.option("--reveal", is_flag=True, help=_("Write the words even to a file or a pipe."))
-def words_command(session: Session, reveal: bool) -> None:
+async def words_command(session: Session, reveal: bool) -> None:
     """Show the 24 recovery words of your identity, to write them down.
 
     Whoever has the words can read your private messages and write as you. They are the same as in
     Manyverse. Output that is not a terminal may end up in a log, so it needs --reveal.
     """
-    identity, out = _own_identity(session), session.out
+    identity, out = await _own_identity(session), session.out
     if not reveal and not sys.stdout.isatty():
         raise ApiError(
             Exit.REFUSED.slug,
@@ -74,7 +74,7 @@ async def check_command(session: Session, words_file: Path | None) -> None:
 
     On a terminal, it asks for three of them. From a file or a pipe, it checks all 24.
     """
-    own = _own_identity(session)
+    own = await _own_identity(session)
     if words_file is None and session.out.can_ask():
         with hidden_input() as ask:
             words.check_answers(own, {at: ask(_word_prompt(at)) for at in words.draw_places()})
@@ -85,9 +85,12 @@ async def check_command(session: Session, words_file: Path | None) -> None:
     session.out.value({"id": own.id, "isChecked": True}, _("Your words are correct."))
 
 
-def _own_identity(session: Session) -> "Identity":
+async def _own_identity(session: Session) -> "Identity":
     from lichen.node.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.store.handover import is_staged  # noqa: PLC0415
 
+    if is_staged(session.home.directory):
+        await session.call("status")  # finishes an interrupted change of identity
     identity = load_identity(session.home)
     if identity is None:
         raise no_data(session.home.directory)

@@ -1,0 +1,23 @@
+"""Keep your identity safe: a card for each way to recover.
+
+The data of a card comes from ``card`` in the part's module, and its template is ``PART_card.html``.
+"""
+
+from lichen.node.page import Answer, OwnVisit, Page, Shown
+from lichen.node.recovery.words import is_checked
+from lichen.web.pages.recovery import backups, move, shares, words
+
+PARTS = {"words": words, "backups": backups, "shares": shares, "move": move}
+
+
+async def show_overview(visit: OwnVisit) -> Answer:
+    """Show the cards."""
+    data = {
+        "cards": {n: await part.card(visit) for n, part in PARTS.items() if hasattr(part, "card")},
+        "is_checked": is_checked(visit.service.store.local, visit.service.keyring.id),
+        "is_just_checked": "checked" in visit.query,
+    }
+    return Shown("web/recovery/overview.html", data)
+
+
+PAGES = (Page("/recovery", show_overview),)
