@@ -261,7 +261,11 @@ class App(msgspec.Struct, frozen=True):
     publishes is delivered. An ``ApiError`` fails the sync.
     """
     ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
-    """Returns what would lack messages without a feed, even a blocked one. Called in a thread."""
+    """Returns what would lack messages without a feed, even a blocked one. Called in a thread.
+
+    For the owner's own feed it returns what is still in use. That is listed before a move to a new
+    identity, which does not take it over.
+    """
     open_in_group: Callable[[Peer, str], Awaitable[Sequence[Phrase]]] | None = None
     """Returns a sentence for each thing that the owner has not settled in a group, such as a debt.
 

@@ -64,6 +64,7 @@ from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.progress import Backlog, RateMeter
 from lichen.node.reach.reach import Reach
+from lichen.node.recovery.move_state import finish_move, seek_lost_feed
 from lichen.node.shell import Shell
 from lichen.node.store_events import StoreEvents
 from lichen.node.values import finish
@@ -192,7 +193,9 @@ class Service:
             self.predecessors = Predecessors(self.context)
             self.groups.memberships.load_keys()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
+            await finish_move(self.context)
             await self._start_run(is_online)
+            seek_lost_feed(self.context)
             self.groups.memberships.refresh()
             opened.pop_all()
 

@@ -220,8 +220,8 @@ class OwnFeedForked(PublishPaused):
                 sequence=str(sequence),
             ),
             N_(
-                "Stop using the other copy. Then start again with a new identity, or, if most "
-                "people have this version, run: {command}",
+                "Stop using the other copy. Then move to a new identity with lichen identity move, "
+                "or, if most people have this version, run: {command}",
                 command=_allowing(THIS_BRANCH, directory),
             ),
         )

@@ -90,6 +90,7 @@ class FrameBuilder:
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
+            "is_forked": pause is not None and pause.reason == "fork",
         }
         delivery = DeliveryTexts(visit)
         return Frame(

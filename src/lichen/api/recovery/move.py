@@ -1,5 +1,55 @@
-"""The methods for move."""
+"""The methods for moving to a new identity."""
 
-from lichen.node.app import Method
+from msgspec.structs import replace
 
-METHODS: dict[str, Method] = {}
+from lichen.api.call import OwnCall
+from lichen.feed.canonical import JsonValue
+from lichen.node.app import Method, answer
+from lichen.node.later import later
+from lichen.node.recovery.move_state import last_move
+from lichen.node.values import to_json
+
+_moves = later("lichen.node.recovery.move")
+
+
+async def preview(call: OwnCall) -> JsonValue:
+    """Return what a move would take over. Takes ``{lost, asOfMs, without}``, all optional.
+
+    ``lost`` is the id of an identity without a key here; its feed is fetched from then on. Returns
+    ``{old, isLost, isGuarded, isClaimed, sequence, atMs, ignored, digest, entries, tasks}``.
+    ``entries`` are ``{id, kind, subject, text, isPrivate, atMs, content}``, and ``without`` lists
+    ids or subjects. ``tasks`` are not taken over: ``{kind, label, name, path, people}``.
+    """
+    choices = call.options_as(_moves.Choices)
+    found = await _moves.preview_move(call.service, choices)
+    return to_json(replace(found, entries=found.without(choices.without)))
+
+
+async def move(call: OwnCall) -> JsonValue:
+    """Move as previewed, and return the result as ``lichen.lastMove`` does.
+
+    Takes the options of the preview, its ``sequence`` and ``digest``, and ``claim: false`` to leave
+    the old identity unnamed. Without ``lost``, the peer then restarts with a new key.
+    """
+    return to_json(await _moves.move(call.service, call.options_as(_moves.Choices)))
+
+
+async def last(call: OwnCall) -> JsonValue:
+    """Return the move that led to this identity: ``{old, new, atMs, isClaimed, claim, tasks}``.
+
+    Returns null if there was none.
+    """
+    return to_json(last_move(call.service.context))
+
+
+async def claim(call: OwnCall) -> JsonValue:
+    """Publish the claim of the last move unless that is done, and return the move."""
+    return to_json(await _moves.publish_claim(call.service))
+
+
+METHODS: dict[str, Method] = {
+    "lichen.previewMove": answer(preview),
+    "lichen.move": answer(move),
+    "lichen.lastMove": answer(last),
+    "lichen.claimMove": answer(claim),
+}

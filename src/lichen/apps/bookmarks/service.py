@@ -46,7 +46,9 @@ async def set_bookmark(peer: Peer, key: MsgId, *, is_set: bool) -> bool:
         await peer.private.folded(FactsView.name)
         if is_bookmarked(peer, key) == is_set:
             return False
-        order = peer.log.received(peer.id) + 1
+        # Bookmarks that were taken over from an earlier identity have the numbers of its feed.
+        orders = (each for each in peer.private.facts.all(KIND).values() if isinstance(each, int))
+        order = max(peer.log.received(peer.id), *orders, 0) + 1
         return await peer.private.facts.set(KIND, key, order if is_set else None)
 
 

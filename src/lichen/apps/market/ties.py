@@ -31,6 +31,6 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
             is_exempt=any(step.author == peer.id and step.act != "cancel" for step in deal.steps),
         )
         for deal in my_deals(peer)
-        if feed in deal.terms.people
+        if feed in deal.terms.people and not (feed == peer.id and deal.is_over)
     ]
     return [*accounts, *deals]

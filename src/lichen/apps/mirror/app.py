@@ -54,10 +54,10 @@ async def mirroring(peer: Peer) -> AsyncIterator[None]:
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return a tie to the mirror if it replicates a feed."""
+    """Return a tie to the mirror if it replicates a feed, or for the owner if it is in use."""
     ledger = peer.note(LEDGER)
     kept = ledger.get("kept") if isinstance(ledger, dict) else None
-    if not isinstance(kept, dict) or feed not in kept:
+    if not isinstance(kept, dict) or not (kept if feed == peer.id else feed in kept):
         return []
     return [Tie("mirror", N_("Copies for others"), "", "/mirror", (feed,), is_exempt=True)]
 

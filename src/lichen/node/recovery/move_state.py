@@ -1,0 +1,101 @@
+"""What local.db holds about a move: the messages to publish, the result, and a lost feed.
+
+The plan has the final contents and their time, with the private ones already encrypted. They are
+the first messages of the new feed, written in one transaction before anything else can publish.
+So an empty feed means that they are due, and a copy of the plan would sign the same messages.
+"""
+
+import asyncio
+import hmac
+from base64 import b64decode, b64encode
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+from nacl.exceptions import CryptoError
+from nacl.secret import SecretBox
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.identity import Identity
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.node.context import Context
+from lichen.node.feed_limit import BYTES_DEFAULT
+from lichen.node.reach.onion import KEY_FILE
+from lichen.node.replication import Replication
+from lichen.store.errors import writing
+
+PLAN = "move-plan"
+RESULT = "move"
+LOST = "move-lost-feed"
+
+
+class Plan(msgspec.Struct, frozen=True):
+    """The first messages of a new feed. Each content is a JSON text."""
+
+    new: FeedId
+    now_ms: float
+    contents: list[str]
+
+
+class Task(msgspec.Struct, frozen=True):
+    """Something that a new identity does not take over. ``label`` is in English."""
+
+    kind: str
+    label: str
+    name: str
+    path: str
+    people: tuple[FeedId, ...] = ()
+
+
+class Move(msgspec.Struct, frozen=True, rename="camel"):
+    """A move that has happened. ``claim`` is kept, as the old key signs nothing afterwards."""
+
+    old: FeedId
+    new: FeedId
+    at_ms: float
+    is_claimed: bool
+    claim: dict[str, Any]
+    tasks: list[Task]
+
+
+def seal_move(move: Move, new: Identity) -> JsonValue:
+    """Return the value of ``RESULT``. It is encrypted, since tasks name private groups."""
+    return b64encode(_box(new).encrypt(msgspec.json.encode(move))).decode()
+
+
+def last_move(context: Context) -> Move | None:
+    """Return the move that led to this identity, if any."""
+    saved = context.store.local.setting(RESULT)
+    with suppress(CryptoError, ValueError):  # none, or of another identity
+        plain = _box(context.keyring.identity).decrypt(b64decode(str(saved)))
+        return msgspec.json.decode(plain, type=Move)
+    return None
+
+
+def _box(identity: Identity) -> SecretBox:
+    return SecretBox(hmac.digest(identity.secret[:32], b"lichen key for the last move", "sha256"))
+
+
+async def finish_move(context: Context) -> None:
+    """Publish a saved plan unless that has happened. Call it before the core starts.
+
+    Raises ``StoreError``, and the peer must not start then.
+    """
+    store, keyring = context.store, context.keyring
+    if (saved := store.local.setting(PLAN)) is None:
+        return
+    plan = msgspec.convert(saved, Plan)
+    if plan.new == keyring.id:
+        if plan.contents and not store.log.received(plan.new):
+            contents = [text.encode() for text in plan.contents]
+            await asyncio.wrap_future(store.publish(contents, keyring.identity, plan.now_ms))
+        with writing():  # a thief may have this key too
+            (context.home.directory / KEY_FILE).unlink(missing_ok=True)
+    await asyncio.wrap_future(store.local.set_setting(PLAN, None, is_durable=True))
+
+
+def seek_lost_feed(context: Context) -> None:
+    """Fetch the feed that the owner has named as their lost one, whoever follows it."""
+    if is_feed_id(lost := context.store.local.setting(LOST)):
+        Replication(context, LOST).fetch_feeds({lost: BYTES_DEFAULT}, is_private=True)
