@@ -49,6 +49,7 @@ _DROPPED = (
     "web_backup",
 )
 """The settings that are true only of the old identity."""
+MOVE_FACT = "social-move"
 _MIRROR = "mirror.choices"
 _LATE_PLACE = FeedState(9_999_999, msg_id_from_bytes(bytes(32)))
 """A place in a feed at which a message is at least as long as at any real one."""
@@ -183,10 +184,10 @@ async def _change_key(
     result = Move(keyring.id, new.id, now_ms, choices.claim, claim, preview.tasks)
     last = service.store.log.received(keyring.id) if choices.as_of_ms is None else preview.sequence
     keys = earlier_keys.earlier_settings(keyring, new, last)
-    fact = encode_fact(earlier_keys.KIND, "", keys[earlier_keys.SETTING])
     contents = {"claim": claim} if choices.claim else {}
     contents |= {each.id: each.content_for(new.id) for each in entries}
-    contents["keys"] = {**fact, "recps": [new.id]}
+    for fact in (earlier_keys.KIND, "", keys[earlier_keys.SETTING]), _acceptance(result):
+        contents[fact[0]] = {**encode_fact(*fact), "recps": [new.id]}
     sealed = await asyncio.to_thread(_seal, service.format, new, contents, now_ms)
     joined = [msgspec.structs.replace(room, aliases={}) for room in service.rooms.joined.values()]
     settings: dict[str, JsonValue] = {
@@ -200,6 +201,11 @@ async def _change_key(
         settings[_MIRROR] = {**mirror, "is_daily": False}
     await hand_over(service, new, is_new=True, settings=settings)
     return result
+
+
+def _acceptance(result: Move) -> tuple[str, str, JsonValue]:
+    """Return the fact by which the owner's pages know the old identity as their own."""
+    return MOVE_FACT, f"{result.old} {result.new}", {"state": "accepted"}
 
 
 def _seal(
@@ -229,6 +235,7 @@ async def _take_over(
         result = Move(old, own, time.time() * 1000, False, encode_move(old, own), preview.tasks)
     claims = [result.claim] if choices.claim and not preview.is_claimed else []
     await service.publish([*claims, *(each.content_for(own) for each in entries)])
+    await service.peer_for("").private.facts.set(*_acceptance(result))
     service.store.local.set_setting(move_state.LOST, None)
     return await _save(service, result, is_claimed=choices.claim or preview.is_claimed)
 

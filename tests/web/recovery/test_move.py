@@ -1,0 +1,69 @@
+"""The pages of a move."""
+
+import re
+from html import unescape
+from typing import Any
+from urllib.parse import quote
+
+PATH = "/recovery/move"
+
+
+def hidden_fields(page: str) -> dict[str, str]:
+    found = re.findall(r'type="hidden" name="([\w-]+)" value="([^"]*)"', page)
+    return {name: unescape(value) for name, value in found}
+
+
+def test_the_form_moves_once_without_the_ticked_entries(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        ana, bo, old = writer(1), writer(2), site.own
+        ana.write(type="about", about=ana.id, name="<b>Ana")
+        await site.receive(ana)
+        await site.call("social.follow", {"id": ana.id})
+        await site.call("social.follow", {"id": bo.id})
+        await site.call("moderation.mute", {"word": "football"})
+        await site.call("circles.create", {"name": "Choir"})
+        assert (await site.get(f"{PATH}/done")).headers["location"] == PATH
+        assert (await site.get(f"{PATH}?as-of=soon")).status_code == 400
+        assert "nothing to take over" in (await site.get(f"{PATH}?as-of=2001-02-03T04:05")).text
+        page = (await site.get(PATH)).text
+        public, private = page.split("This stays private")
+        assert ("&lt;b&gt;Ana" in public, "football" in public) == (True, False)
+        assert ("football" in private, "Choir" in private) == (True, True)
+
+        form = hidden_fields(page) | {"without-2": "on"}
+        stale = await site.post(PATH, form | {"digest": "other"})
+        assert (stale.status_code, 'name="without-2" checked' in stale.text) == (400, True)
+        await site.post(PATH, form)
+        await site.reopen()
+        new = site.own
+        assert (await site.post(PATH, form)).headers["location"] == f"{PATH}/done"
+        assert not site.service.is_handing_over
+        assert site.service.peer_for("").relations() == {ana.id: 1}
+
+        done = (await site.get(f"{PATH}/done")).text
+        assert ("Choir" in done, "You have not named" in done, new != old) == (True, True, True)
+        await site.post(f"{PATH}/done", {})
+        assert site.own_messages()[-1]["from"] == old
+        assert "You have not named" not in (await site.get(f"{PATH}/done")).text
+
+    visit(scene)
+
+
+def test_a_lost_identity_is_awaited_and_then_taken_over(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        lost = writer(1)
+        wrong = await site.get(f"{PATH}?lost=Mia")
+        assert (wrong.status_code, 'value="Mia"' in wrong.text) == (400, True)
+        path = f"{PATH}?lost={quote(lost.id)}"
+        assert "No message of your old identity" in (await site.get(path)).text
+        assert lost.id in (await site.get(f"{PATH}/lost")).text
+        lost.write(type="about", about=lost.id, name="Mia")
+        await site.receive(lost)
+        form = hidden_fields((await site.get(path)).text) | {"claim": "on"}
+        assert (await site.post(PATH, form)).headers["location"] == f"{PATH}/done"
+        assert site.own_messages()[:2] == [
+            {"type": "identity-move", "from": lost.id},
+            {"type": "about", "about": site.own, "name": "Mia"},
+        ]
+
+    visit(scene)
