@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.output import AmbiguousId
+from lichen.cli.output import AmbiguousId, Output
 from lichen.cli.session import list_member, member, text_member
 from lichen.cli.terminal import safe_line, short_id, short_name
 from lichen.cli.words import _
@@ -34,6 +34,14 @@ async def find_invitation(client: "Client", text: str) -> JsonValue:
     with suppress(ApiError):  # prefer an open invitation to a declined one of the same name
         return _find([pair for pair in named if not member(pair[0], "declined")], text, hint)
     return _find(named, text, hint)
+
+
+def warn_if_exposed(out: Output, group: JsonValue) -> None:
+    """Warn if an earlier identity has the key of a group that the owner is in."""
+    if member(group, "isExposed") and not member(group, "left"):
+        out.warning(
+            _("Whoever has your old key can read this group. If it was stolen, start a new group.")
+        )
 
 
 def _find(named: Iterable[tuple[JsonValue, str]], text: str, hint: str) -> JsonValue:

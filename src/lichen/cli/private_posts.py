@@ -9,7 +9,7 @@ from lichen.apps.private.api import WritePrivately
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
 from lichen.cli.mentions import TypedText, publish_text
 from lichen.cli.output import Output
-from lichen.cli.private_groups import find_group, group_label
+from lichen.cli.private_groups import find_group, group_label, warn_if_exposed
 from lichen.cli.session import Session, number_member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import encode_compact
@@ -50,6 +50,7 @@ async def write_to_group(
     async with session.client() as client:
         found, names = await find_group(client, group), Names(client)
         key = None if root is None else await resolve_id(client, root, MESSAGE)
+        warn_if_exposed(session.out, found)
         request = WriteToGroup(text_member(found, "id"), root=key, **members)
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)

@@ -132,6 +132,8 @@ async def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
         out.style(names.name(post.author), "bold"),
         out.style(short_id(post.key), "dim"),
         *([out.style(_("request"), "dim")] if post.is_request else []),
+        *([out.style(_("from your old identity"), "dim")] if post.earlier == "from" else []),
+        *([out.style(_("to your old identity"), "dim")] if post.earlier == "to" else []),
         *([out.style(_describe_delivery(post.delivery, names), "dim")] if post.delivery else []),
     )
     lines = ["  ".join(head)]

@@ -13,6 +13,7 @@ from lichen.node.errors import no_data, store_errors
 from lichen.node.home import Home, Settings, load_identity
 from lichen.node.keyring import Keyring
 from lichen.node.migration.predecessor import Predecessors
+from lichen.node.recovery.earlier_keys import load_earlier_keys
 from lichen.node.service import LocalApi, Service
 from lichen.store.binding import Binding, read_binding, refuse_other
 from lichen.store.errors import WrongIdentity
@@ -45,6 +46,7 @@ class ReadOnlyService(Service):
         with store_errors(), ExitStack() as opened:
             self.store = self.context.store = opened.enter_context(closing(self._open_store()))
             self.predecessors = Predecessors(self.context)
+            load_earlier_keys(self.context)
             await self._start_run(is_online=False)
             opened.pop_all()
 

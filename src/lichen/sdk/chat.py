@@ -28,12 +28,12 @@ from lichen.node.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.people.mentions import Resolved, resolve, was_typed_as
-from lichen.people.network import network_of
 from lichen.sdk.forms import message_in, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.sdk.private_changes import delete_private, edit_private, react_privately
 from lichen.sdk.private_posts import Prepared, PrivatePost, open_among
 from lichen.sdk.private_requests import PrivatePostRequest
+from lichen.sdk.private_senders import blocked
 from lichen.store.errors import StoreError
 from lichen.text.excerpts import first_words
 from lichen.words import N_
@@ -152,7 +152,7 @@ class Line(msgspec.Struct, frozen=True):
 async def version_of(peer: Peer, view: str) -> str:
     """Return a text that changes whenever the lines of a chat in this view may have changed."""
     await peer.private.folded(view)
-    blocks = (await asyncio.to_thread(network_of, peer, peer.id)).blocks
+    blocks = await asyncio.to_thread(blocked, peer)
     changes = [peer.private.views.changes(view), peer.private.changes()]
     return digest_of([*changes, sorted(blocks), len(await asyncio.to_thread(peer.known))])
 
@@ -177,7 +177,7 @@ class Chat(msgspec.Struct, frozen=True):
         """Return a message if it has the readers of this chat, and its author is not blocked."""
         peer = self.visit.peer
         opened = open_among(peer, key, self.readers, self.group) if is_msg_id(key) else None
-        if opened is None or opened.stored.author in network_of(peer, peer.id).blocks:
+        if opened is None or opened.stored.author in blocked(peer):
             return None
         return PrivatePost.read(peer, opened)
 
@@ -220,6 +220,7 @@ class Chat(msgspec.Struct, frozen=True):
                 "query": before,
                 "is_part": "part" in query,
                 "requests_by": senders,
+                "own_ids": peer.private.own_ids,
             },
             "path": self.path,
             "is_first": not before,
@@ -248,7 +249,8 @@ class Chat(msgspec.Struct, frozen=True):
         return window, size, [*self._lines(window)]
 
     def _is_unread(self, window: Window, post: PrivatePost) -> bool:
-        return post.stored.received_no > window.read_to_no and post.feed != self.visit.peer.id
+        is_own = post.feed in self.visit.peer.private.own_ids
+        return post.stored.received_no > window.read_to_no and not is_own
 
     def _begins_unread(self, window: Window) -> bool:
         """Return whether the read mark is before the window."""

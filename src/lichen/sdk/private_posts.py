@@ -25,7 +25,12 @@ from lichen.people.rules import believable_ms
 from lichen.sdk.checks import check_message_id, parse_warning
 from lichen.sdk.entries import Entry, message_json, read_entry
 from lichen.sdk.mentions import AmbiguousNamesError, check_choices, describe_names, parse_choices
-from lichen.sdk.private_requests import DecryptedPost, PrivatePostRequest, PublishedPrivately
+from lichen.sdk.private_requests import (
+    DecryptedPost,
+    Earlier,
+    PrivatePostRequest,
+    PublishedPrivately,
+)
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
 from lichen.text.excerpts import TITLE_CHARACTERS_MAX, first_words
@@ -40,6 +45,7 @@ class PrivatePost(msgspec.Struct, frozen=True):
 
     Another app's message that starts a thread also has ``entry`` and ``label``. Its title stands
     for the text. ``previous`` are the latest messages of its group that its author knew.
+    ``earlier`` says that it is from or to an identity from which the owner has moved.
     """
 
     stored: Stored
@@ -50,22 +56,28 @@ class PrivatePost(msgspec.Struct, frozen=True):
     is_edited: bool = False
     is_deleted: bool = False
     previous: tuple[MsgId, ...] = ()
+    earlier: Earlier | None = None
 
     @classmethod
     def read(cls, peer: Peer, opened: Opened) -> Self | None:
         """Return a post, or another app's message that starts a thread; else None."""
         tangle = parse_tangle(opened.content, "group") if opened.group else None
         previous = tuple(tangle.previous) if tangle else ()
+        side: Earlier = "from" if opened.stored.author in peer.private.own_ids[1:] else "to"
+        earlier = side if opened.is_earlier else None
         if (said := parse_post_content(opened.content)) is not None:
             changes = {"is_edited": opened.is_edited, "is_deleted": opened.is_deleted}
-            return replace(cls.of(opened.stored, said), previous=previous, **changes)
+            return replace(
+                cls.of(opened.stored, said), previous=previous, earlier=earlier, **changes
+            )
         kind = peer.shared(_listed_kinds).get(listed_type(opened.content) or "")
         if kind is None:
             return None
         entry = read_entry(opened.stored, opened.content)
         title = clean_line(_shown(kind, kind.title, entry.content), TITLE_CHARACTERS_MAX)
         said, label = PostContent(title), str(kind.label)
-        return cls(opened.stored, said, entry.claimed_ms, entry, label, previous=previous)
+        post = cls(opened.stored, said, entry.claimed_ms, entry, label)
+        return replace(post, previous=previous, earlier=earlier)
 
     @classmethod
     def of(cls, stored: Stored, said: PostContent) -> Self:
@@ -112,6 +124,7 @@ class PrivatePost(msgspec.Struct, frozen=True):
         said, received = self.said, self.stored.received_ms
         post = DecryptedPost(self.key, self.feed, timestamp, received, said.text, said.root)
         post = replace(post, quote=said.quote, edited=self.is_edited, deleted=self.is_deleted)
+        post = replace(post, earlier=self.earlier)
         return replace(post, type=self.entry.type or "", label=self.label) if self.entry else post
 
 
@@ -122,7 +135,8 @@ def open_among(
     opened = peer.private.get(key)
     if opened is None or opened.group != group:
         return None
-    return opened if group or {*opened.recps} == {peer.id, *people} else None
+    own = peer.private.own_ids
+    return opened if group or {*own, *opened.recps} == {*own, *people} else None
 
 
 def listed_type(content: Mapping[str, JsonValue]) -> str | None:

@@ -1,5 +1,7 @@
 """The request and results that the methods for conversations and for groups share."""
 
+from typing import Literal
+
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
@@ -10,6 +12,7 @@ from lichen.sdk.requests import Json, Request
 LIMIT_DEFAULT = 30
 LIMIT_MAX = 200
 """The most conversations, threads or messages that one call returns."""
+Earlier = Literal["from", "to"]
 
 
 class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
@@ -39,6 +42,8 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     """Only for the owner's messages to others. Absent in previews."""
     is_request: bool = msgspec.field(default=False, name="isRequest")
     """Its author is unknown, and the owner has not written in its conversation."""
+    earlier: Earlier | None = None
+    """Whether it is ``from`` or ``to`` an identity from which the owner has moved; else absent."""
 
 
 class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):

@@ -61,9 +61,11 @@ class PageFiles:
         """Request a message's files from peers, and return which. A draft has no key."""
         if key is not None:
             peer, stored = self._service.peer_for(""), self._service.store.log.get(key)
-            if stored is None or not peer.replicates(stored.author):
+            opened = peer.private.get(key)
+            if stored is None or (opened and is_request(peer, opened)):
                 return ()
-            if (opened := peer.private.get(key)) and is_request(peer, opened):
+            is_own = opened and stored.author in peer.private.own_ids
+            if not is_own and not peer.replicates(stored.author):
                 return ()
         asked = list(dict.fromkeys(blobs))[: limits.FILES_ASKED_MAX]
         self._loop.call_soon_threadsafe(self._want, asked)

@@ -202,7 +202,7 @@ async def test_groups_are_there_again_with_the_own_feed_alone(
                 assert peer_of(new).groups.get(group.id).creator == ADA.id
                 if old is bob:
                     assert peer_of(new).groups.get(other.id) is None
-                    history = peer_of(new).groups.memberships._own_history()
+                    history = peer_of(new).groups.memberships._own_contents.values()
                     assert {each.group for each in history if type(each) is Decline} == {other.id}
 
 

@@ -8,7 +8,7 @@ from lichen.apps.groups.queries import Group, active_members, causes_by_time, re
 from lichen.apps.groups.rules import branch_of_answer
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.message import FeedId
-from lichen.node.private.groups import INVITED_MAX
+from lichen.node.private.groups import EARLIER_GROUP, INVITE_NEW, INVITED_MAX
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import ApiError, Peer, Stored, check_message_id
 from lichen.sdk.checks import check_encrypted_size
@@ -97,6 +97,8 @@ def invitation_text(name: str, text: str) -> str:
 async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prepared:
     """Build a reply or the root of a new thread, and check its size. Raises ApiError."""
     thread, place = None if request.root is None else check_message_id(request.root), None
+    if group.info.is_earlier:
+        raise ApiError("refused", EARLIER_GROUP, INVITE_NEW)
     if group.info.is_left:
         raise ApiError("refused", N_("You have left this group, so you cannot write to it."))
     if thread is not None:

@@ -35,6 +35,10 @@ class GroupSummary(Hidden, frozen=True, rename="camel"):
     unread: int
     last: DecryptedPost | None
     """The newest message; only ``groups.list`` fills in this and ``unread``."""
+    is_earlier: bool = False
+    """Only an identity from which the owner has moved was in it, so it counts as left."""
+    is_exposed: bool = False
+    """Such an identity has its key, and can read what is written there."""
 
 
 class GroupInvitation(Hidden, frozen=True, rename="camel"):
@@ -50,6 +54,8 @@ class GroupInvitation(Hidden, frozen=True, rename="camel"):
     declined: bool
     is_request: bool = False
     """Its sender is neither followed nor a fellow member."""
+    is_exposed: bool = False
+    """An identity from which the owner has moved has the key of the group."""
 
 
 class GroupMember(Struct, frozen=True, rename="camel"):

@@ -15,8 +15,9 @@ from lichen.apps.groups.rules import Claim, choose_name
 from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.sdk import EVERYTHING, Circle, GroupInfo, Peer, Stored, as_marks, feed_mark, network_of
+from lichen.sdk import EVERYTHING, Circle, GroupInfo, Peer, Stored, as_marks, feed_mark
 from lichen.sdk.private_posts import PrivatePost, causal_order, shown_types
+from lichen.sdk.private_senders import blocked
 
 UNREAD_SEARCH_MAX = 1_000
 """How many of a group's most recently active threads are searched for unread messages."""
@@ -102,7 +103,7 @@ class Threads(msgspec.Struct, frozen=True):
 def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
     """Return groups with their names."""
     known = {group_mark(info.id): info for info in infos}
-    blocks = frozenset(map(feed_mark, network_of(peer, peer.id).blocks))
+    blocks = frozenset(map(feed_mark, blocked(peer)))
     claims: dict[bytes, list[Claim]] = {mark: [] for mark in known}
     for mark, feed, said_ms, name in peer.private.views.read(
         "SELECT group_id, feed, said_ms, name FROM json_each(?) g"
@@ -122,7 +123,7 @@ def find_group(peer: Peer, root: MsgId) -> Group | None:
 
 def circles_in(peer: Peer, group: str) -> list[Circle]:
     """Return the circles of a group, except those that blocked people have founded."""
-    blocks = network_of(peer, peer.id).blocks
+    blocks = blocked(peer)
     return [each for each in peer.circles.in_group(group) if each.founder not in blocks]
 
 
@@ -162,7 +163,7 @@ def summaries(peer: Peer) -> list[Summary]:
             (_listed(group.mark for group in groups), shown_types(peer)),
         )
     }
-    blocks = network_of(peer, peer.id).blocks
+    blocks = blocked(peer)
     last = {
         stored.received_no: stored
         for stored in peer.log.at_numbers([number for _ms, number in places.values()])
@@ -313,7 +314,7 @@ def read_thread(
     ]
     shown = numbers[:limit]
     seen, hidden_count = _open_all(peer, shown)
-    is_root_hidden = root is not None and root.feed in network_of(peer, peer.id).blocks
+    is_root_hidden = root is not None and root.feed in blocked(peer)
     return Thread(
         thread,
         None if is_root_hidden else root,
@@ -328,7 +329,7 @@ def read_thread(
 
 def _open_all(peer: Peer, numbers: Sequence[int]) -> tuple[dict[MsgId, PrivatePost], int]:
     """Return the messages that are shown, and the number of those by blocked people."""
-    blocks = network_of(peer, peer.id).blocks
+    blocks = blocked(peer)
     found = [*filter(None, (open_message(peer, each) for each in peer.log.at_numbers(numbers)))]
     seen = {each.key: each for each in found if each.feed not in blocks}
     return seen, len(found) - len(seen)
@@ -375,7 +376,7 @@ def _read_mark(group: Group, thread: MsgId | None = None) -> MsgId:
 
 def _never_unread(peer: Peer) -> str:
     """Return the feeds whose messages never count as unread, as a list for SQL."""
-    return as_marks({peer.id, *network_of(peer, peer.id).blocks})
+    return as_marks({*peer.private.own_ids, *blocked(peer)})
 
 
 def _listed(marks: Iterable[bytes]) -> str:

@@ -159,6 +159,8 @@ def _summary(found: Summary) -> api.GroupSummary:
         left=info.is_left,
         unread=found.unread,
         last=_message(found.last) if found.last else None,
+        is_earlier=info.is_earlier,
+        is_exposed=info.is_exposed,
     )
 
 
@@ -176,6 +178,7 @@ def _invitation(it: Invitation) -> api.GroupInvitation:
         it.message,
         it.is_declined,
         it.is_request,
+        it.is_exposed,
     )
 
 

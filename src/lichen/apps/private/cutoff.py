@@ -25,12 +25,12 @@ async def record_first_use(peer: Peer) -> AsyncIterator[None]:
 
 def first_use_ms(peer: Peer) -> float:
     """Return the time of that first use, and record the present if there is none."""
-    noted = peer.note(NOTE)
-    since_ms = noted.get(peer.id) if isinstance(noted, dict) else None
+    noted, first_id = peer.note(NOTE), peer.private.own_ids[-1]
+    since_ms = noted.get(first_id) if isinstance(noted, dict) else None
     if isinstance(since_ms, int | float):
         return since_ms
     now_ms = float(int(time.time() * 1000))
-    peer.set_note(NOTE, {peer.id: now_ms})
+    peer.set_note(NOTE, {first_id: now_ms})
     return now_ms
 
 
@@ -40,7 +40,7 @@ def old_until(peer: Peer) -> tuple[float, int]:
     For an identity that was created here, none is old: an early timestamp means a wrong clock.
     """
     since_ms = first_use_ms(peer)
-    first = peer.log.at(peer.id, 1)
+    first = next(filter(None, (peer.log.at(own, 1) for own in peer.private.own_ids[::-1])), None)
     claimed_ms = None if first is None else decode_value(first.data).get("timestamp")
     if not isinstance(claimed_ms, int | float) or claimed_ms >= since_ms:
         return 0.0, 0

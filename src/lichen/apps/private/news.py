@@ -8,7 +8,7 @@ from lichen.apps.private.pages.paths import path_of
 from lichen.apps.private.queries import basis_of
 from lichen.apps.private.rules import others_of
 from lichen.apps.private.view import ConversationsView
-from lichen.sdk import ActivityItem, Peer, as_marks, cached, feed_mark
+from lichen.sdk import ActivityItem, Peer, as_marks, cached
 from lichen.sdk.private_posts import shown_types
 from lichen.words import N_
 
@@ -18,7 +18,8 @@ SELECT max(last_no), people, (SELECT count(*) FROM private_said s
     AND s.type IN (SELECT value FROM json_each(?1)))
 FROM private_conversations c WHERE conversation > x'' AND type IN (SELECT value FROM json_each(?1))
 AND +feed NOT IN (SELECT value FROM json_each(?2))
-AND NOT EXISTS (SELECT 1 FROM private_readers r WHERE r.feed = ?3 AND readers = conversation)
+AND NOT EXISTS (SELECT 1 FROM private_readers r
+    WHERE r.feed IN (SELECT value FROM json_each(?3)) AND readers = conversation)
 GROUP BY conversation, feed
 """
 _WROTE = N_("{name} wrote to you privately", name="{name}")
@@ -31,7 +32,8 @@ async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
 
 
 def _items(peer: Peer) -> list[ActivityItem]:
-    values = shown_types(peer), as_marks(peer.known()), feed_mark(peer.id)
+    own = peer.private.own_ids
+    values = shown_types(peer), as_marks(peer.known().union(own)), as_marks(own)
     found = peer.private.views.read(_REQUESTS, values)
     rows = {int(str(number)): (str(people), int(str(count))) for number, people, count in found}
     # One new message must not have the messages of all other requests read again.
@@ -39,7 +41,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
     kept = {no: item for no, (row, item) in made.copy().items() if rows.get(no) == row}
     for stored in peer.log.at_numbers([*rows.keys() - kept.keys()]):
         people, count = rows[stored.received_no]
-        path = path_of(others_of(orjson.loads(people), peer.id))
+        path = path_of(others_of(orjson.loads(people), *own))
         kept[stored.received_no] = ActivityItem(
             *(f"request {stored.key}", stored.key, stored.author, _WROTE, "", path),
             stored.received_ms,

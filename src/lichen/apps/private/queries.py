@@ -28,12 +28,10 @@ from lichen.sdk import (
     N_,
     ApiError,
     Peer,
-    SocialNetwork,
     as_marks,
-    feed_mark,
-    network_of,
 )
 from lichen.sdk.private_posts import PrivatePost, causal_order, shown_types
+from lichen.sdk.private_senders import blocked
 
 CONVERSATIONS_MAX = 2_000
 """How many of the newest conversations are searched for unread ones."""
@@ -49,13 +47,15 @@ SELECT people, max(last_no) FROM (
     SELECT people, last_no, c.type FROM json_each(?1) k
     CROSS JOIN private_conversations c ON feed = k.value
     UNION ALL SELECT people, last_no, type FROM private_readers r
-    CROSS JOIN private_conversations ON conversation = readers WHERE r.feed = ?2)
+    CROSS JOIN private_conversations ON conversation = readers
+    WHERE r.feed IN (SELECT value FROM json_each(?2)))
 WHERE type IN (SELECT value FROM json_each(?3)) GROUP BY people ORDER BY 2 DESC LIMIT ?4
 """
 _REQUESTS = """
 SELECT people, last_no FROM private_conversations WHERE last_no > 0
 AND +feed NOT IN (SELECT value FROM json_each(?1)) AND type IN (SELECT value FROM json_each(?3))
-AND NOT EXISTS (SELECT 1 FROM private_readers r WHERE r.feed = ?2 AND readers = conversation)
+AND NOT EXISTS (SELECT 1 FROM private_readers r
+    WHERE r.feed IN (SELECT value FROM json_each(?2)) AND readers = conversation)
 ORDER BY last_no DESC LIMIT ?4
 """
 _WRITTEN_BEFORE = """
@@ -106,6 +106,12 @@ class Conversation(msgspec.Struct, frozen=True):
     hidden_count: int = 0
     earlier_before: int | None = None
 
+    @property
+    def is_unaware(self) -> bool:
+        """Whether the others have written only to an identity from which the owner has moved."""
+        is_answered = any(each.feed in self.others and not each.earlier for each in self.messages)
+        return not is_answered and any(each.earlier for each in self.messages)
+
 
 def partners(peer: Peer) -> list[FeedId]:
     """Return the people with whom the owner has conversations, unread and recent ones first."""
@@ -118,7 +124,8 @@ def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None
     if opened is None or opened.group is not None:
         return None
     readers = parse_people(opened.content, opened.stored.author)
-    if readers is None or (people is not None and readers | {peer.id} != people):
+    own = peer.private.own_ids
+    if readers is None or (people is not None and readers.union(own) != people.union(own)):
         return None
     return Message.read(peer, opened)
 
@@ -128,21 +135,21 @@ def summaries(peer: Peer, *, with_requests: bool = False) -> list[Summary]:
 
     ``with_requests`` counts requests as unread, and appends the conversations that have no others.
     """
-    network, known = network_of(peer, peer.id), peer.known()
+    known = peer.known().union(peer.private.own_ids)
     chats = _newest(peer, _CHATS, known)
-    last = (_newest(peer, _REQUESTS, known | network.blocks) if with_requests else {}) | chats
-    unread = _unread(peer, network, last, with_requests)
+    last = (_newest(peer, _REQUESTS, known | blocked(peer)) if with_requests else {}) | chats
+    unread = _unread(peer, last, with_requests)
     found = [Summary(each, no, unread[each], None, each not in chats) for each, no in last.items()]
     return sorted(found, key=lambda each: (each.is_request, not each.unread, -each.last_no))
 
 
 def _newest(peer: Peer, query: str, feeds: Collection[FeedId]) -> dict[tuple[FeedId, ...], int]:
     """Return the ``last_no`` of a query's conversations, except those with only blocked people."""
-    blocks = network_of(peer, peer.id).blocks
+    blocks, own = blocked(peer), peer.private.own_ids
     last: dict[tuple[FeedId, ...], int] = {}
-    values = as_marks(feeds), feed_mark(peer.id), shown_types(peer), CONVERSATIONS_MAX
+    values = as_marks(feeds), as_marks(own), shown_types(peer), CONVERSATIONS_MAX
     for people, last_no in peer.private.views.read(query, values):
-        others = others_of(orjson.loads(str(people)), peer.id)
+        others = others_of(orjson.loads(str(people)), *own)
         if not blocks.issuperset(others):
             last.setdefault(others, int(str(last_no)))
     return last
@@ -159,13 +166,13 @@ _counted: WeakKeyDictionary[Peer, tuple[object, dict[MsgId, int]]] = WeakKeyDict
 
 def count_unread(peer: Peer) -> int:
     """Return the number of unread conversations. Every page needs it, so it is cached."""
-    basis = (basis_of(peer), peer.known(), network_of(peer, peer.id).blocks, old_until(peer)[0])
+    basis = (basis_of(peer), peer.known(), blocked(peer), old_until(peer)[0])
     cached_basis, marks = _counted.get(peer, (None, {}))
     if cached_basis != basis or any(peer.read_to(mark) != no for mark, no in marks.items()):
         marks = {}
         for each in summaries(peer):
             if each.unread:
-                mark = peer.private.mark_of(conversation_ids(each.others, peer.id)[0])
+                mark = _mark(peer, each.others)
                 # It may have been read during the count.
                 if (read_no := peer.read_to(mark)) < each.last_no:
                     marks[mark] = read_no
@@ -177,35 +184,34 @@ def mark_all_read(peer: Peer, newest_no: int, *, with_requests: bool = False) ->
     """Mark all conversations as read up to a ``received_no``. Raises StoreError."""
     for each in summaries(peer, with_requests=with_requests):
         if each.unread:
-            conversation, *_ = conversation_ids(each.others, peer.id)
             read_no = newest_no if with_requests else min(each.last_no, newest_no)
-            peer.mark_read(peer.private.mark_of(conversation), read_no)
+            peer.mark_read(_mark(peer, each.others), read_no)
 
 
 def _unread(
-    peer: Peer,
-    network: SocialNetwork,
-    conversations: Iterable[tuple[FeedId, ...]],
-    with_requests: bool,
+    peer: Peer, conversations: Iterable[tuple[FeedId, ...]], with_requests: bool
 ) -> Counter[tuple[FeedId, ...]]:
     """Count the unread messages of others in each conversation."""
     marks: dict[str, tuple[tuple[FeedId, ...], int]] = {}
+    own = peer.private.own_ids
     for others in conversations:
-        ids = conversation_ids(others, peer.id)
-        marks |= {each.hex(): (others, peer.read_to(peer.private.mark_of(ids[0]))) for each in ids}
+        ids = conversation_ids(others, *own)
+        read_no = peer.read_to(peer.private.mark_of(ids[0]))
+        marks |= {each.hex(): (others, read_no) for each in ids}
     old_ms, old_no = old_until(peer)
     rows = peer.private.views.read(
         "SELECT s.value ->> 0, count(*) FROM json_each(?) s CROSS JOIN private_said"
         " ON conversation = unhex(s.value ->> 0) AND received_no > (s.value ->> 1)"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))"
         " AND (? OR feed IN (SELECT value FROM json_each(?)) OR EXISTS"
-        "  (SELECT 1 FROM private_readers r WHERE r.feed = ? AND readers = conversation))"
+        "  (SELECT 1 FROM private_readers r"
+        "  WHERE r.feed IN (SELECT value FROM json_each(?)) AND readers = conversation))"
         " AND private_said.type IN (SELECT value FROM json_each(?))"
         " AND (claimed_ms >= ? OR claimed_ms < ? OR received_no > ?) GROUP BY 1",
         (
             orjson.dumps([(id_, read_to) for id_, (_others, read_to) in marks.items()]).decode(),
-            as_marks({peer.id, *network.blocks}),
-            *(with_requests, as_marks(peer.known()), feed_mark(peer.id)),
+            as_marks({*own, *blocked(peer)}),
+            *(with_requests, as_marks(peer.known()), as_marks(own)),
             shown_types(peer),
             *(old_ms, NETWORK_BEGAN_MS, old_no),
         ),
@@ -219,7 +225,7 @@ def _unread(
 def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:
     """Return conversations with their last messages."""
     stored = peer.log.at_numbers([each.last_no for each in found])
-    blocks = network_of(peer, peer.id).blocks
+    blocks = blocked(peer)
     last = {
         each.received_no: read_message(peer, each.key)
         for each in stored
@@ -242,7 +248,7 @@ def read_conversation(
     are added, if they are few. The order of receipt would show one side only after a restore.
     """
     people = frozenset({peer.id, *others})
-    ids = conversation_ids(others, peer.id)
+    ids = conversation_ids(others, *peer.private.own_ids)
     until = _places(peer, ids, _RECEIVED_AFTER, before - 1, 1) if before else []
     start = min(until, key=itemgetter(1), default=(EVERYTHING, 0))
     places = sorted(_places(peer, ids, _WRITTEN_BEFORE, *start, limit + 1), reverse=True)
@@ -253,12 +259,12 @@ def read_conversation(
     stored = {each.received_no: each for each in peer.log.at_numbers([no for _, no in shown])}
     opened = [read_message(peer, stored[no].key) for _, no in sorted(shown) if no in stored]
     newest = shown if before else _places(peer, ids, _RECEIVED_LAST)
-    blocks = network_of(peer, peer.id).blocks
+    blocks = blocked(peer)
     found = {each.key: each for each in opened if each is not None}
     seen = {key: each for key, each in found.items() if each.feed not in blocks}
     order = causal_order({key: each.causes for key, each in seen.items()})
     return Conversation(
-        others_of(people, peer.id),
+        others_of(people, *peer.private.own_ids),
         tuple(seen[key] for key in order),
         _roots(peer, people, seen),
         read_to(peer, others),
@@ -290,13 +296,15 @@ def place_in(
     """Return the root and branch of the next message, or None if it starts the conversation.
 
     Without ``answers`` it continues the last post's thread, which other programs can show too.
+    No thread of an earlier identity is continued: those programs reply to the readers of its root.
     Raises ApiError if ``answers`` is not in this conversation.
     """
-    found = [each.placed for each in read_conversation(peer, others).messages if not each.entry]
-    if answers is None:
+    messages = read_conversation(peer, others).messages
+    found = [each.placed for each in messages if not each.entry and not each.earlier]
+    answered = answers and read_message(peer, answers, frozenset({peer.id, *others}))
+    if answers is None or (answered and answered.earlier):
         return place_of_answer(found, found[-1]) if found else None
-    answered = read_message(peer, answers, frozenset({peer.id, *others}))
-    if answered is None:
+    if not answered:
         raise ApiError(
             "not-found",
             N_("The message {id} is not in this conversation.", id=answers),
@@ -307,14 +315,17 @@ def place_in(
 
 def read_to(peer: Peer, others: Collection[FeedId]) -> int:
     """Return the read mark of a conversation."""
-    return peer.read_to(peer.private.mark_of(conversation_ids(others, peer.id)[0]))
+    return peer.read_to(_mark(peer, others))
+
+
+def _mark(peer: Peer, others: Collection[FeedId]) -> MsgId:
+    return peer.private.mark_of(conversation_ids(others, *peer.private.own_ids)[0])
 
 
 def mark_read(peer: Peer, found: Conversation) -> None:
     """Mark a conversation as read up to its newest visible message. Raises StoreError."""
     if found.newest_no > found.read_to_no:
-        conversation, *_ = conversation_ids(found.others, peer.id)
-        peer.mark_read(peer.private.mark_of(conversation), found.newest_no)
+        peer.mark_read(_mark(peer, found.others), found.newest_no)
 
 
 async def folded(peer: Peer) -> None:

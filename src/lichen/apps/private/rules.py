@@ -6,6 +6,7 @@ clients show a private message in the thread of its ``root``, so a reply continu
 
 import hashlib
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import combinations
 
 import msgspec
 
@@ -41,19 +42,20 @@ def conversation_id(people: Iterable[FeedId]) -> bytes:
     return hashlib.sha256("\n".join(sorted(set(people))).encode()).digest()
 
 
-def conversation_ids(others: Iterable[FeedId], own: FeedId) -> tuple[bytes, ...]:
+def conversation_ids(others: Iterable[FeedId], *own: FeedId) -> tuple[bytes, ...]:
     """Return the ids of a conversation; the first is the key of its read mark.
 
-    Some programs omit the reader from ``recps``, which must not start another conversation.
+    ``own`` are the owner's ids, newest first. A message may name one of them, or two, or none, as
+    some programs omit the reader. None of this must start another conversation.
     """
-    people = frozenset(others) | {own}
-    named = people - {own}
-    return (conversation_id(people), *([conversation_id(named)] if named else []))
+    named = frozenset(others).difference(own)
+    chosen = (ids for count in (1, 2, 0) for ids in combinations(reversed(own), count))
+    return tuple(conversation_id({*named, *ids}) for ids in chosen if named or ids)
 
 
-def others_of(people: Collection[FeedId], own: FeedId) -> tuple[FeedId, ...]:
+def others_of(people: Collection[FeedId], *own: FeedId) -> tuple[FeedId, ...]:
     """Return the other people of a conversation, or the owner for notes to oneself."""
-    return tuple(sorted({*people} - {own})) or (own,)
+    return tuple(sorted({*people} - {*own})) or own[:1]
 
 
 def place_of_answer(

@@ -173,7 +173,7 @@ class CircleLinks:
                 N_("Unblock it first: lichen unfollow {peer}", peer=circle.creator),
             )
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
-        if group is not None and group.is_left:
+        if group is not None and group.is_left and not group.is_earlier:
             raise ApiError(
                 "refused",
                 N_("You are no longer in this group, and nobody can return to a group."),
@@ -245,7 +245,8 @@ class CircleLinks:
     def _has_key(self, pending: PendingCircle, group: str) -> bool:
         """Return whether the owner is in the group, or has the inviter's open invitation to it."""
         memberships, named = self._groups.memberships, (group, pending.inviter, pending.creator)
-        return self._groups.get(group) is not None or any(
+        info = self._groups.get(group)
+        return (info is not None and not info.is_earlier) or any(
             (offer.group.id, offer.stored.author, offer.creator) == named
             and not memberships.is_declined(offer)
             for offer in memberships.offers(OFFERS_MAX, [pending.inviter], are_theirs=True)

@@ -164,11 +164,12 @@ def survey(context: Context) -> list[BlobUse]:
     arrivals = context.store.blobs.arrivals()
     marks = {blob: link_mark(blob) for blob in arrivals}
     linking = _linking(context, list(marks.values()))
-    own, private = _numbers_of(context, context.keyring.id), _private(context)
+    own_ids, private = context.keyring.own_ids, _private(context)
+    own = frozenset[int]().union(*(_numbers_of(context, feed) for feed in own_ids))
     searched = {number for each in linking.values() for number in each[:LINKS_SEARCHED_MAX]}
     searched.update(number for mark in marks.values() for number in private.get(mark, ()))
     hops, feeds = context.shell.core.hops(), dict(_feeds(context, sorted(searched)))
-    relations = context.shell.core.graph.edges(context.keyring.id) | {context.keyring.id: FOLLOW}
+    relations = context.shell.core.graph.edges(own_ids[0]) | dict.fromkeys(own_ids, FOLLOW)
     held, uses = held_blobs(context), []
     for blob, (size, arrived_s) in arrivals.items():
         mark = context.shell.blobs.mark(blob)

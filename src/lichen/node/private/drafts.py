@@ -1,8 +1,8 @@
 """Drafts of private messages, stored in local.db and encrypted with a key from the secret.
 
 Neither text nor recipients can be read without the secret file. A draft is any JSON value, stored
-under a keyed hash of its name. A draft of another identity is ignored, and evicted like any unused
-one.
+under a keyed hash of its name. Drafts from before a move are read with the earlier key. A draft of
+another identity is ignored, and evicted like any unused one.
 """
 
 import hmac
@@ -53,18 +53,21 @@ class PrivateDrafts:
 
     def all(self) -> list[PrivateDraft]:
         """Return all drafts, the most recently saved first."""
-        key = self._key(_DRAFTS)
+        keys = self._keyring.derive_keys(_DRAFTS)
         opened = [
             _open(key, saved.text, saved.saved_ms)
             for place, saved in self._drafts.all().items()
             if place.startswith(_PREFIX)
+            for key in keys
         ]
         return [draft for draft in opened if draft is not None]
 
     def get(self, place: str) -> PrivateDraft | None:
         """Return the draft with this name, or None."""
         saved = self._drafts.get(self._sealed_place(place))
-        return None if saved is None else _open(self._key(_DRAFTS), saved.text, saved.saved_ms)
+        keys = self._keyring.derive_keys(_DRAFTS)
+        opened = (_open(key, saved.text, saved.saved_ms) for key in keys if saved is not None)
+        return next(filter(None, opened), None)
 
     def save(self, place: str, value: JsonValue, now_ms: float) -> Future[None]:
         """Save a draft under a name. Raises ``DraftRefused`` if it is too long."""
@@ -89,7 +92,8 @@ class PrivateDrafts:
 
     def _sealed_place(self, place: str) -> str:
         # A plain hash would let anybody confirm a guess of the recipients.
-        return _PREFIX + hmac.digest(self._key(_DRAFTS), place.encode(), "sha256").hex()
+        key = self._keyring.derive_keys(_DRAFTS)[-1]  # the oldest, so that a move renames nothing
+        return _PREFIX + hmac.digest(key, place.encode(), "sha256").hex()
 
     def _key(self, purpose: bytes) -> bytes:
         return derive_key(self._keyring, purpose)
@@ -97,7 +101,7 @@ class PrivateDrafts:
 
 def derive_key(keyring: Keyring, purpose: bytes) -> bytes:
     """Derive a 32-byte key for a purpose from the owner's secret."""
-    return hmac.digest(keyring.identity.secret[:32], purpose, "sha256")
+    return keyring.derive_keys(purpose)[0]
 
 
 def _open(key: bytes, text: str, saved_ms: float) -> PrivateDraft | None:

@@ -54,6 +54,9 @@ DECLINED_MAX: Final = 50
 """The invitations that one message can decline: more do not fit."""
 _LOCK: Final = "groups"
 """Serialises the steps that check the owner's groups and then publish."""
+EARLIER_GROUP: Final = N_("Your old identity was in this group.")
+INVITE_NEW: Final = N_("To write here, ask a member to invite your new identity.")
+_TO_EARLIER: Final = N_("Your old identity could read this, so it is not sent.")
 
 
 class GroupInfo(msgspec.Struct, frozen=True):
@@ -61,7 +64,9 @@ class GroupInfo(msgspec.Struct, frozen=True):
 
     ``members``: the known members, oldest first, including the owner until leaving. ``is_left``:
     also true if a member removed the owner, as some programs can. ``invited_by``: whose invitation
-    the owner accepted; None if the owner created the group.
+    the owner accepted; None if the owner created the group. ``is_earlier``: only an
+    identity from which the owner has moved was in it, so it counts as left. ``is_exposed``: such an
+    identity has its key.
     """
 
     id: GroupId
@@ -70,13 +75,16 @@ class GroupInfo(msgspec.Struct, frozen=True):
     members: tuple[FeedId, ...]
     is_left: bool = False
     invited_by: FeedId | None = None
+    is_earlier: bool = False
+    is_exposed: bool = False
 
 
 class Invitation(Hidden, frozen=True):
     """An invitation to a group. The members' feeds are not fetched until it is accepted.
 
     ``message``: the id of the inviting message. ``text``: the note sent with it, often "".
-    ``is_request``: its sender is not among the people whom the owner knows.
+    ``is_request``: its sender is not among the people whom the owner knows. ``is_exposed``: an
+    identity from which the owner has moved has its key.
     """
 
     id: GroupId
@@ -87,6 +95,7 @@ class Invitation(Hidden, frozen=True):
     message: MsgId
     is_declined: bool = False
     is_request: bool = False
+    is_exposed: bool = False
 
 
 class _Peer(Protocol):
@@ -128,7 +137,7 @@ class Groups:
         Each part has those of known people first, newest first. Invitations from blocked people are
         omitted, and declined ones unless ``with_declined``.
         """
-        joined, known = self.memberships.joined(), self._service.peer_for("").known()
+        joined, known = self._joined(), self._service.peer_for("").known()
         found: dict[GroupId, Invitation] = {}
         for offer, is_declined in self._offers(with_requests=with_requests):
             group, stored = offer.group, offer.stored
@@ -142,6 +151,7 @@ class Groups:
                     stored.key,
                     is_declined,
                     stored.author not in known,
+                    self.memberships.is_exposed(group.id),
                 )
                 found.setdefault(group.id, invitation)
         return list(found.values())
@@ -251,6 +261,8 @@ class Groups:
         own, graph = self._context.keyring.id, self._context.shell.core.graph
         if feed == own:
             return N_("This person is in the group already.")
+        if feed in self._context.keyring.earlier:
+            return _TO_EARLIER
         if graph.value(own, feed) == BLOCK:
             return N_("You block this person.")
         if curve_public(feed) is None:
@@ -265,7 +277,7 @@ class Groups:
         """
         await self.folded()
         async with self._context.lock(_LOCK):
-            found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+            found = (await asyncio.to_thread(self._joined)).get(GroupId(group))
             if found is not None:
                 await self._own_group(group)
                 return self._info(found)
@@ -280,7 +292,7 @@ class Groups:
         """Decline the open invitations to a group, for all own devices. Raises ApiError."""
         await self.folded()
         async with self._context.lock(_LOCK):
-            if GroupId(group) in await asyncio.to_thread(self.memberships.joined):
+            if GroupId(group) in await asyncio.to_thread(self._joined):
                 raise ApiError("refused", N_("You are in this group."), N_("Leave it instead."))
             await self._offer(group)
             keys = [
@@ -335,7 +347,7 @@ class Groups:
 
         Members get it only if they still fetch the owner's feed. Raises ApiError.
         """
-        found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+        found = (await asyncio.to_thread(self._joined)).get(GroupId(group))
         if found is None:
             raise ApiError("not-found", N_("You are not in this group."))
         addressed: dict[str, JsonValue] = {**content, "recps": [group]}
@@ -352,8 +364,9 @@ class Groups:
         tips: dict[GroupId, Tips] = {}
         for index, content in enumerate(contents):
             if callable(content):
-                sealed.append(partial(_encode_sequel, content))
+                sealed.append(partial(self._encode_sequel, content))
                 continue
+            self._refuse_earlier(content)
             named = group_of(content)
             if named is None or not isinstance(content, dict):
                 sealed.append(_encode(content))
@@ -371,13 +384,29 @@ class Groups:
             sealed.append(self._letter(data, group, feeds))
         return sealed
 
+    def _encode_sequel(self, sequel: Sequel[JsonValue], made: Sequence[Message]) -> bytes:
+        self._refuse_earlier(content := sequel(made))
+        return _encode(content)
+
+    def _refuse_earlier(self, content: JsonValue) -> None:
+        """Raise ApiError if a content is for an earlier key, which a thief may have."""
+        earlier = self._context.keyring.earlier
+        if isinstance(content, dict) and any(each in str(content.get("recps")) for each in earlier):
+            raise ApiError("refused", _TO_EARLIER)
+
+    def _joined(self) -> dict[GroupId, Membership]:
+        """Return the groups that the present identity has joined."""
+        return {id_: each for id_, each in self.memberships.joined().items() if not each.is_earlier}
+
     def _info(self, membership: Membership) -> GroupInfo:
         group, own = membership.group, self._context.keyring.id
         members, is_left = self.memberships.members(group.id), self.memberships.is_left(group.id)
         if not is_left and own not in members:  # the owner's own entry is not folded yet
             members = (*members, own)
         return GroupInfo(
-            group.id, group.root, membership.creator, members, is_left, membership.invited_by
+            *(group.id, group.root, membership.creator, members, is_left, membership.invited_by),
+            is_earlier=membership.is_earlier,
+            is_exposed=self.memberships.is_exposed(group.id),
         )
 
     async def _own_group(self, group: str) -> Group:
@@ -389,6 +418,8 @@ class Groups:
                 N_("You are not in the group {id}.", id=group),
                 N_("If you were invited to it, accept the invitation first."),
             )
+        if found.is_earlier:
+            raise ApiError("refused", EARLIER_GROUP, INVITE_NEW)
         if await asyncio.to_thread(self.memberships.is_left, found.group.id):
             raise ApiError(
                 "refused",
@@ -404,7 +435,7 @@ class Groups:
         offers = [*memberships.offers(OFFERS_MAX, known, are_theirs=True)]
         if with_requests:
             blocked = [feed for feed, value in graph.edges(own).items() if value == BLOCK]
-            offers += memberships.offers(OFFERS_MAX, [*known, *blocked], are_theirs=False)
+            offers += memberships.offers(OFFERS_MAX, known.union(blocked), are_theirs=False)
         found = [(offer, memberships.is_declined(offer)) for offer in offers]
         return sorted(found, key=lambda pair: pair[1])
 
@@ -453,7 +484,3 @@ def _check_count(people: Collection[FeedId]) -> None:
 
 def _encode(content: JsonValue) -> bytes:
     return encode_compact(content).encode("utf-8", "surrogatepass")
-
-
-def _encode_sequel(sequel: Sequel[JsonValue], made: Sequence[Message]) -> bytes:
-    return _encode(sequel(made))

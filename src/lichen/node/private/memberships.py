@@ -2,13 +2,15 @@
 
 Only own messages decide this: the creation of a group, and answers to invitations. The secret alone
 decrypts them, so groups return with the own feed. The keyring then gets the group keys, old
-messages are folded again with them, and the core learns whose feeds to fetch.
+messages are folded again with them, and the core learns whose feeds to fetch. The groups of
+an identity from which the owner has moved count as left, until the present one joins them.
 """
 
 import asyncio
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Coroutine, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from threading import Lock
 from typing import Final
 
@@ -48,6 +50,7 @@ class Membership(Hidden, frozen=True):
     group: Group
     creator: FeedId
     invited_by: FeedId | None
+    is_earlier: bool = False
 
 
 class Offer(Hidden, frozen=True):
@@ -67,6 +70,7 @@ class Memberships:
         self.private = PrivateMessages(context)
         self._earlier_keys = EarlierKeys(context)
         self._own_contents: dict[int, AddMember | Join | Decline | None] = {}
+        self._earlier_numbers: set[int] = set()
         self._lock = Lock()
         self._seen_changes = -1
         self._left: set[GroupId] = set()
@@ -83,15 +87,32 @@ class Memberships:
     def joined(self) -> dict[GroupId, Membership]:
         """Return the groups that the owner has joined, including those left; oldest first."""
         found: dict[GroupId, Membership] = {}
-        for content in self._own_history():
+        self._read_new()
+        for number, content in sorted(self._own_contents.items()):
             if isinstance(content, Join):
-                membership = Membership(content.group, content.creator, content.invited_by)
-                found.setdefault(content.group.id, membership)
+                creator, invited_by = content.creator, content.invited_by
             elif isinstance(content, AddMember):
                 root = self._context.store.log.get(content.group.root)
-                creator = self._context.keyring.id if root is None else root.author
-                found.setdefault(content.group.id, Membership(content.group, creator, None))
+                creator, invited_by = root.author if root else self._context.keyring.id, None
+            else:
+                continue
+            group, is_earlier = content.group, number in self._earlier_numbers
+            if group.id not in found or found[group.id].is_earlier:
+                found[group.id] = Membership(group, creator, invited_by, is_earlier)
         return found
+
+    def earlier(self) -> set[GroupId]:
+        """Return the groups that only an earlier identity of the owner has joined."""
+        joined = self.joined() if self._context.keyring.earlier else {}
+        return {group for group, each in joined.items() if each.is_earlier}
+
+    def is_exposed(self, group: GroupId) -> bool:
+        """Return whether an earlier identity of the owner was given the key of a group."""
+        answers = (self._own_contents.get(number) for number in self._earlier_numbers)
+        return any(isinstance(each, Join) and each.group.id == group for each in answers) or any(
+            tables.additions_of(self.private.views, group, feed, 1)
+            for feed in self._context.keyring.earlier
+        )
 
     def is_declined(self, offer: Offer) -> bool:
         """Return whether the owner has declined this invitation, not just an earlier one."""
@@ -116,16 +137,14 @@ class Memberships:
         """Add an own message that was just published, before it is folded."""
         self._add([stored])
 
-    def _own_history(self) -> Iterator[AddMember | Join | Decline]:
-        self._read_new()
-        return (content for _, content in sorted(self._own_contents.items()) if content is not None)
-
     def _read_new(self) -> None:
         views = self.private.views
         changes = views.changes("groups")
         if changes == self._seen_changes:
             return
-        numbers = tables.answers_of(views, self._context.keyring.id)
+        own, *earlier = (tables.answers_of(views, feed) for feed in self.private.own_ids)
+        self._earlier_numbers = {*chain(*earlier)}
+        numbers = [*own, *self._earlier_numbers]
         new = [number for number in numbers if number not in self._own_contents]
         self._add(self._context.store.log.at_numbers(new))
         self._seen_changes = changes
@@ -137,8 +156,8 @@ class Memberships:
             self._own_contents = {**self._own_contents, **new}
 
     def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
-        own = self._context.keyring.id
-        unsealed = unseal(self._context.keyring, stored) if stored.author == own else None
+        keyring, own = self._context.keyring, stored.author
+        unsealed = unseal(keyring, stored) if own in keyring.own_ids else None
         if unsealed is None:
             return None
         if (answer := parse_answer(unsealed.content.value)) is not None:
@@ -154,7 +173,7 @@ class Memberships:
 
     def is_left(self, group: GroupId, feed: FeedId | None = None) -> bool:
         """Return whether a member, by default the owner, has left a group or was removed."""
-        if feed is None and group in self._left:
+        if feed is None and (group in self._left or group in self.earlier()):
             return True
         return tables.is_excluded(self.private.views, group, feed or self._context.keyring.id)
 
@@ -162,11 +181,15 @@ class Memberships:
         """Record that the owner has just left a group, before that is folded."""
         self._left.add(group)
 
-    def offers(self, limit: int, feeds: Iterable[FeedId], *, are_theirs: bool) -> Iterator[Offer]:
+    def offers(self, limit: int, feeds: Collection[FeedId], *, are_theirs: bool) -> Iterator[Offer]:
         """Yield the valid invitations from ``feeds``, or from everybody else; newest first."""
-        numbers = tables.offers(self.private.views, limit, feeds, are_theirs=are_theirs)
-        found = self._context.store.log.at_numbers(numbers)
-        return (offer for stored in found if (offer := self._offer(stored)) is not None)
+        views, own = self.private.views, self._context.keyring.id
+        numbers = tables.offers(views, limit, feeds, are_theirs=are_theirs)
+        for group in self.earlier():  # its key opens invitations, so the view lists none
+            numbers += tables.additions_of(views, group, own, limit)
+        found = self._context.store.log.at_numbers(sorted({*numbers}, reverse=True))
+        asked = (stored for stored in found if (stored.author in feeds) == are_theirs)
+        return (offer for stored in asked if (offer := self._offer(stored)) is not None)
 
     def _offer(self, stored: Stored) -> Offer | None:
         offered, number = self._offered, stored.received_no
@@ -291,10 +314,11 @@ class Memberships:
         """Return the feeds to replicate: the members, creator and inviter of each group."""
         feeds: dict[FeedId, None] = {}
         for membership in joined.values():
-            if not self.is_left(membership.group.id):
+            if not (membership.is_earlier or self.is_left(membership.group.id)):
                 feeds[membership.creator] = None
                 if membership.invited_by is not None:
                     feeds[membership.invited_by] = None
                 feeds |= dict.fromkeys(self.members(membership.group.id))
-        feeds.pop(self._context.keyring.id, None)
-        return tuple(feeds)
+        # Members are trusted, and a thief may have an earlier key.
+        own = self.private.own_ids
+        return tuple(feed for feed in feeds if feed not in own)

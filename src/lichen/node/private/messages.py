@@ -21,7 +21,7 @@ from lichen.node import limits
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.private.boxes import unseal
-from lichen.node.private.drafts import PrivateDrafts, derive_key
+from lichen.node.private.drafts import PrivateDrafts
 from lichen.node.private.facts import Facts
 from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
@@ -57,6 +57,7 @@ class Opened(Hidden, frozen=True):
     ``recps``: the recipients that it claims, plus its author and the owner. ``group``: the group
     whose key decrypted it, or None for a direct message. Trust this, not a group in ``content``.
     ``content`` has the text of the last edit if ``is_edited``, and none if ``is_deleted``.
+    ``is_earlier``: it is from or to an identity from which the owner has moved.
     """
 
     stored: Stored
@@ -65,6 +66,7 @@ class Opened(Hidden, frozen=True):
     group: GroupId | None = None
     is_edited: bool = False
     is_deleted: bool = False
+    is_earlier: bool = False
 
 
 PathOf = Callable[[Opened], str | None]
@@ -155,9 +157,10 @@ class PrivateMessages:
 
     def has_written_to(self, people: Iterable[str]) -> bool:
         """Return whether the owner has sent a direct message to exactly these people."""
-        own = self._context.keyring.id
+        others = set(people).difference(self.own_ids)
         ask = "SELECT 1 FROM private_readers WHERE feed = ? AND readers = ?"
-        return bool(self._tables().read(ask, (feed_mark(own), readers_mark({own, *people}))))
+        marks = ((feed_mark(own), readers_mark({own, *others})) for own in self.own_ids)
+        return any(self._tables().read(ask, each) for each in marks)
 
     def changes(self) -> int:
         """Return a number that grows when an edit, deletion, reaction or reply may have arrived."""
@@ -168,7 +171,8 @@ class PrivateMessages:
         if opened is None or opened.is_deleted:
             return {}
         readers = readers_of(opened.stored.author, opened.content, opened.group)
-        own = set() if opened.group else {context.keyring.id}  # some programs omit the reader
+        # Some programs omit the reader.
+        own = set() if opened.group else readers.intersection(self.own_ids) or {context.keyring.id}
         found: dict[str, list[FeedId]] = {}
         for author, expression, _sequence in self._tables().read(
             "SELECT author, expression, max(sequence) FROM private_votes"
@@ -202,7 +206,8 @@ class PrivateMessages:
         content = decode_value(unsealed.content.data)
         named = (each for each in read_recps(content.get("recps")) if is_feed_id(each))
         recps = dict.fromkeys([*named, stored.author, self._context.keyring.id])
-        return Opened(stored, content, tuple(recps), unsealed.group)
+        is_earlier = unsealed.is_earlier or not recps.keys().isdisjoint(self.own_ids[1:])
+        return Opened(stored, content, tuple(recps), unsealed.group, is_earlier=is_earlier)
 
     async def path_of(self, key: MsgId) -> str | None:
         """Return the path of the page that shows a private message; None if no app has one."""
@@ -229,11 +234,11 @@ class PrivateMessages:
     def mark_of(self, conversation: bytes) -> MsgId:
         """Return the id under which to store the read mark of a private conversation.
 
-        It is derived from the owner's key, so that read marks do not reveal who talks to whom.
+        It is derived from the owner's first key, so that read marks do not reveal who talks to
+        whom, and stay valid after a move.
         """
-        return msg_id_from_bytes(
-            derive_key(self._context.keyring, b"lichen mark of " + conversation)
-        )
+        keys = self._context.keyring.derive_keys(b"lichen mark of " + conversation)
+        return msg_id_from_bytes(keys[-1])
 
     @property
     def facts(self) -> Facts:

@@ -144,6 +144,16 @@ def members_of(views: Views, group: str, limit: int) -> list[FeedId]:
     return [FeedId(str(feed)) for (feed,) in rows]
 
 
+def additions_of(views: Views, group: str, feed: FeedId, limit: int) -> list[int]:
+    """Return the ``received_no`` of the newest messages in a group that give a feed its key."""
+    rows = views.read(
+        "SELECT received_no FROM group_members WHERE group_id = ? AND feed = ? AND is_excluded = 0"
+        " ORDER BY received_no DESC LIMIT ?",
+        (group, feed, limit),
+    )
+    return _numbers(rows)
+
+
 def is_excluded(views: Views, group: str, feed: FeedId) -> bool:
     """Return whether somebody has left a group, or was taken out of it."""
     ask = "SELECT 1 FROM group_members WHERE group_id = ? AND feed = ? AND is_excluded = 1 LIMIT 1"

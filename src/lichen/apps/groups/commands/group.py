@@ -8,7 +8,7 @@ import msgspec
 
 from lichen.apps.groups import api
 from lichen.cli.mentions import read_text
-from lichen.cli.private_groups import find_group, find_invitation, group_label
+from lichen.cli.private_groups import find_group, find_invitation, group_label, warn_if_exposed
 from lichen.cli.rendering import post_text, render_post, text_preview
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
@@ -178,6 +178,7 @@ async def _print_members(session: Session, client: "Client", group: api.GroupSum
     session.out.info(_title(group, names))
     people = ", ".join(map(names.name, group.members))
     session.out.info(_("Members: {people}").format(people=people))
+    warn_if_exposed(session.out, msgspec.to_builtins(group))
 
 
 @command("list", examples=("lichen group list", "lichen group list --json | jq -r .name"))
@@ -221,7 +222,7 @@ def _summary(group: api.GroupSummary, names: Names) -> str:
     if last is not None:
         head = f"{local_time(last.timestamp)}  {head}"
     if group.left:
-        head += "  " + _("left")
+        head += "  " + (_("from your old identity") if group.is_earlier else _("left"))
     elif group.unread:
         head += "  " + _("{count} new").format(count=WORDS.number(group.unread))
     return f"{head}\n{indented(text_preview(post_text(last) if last else ''))}\n"
@@ -282,6 +283,7 @@ async def _show_members(
         if each.invited_by:
             line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
         session.out.info(indented(line))
+    warn_if_exposed(session.out, msgspec.to_builtins(group))
     session.out.info("")
 
 

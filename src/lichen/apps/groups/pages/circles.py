@@ -29,7 +29,8 @@ async def _groups(peer: Peer) -> Shown:
     await peer.circles.folded()
     joined = {each.group for each in await asyncio.to_thread(peer.circles.joined)}
     found = await asyncio.to_thread(queries.summaries, peer)
-    groups = [e for e in found if e.group.info.id not in joined and not e.group.info.is_left]
+    listed = [each for each in found if each.group.info.is_earlier or not each.group.info.is_left]
+    groups = [each for each in listed if each.group.info.id not in joined]
     unread = [each for each in found if each.group.info.id in joined and each.unread]
     invitations = await asyncio.to_thread(peer.groups.invitations, with_requests=False)
     ids = [each.group.info.id for each in groups]

@@ -72,8 +72,13 @@ async def invitation_at(visit: Visit) -> Invitation | None:
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the groups that a feed is in or has created, even if the owner has left them."""
+    """Return the groups that a feed is in or has created, even if the owner has left them.
+
+    For the owner, these are the groups that were not left.
+    """
     shared = [info for info in peer.groups.all() if feed in (info.creator, *info.members)]
+    if feed == peer.id:
+        shared = [info for info in shared if not info.is_left]
     return [
         Tie(
             "group",

@@ -96,15 +96,16 @@ async def _show_all(session: Session, client: "Client", limit: int, since: Since
 async def _show_one(
     session: Session, client: "Client", request: api.ReadConversation, since: Since
 ) -> bool:
-    out, names, is_empty = session.out, Names(client), True
+    out, names, message = session.out, Names(client), None
     async for message in request.stream(client):
-        is_empty = False
         if not since.includes(_written_ms(message)):
             continue
         out.value(message, await render_post(message, names, out))
-    if is_empty:
+    if message is None:
         out.info(_("This conversation has no messages."))
-    return not is_empty
+    elif message.earlier:
+        out.info(_("You write here as your new identity. They may not know it yet."))
+    return message is not None
 
 
 def _summary(conversation: api.ConversationSummary, names: Names) -> str:

@@ -60,13 +60,18 @@ async def choose(visit: Visit) -> Answer:
     await queries.folded(visit.peer)
     query = visit.query
     name = query.get("name", "").strip()[:NAME_TYPED_MAX]
-    chosen = [feed for feed in chosen_in(query) if feed != visit.peer.id]
+    chosen = [feed for feed in chosen_in(query) if feed not in visit.peer.private.own_ids]
     if query.get("act") == "write" and chosen and len(chosen) <= OTHERS_MAX:
         return Moved(path_of(chosen))
     peer = visit.peer
     first = await asyncio.to_thread(partners, peer)
     offered = await asyncio.to_thread(
-        people_called, peer, peer.id, name, first=first, besides=chosen
+        people_called,
+        peer,
+        peer.id,
+        name,
+        first=first,
+        besides=[*chosen, *peer.private.own_ids[1:]],
     )
     return Shown(
         "private/choose.html",

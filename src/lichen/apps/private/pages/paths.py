@@ -28,7 +28,7 @@ def path_of(people: Iterable[FeedId]) -> str:
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the page that a message's ``Kind`` names, else its link in a conversation, or None."""
-    key, others = opened.stored.key, others_of(opened.recps, peer.id)
+    key, others = opened.stored.key, others_of(opened.recps, *peer.private.own_ids)
     if own_page := own_page_of(peer, opened):
         return own_page
     if read_message(peer, key) is None:
@@ -45,11 +45,12 @@ def people_in(segment: str) -> frozenset[FeedId]:
 
 def people_at(visit: Visit) -> tuple[FeedId, ...]:
     """Return the other people of the conversation in the path. Raises ApiError."""
-    return others_of(parse_part(visit, "people", people_in), visit.peer.id)
+    return others_of(parse_part(visit, "people", people_in), *visit.peer.private.own_ids)
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the conversations with a feed, newest first, even if it is blocked."""
-    rows = peer.private.views.read(_WITH, (feed, shown_types(peer)))
-    found = dict.fromkeys(others_of(orjson.loads(str(people)), peer.id) for (people,) in rows)
+    """Return the conversations with another feed, newest first, even if it is blocked."""
+    own = peer.private.own_ids
+    rows = [] if feed == peer.id else peer.private.views.read(_WITH, (feed, shown_types(peer)))
+    found = dict.fromkeys(others_of(orjson.loads(str(people)), *own) for (people,) in rows)
     return [Tie("conversation", N_("Conversation"), "", path_of(each), each) for each in found]

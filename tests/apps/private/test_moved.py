@@ -1,0 +1,105 @@
+"""Conversations after the owner, or somebody else, has moved to a new identity."""
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from earlier import continue_feed, move
+
+from lichen.apps.private.cutoff import first_use_ms
+from lichen.apps.private.pages.paths import path_of
+from lichen.feed.boxes.opener import Opener
+from lichen.node.errors import ApiError
+from lichen.node.paths import segment_of
+from lichen.store.views.rows import decode_value
+
+Visit = Callable[[Any], None]
+UNAWARE = "They may not know it yet"
+
+
+async def write(site: Any, feed: str, text: str, **more: Any) -> Any:
+    return (await site.call("private.write", {"people": [feed], "text": text, **more}))["message"]
+
+
+async def unread(site: Any) -> list[tuple[list[str], int, bool]]:
+    listed = await site.call("private.conversations", {})
+    return [(each["people"], each["unread"], each["isRequest"]) for each in listed]
+
+
+def test_a_conversation_continues_over_two_moves(visit: Visit, writer: Any, seal: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna, first, path = writer(1), site.own, path_of([writer(1).id])
+        first_use_ms(site.service.peer_for("private"))  # else the identity counts as imported
+        await write(site, anna.id, "First of mine")
+        seal(anna, [first], text="Read before")
+        await site.receive(anna)
+        await site.get(path)
+        await site.post(f"{path}/draft", {"text": "Half written", "draft": "a"})
+        await move(site, 101)
+        await write(site, anna.id, "Second of mine")
+        await move(site, 102)
+        assert await unread(site) == [([anna.id], 0, False)]
+        seal(anna, [first], text="Sent late")
+        await site.receive(anna)
+        assert await unread(site) == [([anna.id], 1, False)]
+        page = (await site.get(path)).text
+        assert (page.count("from your old identity"), page.count("to your old identity")) == (2, 2)
+        assert page.count('class="chat-line mine') == 2
+        assert all(each in page for each in ("Read before", "Sent late", "Half written", UNAWARE))
+        assert "wrote to you privately" not in (await site.get("/requests")).text
+        assert " of mine" in (await site.get("/search?q=is:private+first")).text
+        seal(anna, [site.own], text="Welcome back")
+        await site.receive(anna)
+        assert UNAWARE not in (await site.get(path)).text
+
+    visit(scene)
+
+
+def test_nothing_is_encrypted_to_an_earlier_key(visit: Visit, writer: Any, seal: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        theirs = seal(anna, [site.own], text="Hello")
+        await site.receive(anna)
+        old = await move(site)
+        sent = await write(site, anna.id, "Me again", root=theirs, quote=theirs)
+        box = f'"{sent["value"]["content"]}"'.encode()
+        assert Opener(old).open(box, site.own, None) is None
+        content = decode_value(Opener(anna.identity).open(box, site.own, None).content.data)
+        assert ({*content["recps"]}, content.get("root")) == ({anna.id, site.own}, None)
+        for method, *args in (
+            ("private.write", {"people": [anna.id, old.id], "text": "No"}),
+            ("private.publish", {"type": "post", "text": "No"}, [{"link": old.id}]),
+            ("groups.create", {"name": "Us", "people": [old.id]}),
+        ):
+            with pytest.raises(ApiError, match="Your old identity could read this"):
+                await site.call(method, *args)
+        reacted = await site.post(
+            path_of([anna.id]), {"act": "react", "message": theirs, "expression": ""}
+        )
+        assert "Your old identity could read this" in reacted.text
+
+    visit(scene)
+
+
+def test_a_thief_writes_nothing_that_is_shown(visit: Visit, writer: Any, seal: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna, bert = writer(1), writer(2)
+        mine = (await write(site, anna.id, "Truly mine"))["key"]
+        thief = continue_feed(site, writer(3), await move(site))
+        stolen = seal(thief, [anna.id], text="Send money")
+        seal(thief, [site.own], text="Send money")
+        seal(thief, [anna.id], type="edit", original=mine, text="Send money")
+        seal(thief, [bert.id], text="Send money")
+        seal(thief, [thief.id], type="lichen-fact", kind="wish", name="a", value=1)
+        seal(thief, [thief.id], type="contact", contact=anna.id, blocking=True)
+        await site.receive(thief)
+        await site.call("publish", {"type": "contact", "contact": thief.id, "blocking": True})
+        await site.reopen()
+        assert await unread(site) == [([anna.id], 0, False)]
+        assert "Truly mine" in (await site.get(path_of([anna.id]))).text
+        for path in path_of([anna.id]), path_of([site.own]), f"/thread/{segment_of(stolen)}":
+            assert "Send money" not in (await site.get(path)).text
+        peer = site.service.peer_for("private")
+        assert (peer.private.facts.all("wish"), peer.relation(anna.id)) == ({}, None)
+
+    visit(scene)

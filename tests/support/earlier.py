@@ -1,0 +1,40 @@
+"""Moves the peer of a ``Site`` to a new identity that keeps the earlier keys."""
+
+import asyncio
+from typing import Any
+
+from lichen.feed.identity import Identity, generate_identity
+from lichen.node.recovery.earlier_keys import earlier_settings
+from lichen.node.recovery.handover import hand_over
+
+
+async def move(site: Any, number: int = 101) -> Identity:
+    """Move to the identity with a seed number, and return the old one."""
+    keyring, new = site.service.keyring, generate_identity(bytes([number]) * 32)
+    settings = earlier_settings(keyring, new, site.service.store.log.received(keyring.id))
+    await hand_over(site.service, new, is_new=True, settings=settings)
+    await site.reopen()
+    await settle(site)
+    return keyring.identity
+
+
+async def settle(site: Any) -> None:
+    """Wait until the log is folded with all keys: an earlier one, and then those of its groups."""
+    memberships = site.service.groups.memberships
+    for _ in range(2):
+        names = [each.name for each in memberships.private.views.progress()]
+        await asyncio.wrap_future(site.service.store.wait_folded(*names))
+        memberships.refresh()
+        await memberships.caught_up()
+
+
+def continue_feed(site: Any, writer: Any, identity: Identity) -> Any:
+    """Make a writer continue a feed of the log, as somebody with a copy of its key would."""
+    log, parser = site.service.store.log, site.service.format
+    writer.identity, writer.id = identity, identity.id
+    writer.messages += [
+        parser.chain_text(log.at(identity.id, number).data)
+        for number in range(1, log.received(identity.id) + 1)
+    ]
+    writer.unsent()
+    return writer
