@@ -6,7 +6,7 @@ in use. Long tasks yield progress records, and then their result with ``done`` s
 
 import asyncio
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
 from contextlib import aclosing, suppress
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
+from lichen.feed.identity import Identity
 from lichen.node.app import Item, Method, answer, source
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings
@@ -26,9 +27,10 @@ from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed
 from lichen.store.lock import REPAIR_LOCK_FILE, is_locked
 from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.check import Check
+from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups
 from lichen.store.maintenance.repair import Repair, settle_audit
 from lichen.store.maintenance.report import Depth, Progress, Report
-from lichen.store.maintenance.restore import Restore
+from lichen.store.maintenance.restore import Restore, refuse_used_target
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.version import __version__
 from lichen.words import N_
@@ -164,14 +166,14 @@ async def check(
             has_blobs=blobs if isinstance(blobs, bool) else depth is Depth.FULL,
             **({"rows_max": THROTTLED_ROWS} if is_throttled else {}),
         )
-        async for record in _run_steps(work.run(), is_throttled=is_throttled):
+        async for record in run_steps(work.run(), is_throttled=is_throttled):
             yield record
         if saves_audit:
             await asyncio.to_thread(settle_audit, directory, work.report)
         healed: JsonValue = None
         if repairs and not work.report.is_whole:
             heal = Repair(directory, formats, threads)
-            async for record in _run_steps(heal.run(work.report.damages)):
+            async for record in run_steps(heal.run(work.report.damages)):
                 yield record
             healed = to_json(heal.result)
         yield {"done": True, "report": _report_json(work.report), "healed": healed}
@@ -193,19 +195,29 @@ async def back_up(
         program=f"Lichen {__version__}",
         now_ms=time.time() * 1000,
     )
-    async for record in _run_steps(work.run(), is_throttled=is_throttled):
+    async for record in run_steps(work.run(), is_throttled=is_throttled):
         yield record
     yield {"done": True, "path": path, "manifest": to_json(work.manifest)}
 
 
-async def restore(backup: Path, home: Home) -> Records:
-    """Restore a backup into an empty data directory."""
+def plan_restore(path: Path, home: Home, ask_identity: Callable[[], Identity]) -> Restore:
+    """Return the restore for a backup of either kind; only an encrypted one needs the identity."""
+    if not find_backups(path):
+        return Restore(path, home.directory)
     with store_errors():
-        work = Restore(backup, home.directory)
-        async for record in _run_steps(work.run()):
+        refuse_used_target(home.directory)  # before anybody types the words
+    return EncryptedRestore(path, home.directory, ask_identity())
+
+
+async def restore(backup: Path | Restore, home: Home) -> Records:
+    """Restore a plain backup into an empty data directory, or carry out a planned restore."""
+    with store_errors():
+        work = backup if isinstance(backup, Restore) else Restore(backup, home.directory)
+        async for record in run_steps(work.run()):
             yield record
         yield {
             "done": True,
+            "backup": str(work.backup),
             "directory": str(home.directory),
             "secret": str(home.secret),
             "manifest": to_json(work.manifest),
@@ -248,15 +260,11 @@ def _report_json(report: Report) -> JsonValue:
     }
 
 
-async def _run_steps(work: Iterator[Progress], *, is_throttled: bool = False) -> Records:
+async def run_steps(work: Iterator[Progress], *, is_throttled: bool = False) -> Records:
     """Run a task's steps in threads and yield its progress. Throttled, it idles half the time."""
-    began = time.monotonic()
-    async with aclosing(in_threads(work)) as steps:
+    async with aclosing(in_threads(work, is_throttled=is_throttled)) as steps:
         async for progress in steps:
             yield to_json(progress)
-            if is_throttled:
-                await asyncio.sleep(time.monotonic() - began)
-                began = time.monotonic()
 
 
 async def storage(call: OwnCall) -> JsonValue:

@@ -14,6 +14,7 @@ from lichen.store.errors import (
     DISK_FULL,
     READ_ONLY,
     BackupDamaged,
+    BackupOfOtherKey,
     BackupRefused,
     BlobMissing,
     BlobRefused,
@@ -124,6 +125,7 @@ _STORE_SLUGS: dict[type[StoreError], str] = {
     BlobRefused: "limit",
     BackupRefused: "refused",
     BackupDamaged: "damaged",
+    BackupOfOtherKey: "wrong-key",
     NotWritable: "refused",
     Unreadable: "damaged",
 }

@@ -1,6 +1,7 @@
 """Helpers for asyncio: waiting with a timeout, and running a blocking iterator in threads."""
 
 import asyncio
+import time
 from collections.abc import AsyncGenerator, Awaitable, Generator, Iterator
 from contextlib import suppress
 from typing import Any, TypeVar
@@ -8,16 +9,24 @@ from typing import Any, TypeVar
 Step = TypeVar("Step")
 
 
-async def in_threads(work: Iterator[Step]) -> AsyncGenerator[Step, None]:
-    """Yield the items of an iterator, which must not be None, and close it on exit."""
+async def in_threads(
+    work: Iterator[Step], *, is_throttled: bool = False
+) -> AsyncGenerator[Step, None]:
+    """Yield the items of an iterator, which must not be None, and close it on exit.
+
+    Throttled, it idles half the time.
+    """
     step: asyncio.Future[Step | None] | None = None
     try:
         while True:
+            began = time.monotonic()
             step = asyncio.ensure_future(asyncio.to_thread(lambda: next(work, None)))
             done = await asyncio.shield(step)
             if done is None:
                 return
             yield done
+            if is_throttled:
+                await asyncio.sleep(time.monotonic() - began)
     finally:
         if step is not None:
             await asyncio.gather(step, return_exceptions=True)

@@ -2,11 +2,13 @@
 
 import time
 from collections.abc import AsyncIterator
+from functools import cache
 from pathlib import Path
 
 import click
 
 from lichen.cli.command import DATA_EXITS, absolute_path, command, usage_error
+from lichen.cli.commands.recovery.words import ask_identity, words_option
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
@@ -21,6 +23,7 @@ from lichen.cli.session import (
 )
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
 from lichen.words import parse_phrase
 
 ASIDE = "aside"
@@ -40,6 +43,9 @@ _STAGES = {
     "log.db": _("log"),
     "check": _("files of the backup"),
     "restore": _("files"),
+    "encrypt": _("KiB encrypted"),
+    "verify": _("KiB checked"),
+    "decrypt": _("KiB decrypted"),
 }
 _PLACES = {
     "log": _("log.db"),
@@ -52,7 +58,7 @@ _PLACES = {
 }
 
 
-async def _watch(out: Output, records: AsyncIterator[JsonValue]) -> JsonValue:
+async def watch_progress(out: Output, records: AsyncIterator[JsonValue]) -> JsonValue:
     """Show the progress of a job, or its records with ``--json``, and return the last record."""
     out.is_progress_due()  # a short job shows none
     record: JsonValue = None
@@ -131,7 +137,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     if blobs is not None:
         options["blobs"] = blobs
     async with session.maintenance_client(repairs=heal) as client:
-        last = await _watch(session.out, client.source("lichen.fsck", options))
+        last = await watch_progress(session.out, client.source("lichen.fsck", options))
     report, healed = member(last, "report"), member(last, "healed")
     if not session.out.is_json:
         _show_report(session.out, report)
@@ -245,7 +251,7 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     """
     options: dict[str, JsonValue] = {"path": absolute_path(dest), "withSecret": with_secret}
     async with session.maintenance_client() as client:
-        last = await _watch(session.out, client.source("lichen.backup", options))
+        last = await watch_progress(session.out, client.source("lichen.backup", options))
     out = session.out
     if out.is_json:
         return
@@ -265,22 +271,26 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     examples=(
         "lichen restore /media/stick/lichen-2026-11-26",
         "lichen restore ~/safe/lichen --home ~/lichen-restored",
+        "lichen restore /media/stick          # the newest encrypted backup; asks for your words",
+        "lichen restore /media/stick --words words.txt",
     ),
-    exits=(*DATA_EXITS, Exit.PARTLY_DONE),
+    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
 )
 @click.argument("src", type=click.Path(path_type=Path))
-async def restore_command(session: Session, src: Path) -> int:
+@words_option
+async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
     """Restore a backup into an empty data directory.
 
     The backup is refused if anything in it is damaged or newer than this version. Publishing waits
     until two peers have been asked for what you wrote after the backup. One identity on one device:
     never start the peer that the backup came from again, or your feed splits for good.
 
+    An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
+    with several encrypted backups, your newest is taken.
+
     Exit code 3: restored, except for pictures that were damaged in the backup, or missing from it.
     """
-    from lichen.api.maintenance import restore  # noqa: PLC0415 (slow, and not for --help)
-
-    last = await _watch(session.out, restore(Path(absolute_path(src)), session.home))
+    last = await _restore(session, Path(absolute_path(src)), words_file)
     out, damaged = session.out, int(number_member(last, "blobsDamaged"))
     missing = int(number_member(last, "blobsMissing"))
     if not out.is_json:
@@ -312,3 +322,24 @@ async def restore_command(session: Session, src: Path) -> int:
         )
         out.warning(_("Never start the old peer again: one identity on one device."))
     return Exit.PARTLY_DONE if damaged or missing else Exit.DONE
+
+
+async def _restore(session: Session, path: Path, words_file: Path | None) -> JsonValue:
+    """Restore a backup and return the result; if it is damaged, offer the one before it."""
+    from lichen.api.maintenance import plan_restore, restore  # noqa: PLC0415 (slow, not for --help)
+
+    out, identity = session.out, cache(lambda: ask_identity(session, words_file))
+    while True:
+        work = plan_restore(path, session.home, identity)
+        if work.backup != path:
+            out.info(_("The newest backup is {path}").format(path=work.backup))
+        try:
+            return await watch_progress(out, restore(work, session.home))
+        except ApiError as error:
+            if error.slug != Exit.DAMAGED.slug or work.earlier is None or not out.can_ask():
+                raise
+            out.end_progress()
+            out.warning(error.translate(WORDS)[0])
+            if not out.confirm(_("Restore the one before it, {path}?").format(path=work.earlier)):
+                raise
+            path = work.earlier

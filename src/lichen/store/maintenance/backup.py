@@ -8,7 +8,7 @@ written.
 """
 
 import shutil
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from contextlib import closing
 from pathlib import Path
 
@@ -46,6 +46,7 @@ PAGES_AT_ONCE = 256
 BLOBS_AT_ONCE = 50
 """Blobs between two progress reports."""
 COPIED_FILES = (LOCAL_FILE, LOG_FILE)
+OTHER_PLACE_HINT = N_("Choose another place, preferably on another disk.")
 
 
 class Facts(msgspec.Struct, frozen=True):
@@ -72,14 +73,7 @@ class Backup:
 
     def run(self) -> Iterator[Progress]:
         """Make the backup. On ``StoreError`` nothing of it is left."""
-        if not (self._directory / LOG_FILE).exists():
-            raise BackupRefused(N_("There is nothing to back up in {path}.", path=self._directory))
-        if self._has_secret and not (self._directory / SECRET_FILE).exists():
-            raise BackupRefused(
-                N_("There is no secret file in {path} that could be copied.", path=self._directory),
-                N_("Restore it from a copy, or make the backup without --with-secret."),
-            )
-        refuse_newer_files(self._directory)
+        self._check_source()
         is_new = self._make_folder()
         try:
             with copying_to(self._to):
@@ -90,15 +84,26 @@ class Backup:
                 self._to.rmdir()
             raise
 
+    def _check_source(self) -> None:
+        if not (self._directory / LOG_FILE).exists():
+            raise BackupRefused(N_("There is nothing to back up in {path}.", path=self._directory))
+        if self._has_secret and not (self._directory / SECRET_FILE).exists():
+            raise BackupRefused(
+                N_("There is no secret file in {path} that could be copied.", path=self._directory),
+                N_("Restore it from a copy, or make the backup without --with-secret."),
+            )
+        refuse_newer_files(self._directory)
+
+    def _refuse_inside(self, to: Path) -> None:
+        if to.resolve().is_relative_to(self._directory.resolve()):
+            words = N_("A backup inside {path} would be lost with it.", path=self._directory)
+            raise BackupRefused(words, OTHER_PLACE_HINT)
+
     def _make_folder(self) -> bool:
         """Create the folder, or check that it is empty; return whether it was created."""
         to = self._to.absolute()
-        hint = N_("Choose another place, preferably on another disk.")
-        if to.resolve().is_relative_to(self._directory.resolve()):
-            raise BackupRefused(
-                N_("A backup inside {path} would be lost with it.", path=self._directory), hint
-            )
-        with using_folder(to, hint):
+        self._refuse_inside(to)
+        with using_folder(to, OTHER_PLACE_HINT):
             is_new = not to.exists()
             make_folder(to)
             if any(to.iterdir()):
@@ -111,11 +116,10 @@ class Backup:
         return is_new
 
     def _copy(self) -> Iterator[Progress]:
-        files: dict[str, BackupFile] = {}
-        for name in COPIED_FILES:
-            if (self._directory / name).exists():
-                yield from self._copy_database(name)
-                files[name] = self._checked(name)
+        manifest = yield from self._copy_databases()
+        files = dict(manifest.files)
+        for name in files:
+            flush_file(self._to / name)
         blobs, blob_bytes = 0, 0
         found = list(find_blobs(self._directory / BLOBS_FOLDER))
         for number, (_, path, size) in enumerate(found):
@@ -126,30 +130,40 @@ class Backup:
         if self._has_secret:
             copy_file(self._directory / SECRET_FILE, self._to / SECRET_FILE, 0o400)
             files[SECRET_FILE] = hash_file(self._to / SECRET_FILE)
-        with opening(self._directory / LOG_FILE):
-            facts = read_facts(self._to / LOG_FILE)
-        manifest = Manifest(
-            kind=BACKUP_KIND,
-            version=BACKUP_VERSION,
-            created_ms=self._now_ms,
-            program=self._program,
-            **msgspec.structs.asdict(facts),
-            blobs=blobs,
-            blob_bytes=blob_bytes,
-            has_secret=self._has_secret,
-            files=files,
+        manifest = msgspec.structs.replace(
+            manifest, blobs=blobs, blob_bytes=blob_bytes, files=files
         )
         # The manifest makes the backup valid, so flush all names first.
         flush_folders(self._to)
         write_manifest(self._to, manifest)
         self.manifest = manifest
 
+    def _copy_databases(self) -> Generator[Progress, None, Manifest]:
+        """Copy and check the databases, and return a manifest of them alone."""
+        files: dict[str, BackupFile] = {}
+        for name in COPIED_FILES:
+            if (self._directory / name).exists():
+                yield from self._copy_database(name)
+                files[name] = self._checked(name)
+        with opening(self._directory / LOG_FILE):
+            facts = read_facts(self._to / LOG_FILE)
+        return Manifest(
+            kind=BACKUP_KIND,
+            version=BACKUP_VERSION,
+            created_ms=self._now_ms,
+            program=self._program,
+            **msgspec.structs.asdict(facts),
+            blobs=0,
+            blob_bytes=0,
+            has_secret=self._has_secret,
+            files=files,
+        )
+
     def _copy_database(self, name: str) -> Iterator[Progress]:
         (self._to / name).touch(0o600)  # SQLite would follow the umask
         with closing(open_for_inspection(self._directory / name)) as old:
             copy = _copy_rows if old.pragma("freelist_count") else _copy_pages
             yield from copy(old, self._to / name)
-        flush_file(self._to / name)
 
     def _checked(self, name: str) -> BackupFile:
         """Check a copy, so that a damaged log never passes as a backup."""
@@ -164,13 +178,18 @@ class Backup:
             return hash_file(path, db.pragma("user_version"))
 
     def _copy_blob(self, path: Path) -> bool:
-        to = self._to / BLOBS_FOLDER / path.relative_to(path.parents[2])
+        to = self._to / blob_name(path)
         to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         try:
             link_or_copy(path, to)
         except FileNotFoundError:
             return False  # deleted meanwhile
         return True
+
+
+def blob_name(path: Path) -> str:
+    """Return the name of a blob's file in a backup, such as ``blobs/sha256/ab/cdef…``."""
+    return "/".join((BLOBS_FOLDER, *path.parts[-3:]))
 
 
 def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:

@@ -11,7 +11,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.store.disk import flush_file, flush_folder, new_file
+from lichen.store.disk import COPY_BYTES, flush_file, flush_folder, new_file
 from lichen.store.errors import (
     FREE_SPACE_HINT,
     BackupDamaged,
@@ -55,29 +55,44 @@ class Manifest(msgspec.Struct, frozen=True):
 
 def read_manifest(folder: Path) -> Manifest:
     """Read a manifest. Raises ``BackupRefused`` if it is missing, damaged or too new."""
-    path = folder / MANIFEST_FILE
     try:
-        data = path.read_bytes()[:MANIFEST_BYTES_MAX]
+        data = (folder / MANIFEST_FILE).read_bytes()[:MANIFEST_BYTES_MAX]
     except OSError as error:
-        raise BackupRefused(
-            N_("{path} is not a backup, or was never finished.", path=folder),
-            N_("Specify the folder that lichen backup created: it contains a file manifest.json."),
-        ) from error
+        raise no_backup(folder) from error
+    return parse_manifest(data, folder)
+
+
+def parse_manifest(data: bytes, folder: Path) -> Manifest:
+    """Parse the manifest of a folder. Raises ``BackupRefused`` if it is damaged or too new."""
+    path = folder / MANIFEST_FILE
     try:
         head = msgspec.json.decode(data)
         if isinstance(head, dict) and head.get("kind") == BACKUP_KIND:
             version = head.get("version")
             if isinstance(version, int) and version > BACKUP_VERSION:
-                raise BackupRefused(
-                    N_("The backup {path} was made by a newer version.", path=folder),
-                    N_("Install the newer version, and restore it with that."),
-                )
+                raise newer_backup(folder)
         manifest = msgspec.convert(head, Manifest)
     except (msgspec.DecodeError, UnicodeDecodeError, msgspec.ValidationError) as error:
         raise BackupDamaged(path) from error
     if manifest.kind != BACKUP_KIND:
         raise BackupDamaged(path)
     return manifest
+
+
+def no_backup(folder: Path) -> BackupRefused:
+    """Return the error for a folder without a finished backup."""
+    return BackupRefused(
+        N_("{path} is not a backup, or was never finished.", path=folder),
+        N_("Specify the folder of a backup: it contains a file manifest.json or part-0001.lichen."),
+    )
+
+
+def newer_backup(folder: Path) -> BackupRefused:
+    """Return the error for a backup in a format that this version does not know."""
+    return BackupRefused(
+        N_("The backup {path} was made by a newer version.", path=folder),
+        N_("Install the newer version, and restore it with that."),
+    )
 
 
 def write_manifest(folder: Path, manifest: Manifest) -> None:
@@ -88,6 +103,13 @@ def write_manifest(folder: Path, manifest: Manifest) -> None:
         file.write(msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n")
     scratch.replace(path)
     flush_folder(folder)
+
+
+def read_pieces(path: Path) -> Iterator[bytes]:
+    """Yield the bytes of a file in pieces."""
+    with path.open("rb") as file:
+        while piece := file.read(COPY_BYTES):
+            yield piece
 
 
 def hash_file(path: Path, data_format: int = 0) -> BackupFile:

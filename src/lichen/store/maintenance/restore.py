@@ -9,23 +9,23 @@ for the own feed, and saved clocks are invalidated.
 """
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from lichen.feed.refs import blob_key_bytes
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
-from lichen.store.disk import copy_file, flush_folder, flush_folders, make_folder, new_file
+from lichen.store.disk import flush_folder, flush_folders, make_folder, new_file
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
-from lichen.store.maintenance.backup import empty_folder, read_facts
+from lichen.store.maintenance.backup import blob_name, empty_folder, read_facts
 from lichen.store.maintenance.files import LOCAL_FILE, RESTORING_FILE, SCHEMAS, SECRET_FILE
 from lichen.store.maintenance.manifest import (
     Manifest,
     copying_to,
     hash_file,
     read_manifest,
+    read_pieces,
     using_folder,
 )
 from lichen.store.maintenance.repair import note_changed_log
@@ -40,27 +40,33 @@ _SCRATCH = ".new"
 _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
 _NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
+_OTHER_HOME_HINT = N_("Choose another one with --home.")
 
 
 class Restore:
     """One restore; ``manifest`` describes the backup.
 
     ``blobs_damaged`` blobs were skipped as corrupt, and ``blobs_missing`` were absent from the
-    backup.
+    backup. ``earlier`` is the backup to try if this one is damaged, if one is known.
     """
 
     def __init__(self, backup: Path, directory: Path) -> None:
         self.manifest: Manifest
         self.blobs_damaged = 0
         self.blobs_missing = 0
-        self._backup = backup
+        self.backup = backup
+        self.earlier: Path | None = None
         self._directory = directory
         self._mark = directory / RESTORING_FILE
 
     def run(self) -> Iterator[Progress]:
         """Restore the backup. Raises ``StoreError``, for example ``NewerFormat``."""
-        self.manifest = read_manifest(self._backup)
-        with using_folder(self._directory, N_("Choose another one with --home.")):
+        self.manifest = read_manifest(self.backup)
+        check_manifest(self.manifest, self.backup)
+        yield from self._fill_target()
+
+    def _fill_target(self) -> Iterator[Progress]:
+        with using_folder(self._directory, _OTHER_HOME_HINT):
             is_new = not self._directory.exists()
             make_folder(self._directory)
             self._refuse_unless_empty()  # before changing its permissions
@@ -98,35 +104,28 @@ class Restore:
                 self._directory.rmdir()
 
     def _check_backup(self) -> Iterator[Progress]:
-        """Check that the backup is intact and that this version can read it."""
+        """Check that the backup is intact."""
         files = self.manifest.files
-        if LOG_FILE not in files or files.keys() - _KNOWN_FILES:
-            raise BackupDamaged(self._backup)
         for number, (name, kept) in enumerate(files.items()):
             yield Progress("check", number, len(files))
-            path = self._backup / name
-            if name in SCHEMAS and kept.format > SCHEMAS[name].version:
-                raise NewerFormat(path, kept.format, SCHEMAS[name].version)
+            path = self.backup / name
             try:
                 found = hash_file(path, kept.format)
             except OSError as error:
                 raise BackupDamaged(path) from error
             if found != kept:
                 raise BackupDamaged(path)
-        facts = read_facts(self._backup / LOG_FILE)
+        facts = read_facts(self.backup / LOG_FILE)
         expected = (self.manifest.feed, self.manifest.messages, self.manifest.feeds)
         if (facts.feed, facts.messages, facts.feeds) != expected:
-            raise BackupDamaged(self._backup / LOG_FILE)
+            raise BackupDamaged(self.backup / LOG_FILE)
 
     def _refuse_unless_empty(self) -> None:
         names = {path.name for path in self._directory.iterdir()} - _NO_DATA
         if RESTORING_FILE in names:
             names = {name for name in names if not self._is_left_over(name)}
         if names:
-            raise BackupRefused(
-                N_("The folder {path} is not empty.", path=self._directory),
-                N_("A backup can only be restored into an empty folder: choose one with --home."),
-            )
+            raise _not_empty(self._directory)
 
     def _is_left_over(self, name: str) -> bool:
         """Return whether an interrupted restore may have left a file; a secret must match."""
@@ -141,13 +140,14 @@ class Restore:
         names = [name for name in (SECRET_FILE, LOG_FILE, LOCAL_FILE) if name in files]
         for number, name in enumerate(names):
             yield Progress("restore", number, len(names))
-            self._copy_file(name, 0o400 if name == SECRET_FILE else 0o600)
+            self._copy_file(name, read_pieces(self.backup / name))
         yield Progress("restore", len(names), len(names))
 
-    def _copy_file(self, name: str, mode: int) -> None:
+    def _copy_file(self, name: str, pieces: Iterable[bytes | memoryview]) -> None:
         scratch = self._directory / f"{name}{_SCRATCH}"
         delete_database(scratch)
-        copy_file(self._backup / name, scratch, mode)
+        with new_file(scratch, 0o400 if name == SECRET_FILE else 0o600) as file:
+            file.writelines(pieces)
         if name == LOCAL_FILE:
             # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
@@ -156,22 +156,51 @@ class Restore:
         flush_folder(self._directory)
 
     def _copy_blobs(self) -> Iterator[Progress]:
-        """Copy the intact blobs; the others are fetched from peers again."""
-        found = list(find_blobs(self._backup / BLOBS_FOLDER))
+        found = list(find_blobs(self.backup / BLOBS_FOLDER))
         self.blobs_missing = max(0, self.manifest.blobs - len(found))
-        for number, (blob, path, _) in enumerate(found):
+        for number, (_, path, _) in enumerate(found):
             if number % BLOBS_AT_ONCE == 0:
                 yield Progress("blobs", number, len(found))
             try:
                 data = path.read_bytes()
             except OSError:
                 data = b""
-            if hashlib.sha256(data).digest() != blob_key_bytes(blob):
-                self.blobs_damaged += 1
-                continue
-            to = self._directory / BLOBS_FOLDER / path.relative_to(self._backup / BLOBS_FOLDER)
-            to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            to.unlink(missing_ok=True)  # an interrupted restore may have written a part of it
-            with new_file(to) as file:
-                file.write(data)
+            self._copy_blob(blob_name(path), [data])
         flush_folders(self._directory)
+
+    def _copy_blob(self, name: str, pieces: Iterable[bytes | memoryview]) -> None:
+        """Keep a blob if it is intact; the others are fetched from peers again."""
+        to, digest = self._directory / name, hashlib.sha256()
+        to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        to.unlink(missing_ok=True)  # an interrupted restore may have written a part of it
+        with new_file(to) as file:
+            for piece in pieces:
+                digest.update(piece)
+                file.write(piece)
+        if digest.hexdigest() != to.parent.name + to.name:
+            to.unlink()
+            self.blobs_damaged += 1
+
+
+def check_manifest(manifest: Manifest, backup: Path) -> None:
+    """Raise ``StoreError`` unless this version can restore the files that a manifest lists."""
+    if LOG_FILE not in manifest.files or manifest.files.keys() - _KNOWN_FILES:
+        raise BackupDamaged(backup)
+    for name, kept in manifest.files.items():
+        if name in SCHEMAS and kept.format > SCHEMAS[name].version:
+            raise NewerFormat(backup / name, kept.format, SCHEMAS[name].version)
+
+
+def refuse_used_target(directory: Path) -> None:
+    """Raise ``BackupRefused`` if no backup could be restored into a folder; writes nothing."""
+    with using_folder(directory, _OTHER_HOME_HINT):
+        names = {path.name for path in directory.iterdir()} if directory.exists() else set()
+    if names - _NO_DATA and RESTORING_FILE not in names:
+        raise _not_empty(directory)
+
+
+def _not_empty(directory: Path) -> BackupRefused:
+    return BackupRefused(
+        N_("The folder {path} is not empty.", path=directory),
+        N_("A backup can only be restored into an empty folder: choose one with --home."),
+    )

@@ -1,0 +1,356 @@
+"""Encrypted backups: the files of a plain backup, in parts that only the identity's key opens.
+
+The databases are copied and checked inside the data directory, so no plain text reaches the other
+disk. The parts are written to a folder that is named as unfinished, read back, and only then is the
+folder renamed. A restore authenticates the whole backup before it touches the target.
+"""
+
+import hashlib
+import os
+import re
+import shutil
+import struct
+import time
+from collections.abc import Generator, Iterator
+from contextlib import contextmanager, suppress
+from itertools import dropwhile
+from pathlib import Path
+
+import msgspec
+
+from lichen.feed.identity import Identity, encode_secret_file
+from lichen.store.blobs import BLOBS_FOLDER, find_blobs
+from lichen.store.disk import flush_folder, flush_folders
+from lichen.store.errors import (
+    BackupDamaged,
+    BackupOfOtherKey,
+    BackupRefused,
+    StoreWriteFailed,
+    WrongIdentity,
+)
+from lichen.store.lock import DirectoryLock
+from lichen.store.maintenance import parts
+from lichen.store.maintenance.backup import COPIED_FILES, OTHER_PLACE_HINT, Backup, blob_name
+from lichen.store.maintenance.files import SECRET_FILE
+from lichen.store.maintenance.manifest import (
+    MANIFEST_BYTES_MAX,
+    MANIFEST_FILE,
+    BackupFile,
+    Manifest,
+    copying_to,
+    newer_backup,
+    no_backup,
+    parse_manifest,
+    read_pieces,
+    using_folder,
+)
+from lichen.store.maintenance.report import Progress
+from lichen.store.maintenance.restore import Restore, check_manifest, refuse_used_target
+from lichen.words import N_
+
+STAGING_FOLDER = "backup.staging"
+"""In the data directory: the copies of the databases, while they are encrypted."""
+BACKUP_LOCK_FILE = "lock.backup"
+_UNFINISHED = "lichen-unfinished-"
+_ENTRY = struct.Struct(">BQ")
+"""Precedes each file: the length of its name, and its size."""
+_BLOB_NAME = re.compile(r"blobs/sha256/[0-9a-f]{2}/[0-9a-f]{62}")
+
+
+class FoundBackup(msgspec.Struct, frozen=True):
+    """An encrypted backup. If no header is intact, ``created_ms`` is the time of its folder."""
+
+    path: Path
+    created_ms: float
+    header: parts.Header | None
+
+    @property
+    def is_readable(self) -> bool:
+        """Whether this version can tell whose it is."""
+        return self.header is not None and self.header.version == parts.VERSION
+
+    def belongs_to(self, identity: Identity) -> bool:
+        """Return whether the header says that this identity's key opens it."""
+        if self.header is None or not self.is_readable:
+            return False
+        return parts.derive_key(identity, self.header.salt)[1] == self.header.key_check
+
+
+def find_backups(folder: Path) -> list[FoundBackup]:
+    """Return the encrypted backup that a folder is, or else those in it, newest first."""
+    found: list[FoundBackup | None] = [_look_at(folder)]
+    if found == [None]:
+        with suppress(OSError):
+            found = [_look_at(path) for path in folder.iterdir()]
+    return sorted(filter(None, found), key=lambda each: each.created_ms, reverse=True)
+
+
+def remove_backup(path: Path, identity: Identity) -> None:
+    """Delete a backup; if that is interrupted, the identity's next backup deletes the rest."""
+    unfinished = _unfinished_folder(path.parent, identity)
+    shutil.rmtree(unfinished, ignore_errors=True)
+    path.rename(unfinished)
+    flush_folder(path.parent)
+    shutil.rmtree(unfinished)
+
+
+def _look_at(folder: Path) -> FoundBackup | None:
+    with suppress(OSError):
+        paths = sorted(folder.glob(parts.PART_PATTERN))
+        if paths and not folder.name.startswith(_UNFINISHED):
+            for path in paths:
+                with suppress(OSError, BackupDamaged), path.open("rb") as file:
+                    header, _ = parts.read_header(file)
+                    return FoundBackup(folder, header.created_ms, header)
+            return FoundBackup(folder, folder.stat().st_mtime * 1000, None)
+    return None
+
+
+def _unfinished_folder(folder: Path, identity: Identity) -> Path:
+    """Return one name for each identity, so that none removes the work of another."""
+    return folder / f"{_UNFINISHED}{parts.derive_key(identity, b'unfinished')[1][:4].hex()}"
+
+
+class EncryptedBackup(Backup):
+    """One verified backup in a new subfolder of ``folder``; ``path`` is that subfolder."""
+
+    def __init__(
+        self,
+        directory: Path,
+        folder: Path,
+        identity: Identity,
+        *,
+        program: str,
+        now_ms: float,
+        part_bytes_max: int = parts.PART_BYTES_MAX,
+    ) -> None:
+        staging = directory / STAGING_FOLDER
+        super().__init__(directory, staging, has_secret=False, program=program, now_ms=now_ms)
+        salt = os.urandom(parts.SALT_BYTES)
+        self._key, key_check = parts.derive_key(identity, salt)
+        self._header = parts.Header(parts.VERSION, int(now_ms), salt, key_check)
+        self._identity = identity
+        self._part_bytes_max = part_bytes_max
+        self._unfinished = _unfinished_folder(folder, identity)
+        made = time.strftime("%Y-%m-%d-%H%M", time.localtime(now_ms / 1000))
+        self.path = folder / f"lichen-{made}-{salt[:4].hex()}"
+
+    def run(self) -> Iterator[Progress]:
+        """Make and verify the backup. On ``StoreError`` nothing of it is left."""
+        self._check_source()
+        with DirectoryLock(self._directory, BACKUP_LOCK_FILE), self._temporary_folders():
+            with copying_to(self._directory):
+                self._to.mkdir(0o700)
+                manifest = yield from self._copy_databases()
+            if manifest.feed not in (None, self._identity.id):
+                raise WrongIdentity(manifest.feed, self._identity.id)
+            try:
+                with copying_to(self.path.parent):
+                    yield from self._encrypt(manifest)
+                    yield from self._finish()
+            except StoreWriteFailed as error:
+                error.hint = error.hint or parts.reconnect_hint(self.path.parent)
+                raise
+
+    @contextmanager
+    def _temporary_folders(self) -> Iterator[None]:
+        """Remove them before the block too, since a killed run leaves them."""
+        self._remove_temporary()
+        try:
+            self._refuse_inside(self.path)
+            with using_folder(self.path.parent, OTHER_PLACE_HINT):
+                self._unfinished.mkdir(0o700)
+            yield
+        finally:
+            self._remove_temporary()
+
+    def _remove_temporary(self) -> None:
+        for folder in (self._to, self._unfinished):
+            shutil.rmtree(folder, ignore_errors=True)
+
+    def _encrypt(self, manifest: Manifest) -> Iterator[Progress]:
+        total = sum(file.bytes for file in manifest.files.values())
+        total += sum(size for _, _, size in find_blobs(self._directory / BLOBS_FOLDER))
+        for done in parts.write_parts(
+            self._unfinished, self._header, self._key, self._pack(manifest), self._part_bytes_max
+        ):
+            yield _progress("encrypt", done, total)
+        flush_folder(self._unfinished)
+
+    def _pack(self, manifest: Manifest) -> Iterator[bytes]:
+        """Yield the plain text: the databases, the blobs, and the manifest that counts them."""
+        for name, file in manifest.files.items():
+            yield _entry(name, file.bytes)
+            yield from read_pieces(self._to / name)
+        blobs = blob_bytes = 0
+        for _, path, _ in find_blobs(self._directory / BLOBS_FOLDER):
+            with suppress(FileNotFoundError), path.open("rb") as blob:  # or deleted meanwhile
+                size = os.fstat(blob.fileno()).st_size
+                yield _entry(blob_name(path), size)
+                while piece := blob.read(min(size, parts.RECORD_BYTES_MAX)):
+                    yield piece
+                blobs, blob_bytes = blobs + 1, blob_bytes + size
+        manifest = msgspec.structs.replace(manifest, blobs=blobs, blob_bytes=blob_bytes)
+        text = msgspec.json.encode(manifest)
+        yield _entry(MANIFEST_FILE, len(text)) + text
+
+    def _finish(self) -> Iterator[Progress]:
+        try:
+            manifest = yield from _Reader(self._unfinished, self._header, self._key).verify()
+        except BackupDamaged as error:
+            raise BackupRefused(
+                N_("The disk of {path} did not return what was written.", path=self.path.parent),
+                N_("Nothing was backed up. Connect it again, or use another disk."),
+            ) from error
+        self._unfinished.rename(self.path)
+        flush_folder(self.path.parent)
+        self.manifest = manifest
+
+
+def _entry(name: str, size: int) -> bytes:
+    return _ENTRY.pack(len(name), size) + name.encode()
+
+
+def _progress(stage: str, done_bytes: int, total_bytes: int) -> Progress:
+    return Progress(stage, min(done_bytes, total_bytes) // 1024, total_bytes // 1024)
+
+
+class _Reader:
+    """One pass over the files in a backup."""
+
+    def __init__(self, path: Path, header: parts.Header, key: bytes) -> None:
+        self._path = path
+        self._records = filter(None, parts.read_parts(path, header, key))
+        self._rest = memoryview(b"")
+        self._done = self._reported = self._total = 0
+        with suppress(OSError):  # reading will name the cause
+            self._total = sum(part.stat().st_size for part in path.glob(parts.PART_PATTERN))
+
+    def files(self) -> Iterator[tuple[str, int]]:
+        """Yield each file's name and size; the caller must ``read`` it before the next."""
+        name = ""
+        while name != MANIFEST_FILE:
+            name_bytes, size = _ENTRY.unpack(b"".join(self.read(_ENTRY.size)))
+            name = b"".join(self.read(name_bytes)).decode("latin-1")
+            is_manifest = name == MANIFEST_FILE and size <= MANIFEST_BYTES_MAX
+            if not (is_manifest or name in COPIED_FILES or _BLOB_NAME.fullmatch(name)):
+                raise BackupDamaged(self._path)
+            yield name, size
+        if self._rest or any(self._records):
+            raise BackupDamaged(self._path)
+
+    def read(self, size: int) -> Iterator[memoryview]:
+        """Yield the next ``size`` bytes in pieces."""
+        while size:
+            if not self._rest:
+                self._rest = memoryview(next(self._records, b""))
+                self._done += len(self._rest)
+            piece, self._rest = self._rest[:size], self._rest[size:]
+            if not piece:
+                raise BackupDamaged(self._path)
+            size -= len(piece)
+            yield piece
+
+    def progress(self, stage: str) -> Iterator[Progress]:
+        """Yield the progress, if a record was read since the last time."""
+        if self._reported < self._done:
+            self._reported = self._done
+            yield _progress(stage, self._done, self._total)
+
+    def verify(self) -> Generator[Progress, None, Manifest]:
+        """Authenticate every byte, and return the manifest."""
+        sizes, text = {}, b""
+        for name, size in self.files():
+            if name in COPIED_FILES:
+                sizes[name] = size
+            for piece in self.read(size):
+                text += piece if name == MANIFEST_FILE else b""
+                yield from self.progress("verify")
+        manifest = parse_manifest(text, self._path)
+        check_manifest(manifest, self._path)
+        if sizes != {name: file.bytes for name, file in manifest.files.items()}:
+            raise BackupDamaged(self._path)
+        return manifest
+
+
+class Verification:
+    """A check of one whole backup that writes nothing; ``manifest`` is set when it is done."""
+
+    def __init__(self, path: Path, identity: Identity) -> None:
+        self.manifest: Manifest
+        self._path = path
+        self._identity = identity
+        self._found = _look_at(path)
+
+    def run(self) -> Iterator[Progress]:
+        """Read the backup. Raises ``BackupOfOtherKey``, ``BackupDamaged`` or ``BackupRefused``."""
+        self.manifest = yield from self.open().verify()
+
+    def open(self) -> _Reader:
+        """Begin a pass over the backup; all passes read the same one."""
+        if self._found is None:
+            raise no_backup(self._path)
+        header = self._found.header
+        if header is not None and header.version > parts.VERSION:
+            raise newer_backup(self._path)
+        if header is None:  # reading names the fault of the first part
+            header = parts.Header(parts.VERSION, 0, b"", b"")
+        elif not self._found.belongs_to(self._identity):
+            raise BackupOfOtherKey(self._path, self._identity.id)
+        return _Reader(self._path, header, parts.derive_key(self._identity, header.salt)[0])
+
+
+class EncryptedRestore(Restore):
+    """The restore of the backup at ``path``, or of the identity's newest in that folder.
+
+    ``backup`` is the one taken, and ``earlier`` the identity's backup before it, if any.
+    """
+
+    def __init__(self, path: Path, directory: Path, identity: Identity) -> None:
+        found = find_backups(path)
+        own = [each.path for each in found if each.belongs_to(identity)]
+        # One that is unreadable may be the identity's newest, so it is never skipped silently.
+        taken = (each.path for each in found if not own or each.path in own or not each.is_readable)
+        super().__init__(next(taken, path), directory)
+        siblings = find_backups(self.backup.parent)
+        older = [*dropwhile(lambda each: each.path != self.backup, siblings)][1:]
+        self.earlier = next((each.path for each in older if each.belongs_to(identity)), None)
+        self._path = path
+        self._identity = identity
+        self._secret = encode_secret_file(identity).encode()
+        self._verification = Verification(self.backup, identity)
+
+    def run(self) -> Iterator[Progress]:
+        """Verify the backup, and then restore it with the secret. Raises ``StoreError``."""
+        refuse_used_target(self._directory)
+        try:
+            yield from self._verification.run()
+        except BackupOfOtherKey:
+            raise BackupOfOtherKey(self._path, self._identity.id) from None
+        except BackupDamaged as error:
+            if self.earlier is not None:
+                error.hint = N_(
+                    "Nothing was restored. The backup before it is {path}", path=self.earlier
+                )
+            raise
+        manifest = self._verification.manifest
+        secret = BackupFile(len(self._secret), hashlib.sha256(self._secret).hexdigest())
+        files = {**manifest.files, SECRET_FILE: secret}
+        self.manifest = msgspec.structs.replace(manifest, has_secret=True, files=files)
+        yield from self._fill_target()
+
+    def _check_backup(self) -> Iterator[Progress]:
+        return iter(())  # it was verified before the target was marked
+
+    def _copy(self) -> Iterator[Progress]:
+        reader = self._verification.open()
+        for name, size in reader.files():
+            yield from reader.progress("decrypt")
+            if name in COPIED_FILES:
+                self._copy_file(name, reader.read(size))
+            elif name == MANIFEST_FILE:
+                b"".join(reader.read(size))
+            else:
+                self._copy_blob(name, reader.read(size))
+        self._copy_file(SECRET_FILE, [self._secret])
+        flush_folders(self._directory)
