@@ -12,9 +12,11 @@ PARTS = {"words": words, "backups": backups, "shares": shares, "move": move}
 
 async def show_overview(visit: OwnVisit) -> Answer:
     """Show the cards."""
+    service, own = visit.service, visit.peer.id
     data = {
         "cards": {n: await part.card(visit) for n, part in PARTS.items() if hasattr(part, "card")},
-        "is_checked": is_checked(visit.service.store.local, visit.service.keyring.id),
+        "is_checked": is_checked(service.store.local, own),
+        "is_unused": not service.store.log.received(own) and not service.shell.is_guarded,
         "is_just_checked": "checked" in visit.query,
     }
     return Shown("web/recovery/overview.html", data)
