@@ -29,9 +29,9 @@ class Contact(msgspec.Struct, frozen=True):
 
 CRITICAL_TYPES: Final = (
     *("contact", "group", "metafeed", "invite", "peer-invite"),
-    *("circle", "poll", "position"),
+    *("circle", "poll", "position", "identity-move"),
 )
-"""Prefixes of the types that decide who receives what, or a vote. They are verified at once."""
+"""Prefixes of the types that decide who receives what, a vote or a move. Verified at once."""
 _TYPE_FIRST = b'{"type":"'
 _CRITICAL_FIRST = tuple(_TYPE_FIRST + kind.encode() for kind in CRITICAL_TYPES)
 

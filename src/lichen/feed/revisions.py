@@ -1,4 +1,4 @@
-"""Revisions: later messages in which an author edits a post, or asks to delete a post or article.
+"""Revisions: later messages in which an author edits a post, or asks to delete a message.
 
 ``{type: "edit", original, text}`` replaces only the text. ``{type: "drop-content-request",
 sequence, hash}`` leaves only the thread position and the mentioned people. A deletion is final;
@@ -15,7 +15,10 @@ from lichen.feed.threads import parse_mentions
 
 EDIT = "edit"
 DELETION = "drop-content-request"
-REVISES: Mapping[str | None, tuple[str, ...]] = {EDIT: ("post",), DELETION: ("post", "blog")}
+REVISES: Mapping[str | None, tuple[str, ...]] = {
+    EDIT: ("post",),
+    DELETION: ("post", "blog", "identity-move"),
+}
 """The type of a revision, and the types that it applies to."""
 _KEPT = frozenset({"type", "root", "branch", "fork", "reply", "original"})
 

@@ -61,10 +61,11 @@ def acquaintances(
     """Return whom the viewer may mean by each name, closest first, ignoring case.
 
     Names without a match are omitted. ``writers`` are the people in the thread or conversation.
+    The name of somebody whose move the viewer has accepted means their new id.
     """
     network = network_of(store, viewer)
     found = _known(store, network, {*map(name_skeleton, names)} - {""}, writers)
-    return candidates(store, network, names, found, writers)
+    return candidates(store, network, names, found, writers, follows_moves=True)
 
 
 def candidates(
@@ -73,6 +74,8 @@ def candidates(
     names: Collection[str],
     found: Iterable[FeedId],
     writers: Collection[FeedId],
+    *,
+    follows_moves: bool = False,
 ) -> dict[str, tuple[Acquaintance, ...]]:
     """Return the candidates for each name, among those ``found`` and the viewer's contacts."""
     viewer, contacts = network.viewer, _similar_contacts(store, network, names)
@@ -81,6 +84,11 @@ def candidates(
         for each in its:
             called.setdefault(name_skeleton(each.text), {})[FeedId(subject)] = its
     exact = {name: _meant(name, called.get(name_skeleton(name), {}), viewer) for name in names}
+    if follows_moves:
+        exact, contacts = (
+            {name: {*map(network.preferred, feeds)} for name, feeds in each.items()}
+            for each in (exact, contacts)
+        )
     introducers = introducers_of(store, network, {f for feeds in exact.values() for f in feeds})
     private = private_names(store, viewer)
 

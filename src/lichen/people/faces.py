@@ -184,7 +184,8 @@ def _known_twins(
         for other, spelled in (
             each for s in sorted(shapes_of(text)) for each in bearers.get(s, ())
         ):
-            if other != feed and (feed not in network.follows or spelled != plain_name(text)):
+            is_other = network.latest(other) != network.latest(feed)
+            if is_other and (feed not in network.follows or spelled != plain_name(text)):
                 found[feed] = other
                 break
     uses = Counter(shape for its in names.values() if its for shape in shapes_of(its[0].text))
@@ -213,7 +214,7 @@ def _former_bearers(
         f: former[key]
         for f, text in shown.items()
         for key in sorted(shapes_of(text))
-        if key in former
+        if key in former and network.latest(former[key]) != network.latest(f)
     }
 
 
@@ -230,7 +231,7 @@ def lookalikes(
     """Return other known feeds whose name, as the viewer sees it, can be mistaken for this one's.
 
     Case, accents and confusable characters are ignored. If there are many, names given by their
-    owner or the viewer are considered first.
+    owner or the viewer are considered first. Ids that an accepted move joins are one person.
     """
     network = network or network_of(store, viewer)
     own = ranked_names(store, network, [feed])
@@ -245,7 +246,8 @@ def lookalikes(
         " ORDER BY min(author != subject AND author != ?3), subject LIMIT ?4",
         (as_list(shapes), feed, viewer, LOOKALIKES_MAX),
     )
-    others = {each for (each,) in [*rows, (twin,)] if is_feed_id(each)}
+    named, person = (each for (each,) in [*rows, (twin,)] if is_feed_id(each)), network.latest(feed)
+    others = {each for each in named if network.latest(each) != person}
     names = ranked_names(store, network, others)
     return [
         Lookalike(other, name.text)

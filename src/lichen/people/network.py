@@ -14,6 +14,7 @@ import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id
 from lichen.people.mutes import (
     BLOCK,
     THREAD,
@@ -35,6 +36,8 @@ BLOCKS = -1
 """The result of ``Peer.relation`` for a feed that the owner blocks."""
 LIST_BLOCKS_MAX = 2_000
 """Public blocks of one person that can hide others, the latest: a few milliseconds to read."""
+MOVE_FACT = "social-move"
+"""The owner's answer to a claim, named ``OLD NEW``; its ``state`` is accepted or dismissed."""
 
 
 class Relation(msgspec.Struct, frozen=True):
@@ -48,6 +51,8 @@ class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
     """The viewer, and whom the viewer follows and blocks. The viewer is never in these sets.
 
     ``causes`` says who else is hidden, by the viewer's ``choices`` or by the blocks of others.
+    ``successors`` maps old ids to the new ones that the viewer has accepted, and ``dismissed`` has
+    the pairs of old and new id that the viewer does not believe.
     """
 
     viewer: FeedId
@@ -55,6 +60,8 @@ class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
     blocks: frozenset[FeedId] = frozenset()
     choices: Choices = msgspec.field(default_factory=Choices)
     causes: Mapping[FeedId, Cause] = {}
+    successors: Mapping[FeedId, FeedId] = {}
+    dismissed: frozenset[tuple[FeedId, FeedId]] = frozenset()
 
     def __hash__(self) -> int:
         """Leave out the mappings, which have no hash."""
@@ -95,6 +102,17 @@ class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
         if words and content and feed != self.viewer and has_word(content, words):
             return Cause(WORD)
         return None
+
+    def latest(self, feed: FeedId) -> FeedId:
+        """Return the last of a feed's accepted successors; the feed itself if it has none."""
+        seen = {feed}
+        while (new := self.successors.get(feed)) and new not in seen:
+            seen.add(feed := new)
+        return feed
+
+    def preferred(self, feed: FeedId) -> FeedId:
+        """Return the id to address somebody by: ``latest``, as long as the viewer follows it."""
+        return new if (new := self.latest(feed)) in self.follows else feed
 
     def showing_all(self) -> "SocialNetwork":
         """Return a copy that hides nothing."""
@@ -171,19 +189,30 @@ def network_of(store: Records, viewer: FeedId) -> SocialNetwork:
     if kept and kept.viewer == viewer and kept_basis == basis and now_ms < kept.choices.ends_ms:
         return kept
     choices = Choices()
+    answers: Mapping[str, JsonValue] = {}
     if facts is not None and facts_changes is not None:
         try:
-            choices = parse_choices(facts.all, now_ms)
+            choices, answers = parse_choices(facts.all, now_ms), facts.all(MOVE_FACT)
         except StoreReadFailed:  # private.db is being rebuilt; public pages go on meanwhile
             basis = None
     plain = read_network(store, viewer) if relations is None else _network(viewer, relations)
     blockers = public_blockers(store, (plain.follows | choices.lists) - plain.blocks)
     causes = hidden_people(viewer, plain.follows, choices, blockers)
-    made = SocialNetwork(viewer, plain.follows, plain.blocks, choices, causes)
+    moves = dict(_moves(answers, "accepted")), frozenset(_moves(answers, "dismissed"))
+    made = SocialNetwork(viewer, plain.follows, plain.blocks, choices, causes, *moves)
     # An equal one has already cached its lists for SQL.
     network = kept if kept is not None and kept == made else made
     _kept[store] = (basis, network)
     return network
+
+
+def _moves(answers: Mapping[str, JsonValue], state: str) -> Iterator[tuple[FeedId, FeedId]]:
+    """Yield the old and new id of each answer in a state."""
+    for name, value in answers.items():
+        old, _, new = name.partition(" ")
+        is_wanted = isinstance(value, dict) and value.get("state") == state
+        if is_wanted and is_feed_id(old) and is_feed_id(new):
+            yield old, new
 
 
 def public_blockers(store: Records, sources: Collection[FeedId]) -> dict[FeedId, list[FeedId]]:

@@ -69,7 +69,7 @@ def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[S
         (
             as_marks(asked),
             FOLLOWS_MAX // len(asked) - 1,
-            as_list(network.mine | network.hidden),
+            as_list({*network.mine, *network.hidden, *network.successors}),
             own,
             limit,
         ),
@@ -98,7 +98,8 @@ def people_called(
 
     Contacts of that name come first. Then come ``first`` and the viewer's follows, sorted by name;
     an empty text matches them all. Others of that name follow, and look-alikes among ``first``. The
-    viewer, blocked people and ``besides`` are omitted.
+    viewer, blocked people and ``besides`` are omitted. An accepted successor takes the place of
+    the old id, which comes last.
     """
     network = network_of(store, viewer)
     known = list(dict.fromkeys([*first, *sorted(network.follows)]))[:KNOWN_MAX]
@@ -116,11 +117,11 @@ def people_called(
     pasted = text if is_feed_id(text) else feed_in(text)
     named = people_named(store, viewer, text.removeprefix("@")) if wanted and not pasted else ()
     everybody = [
-        *([FeedId(pasted)] if pasted else []),
         *(each.feed for each in named if each.is_contact),
         *(feed for feed in found if feed not in doubtful),
         *(each.feed for each in named),
         *doubtful,
     ]
+    everybody[:0] = [*([FeedId(pasted)] if pasted else []), *map(network.preferred, everybody)]
     nobody = {*network.blocks, *besides, viewer}
     return [feed for feed in dict.fromkeys(everybody) if feed not in nobody][:OFFERED_MAX]

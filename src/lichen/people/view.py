@@ -1,4 +1,4 @@
-"""The views of names and profiles: the latest value that each author gave each field."""
+"""The views of names, profiles and moves: the latest that each author said about each."""
 
 from collections.abc import Sequence
 
@@ -7,6 +7,7 @@ import apsw
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
+from lichen.feed.moves import ANSWER, MOVE, parse_answer, parse_move
 from lichen.feed.refs import is_feed_id
 from lichen.people.abouts import parse_about
 from lichen.people.confusables import keys_of, name_shape
@@ -27,6 +28,17 @@ WHERE excluded.sequence > sequence
 _SET_PRIVATE = """
 INSERT INTO private_names(feed, subject, sequence, name) VALUES (?, ?, ?, ?)
 ON CONFLICT DO UPDATE SET sequence = excluded.sequence, name = excluded.name
+WHERE excluded.sequence > sequence
+"""
+_SET_MOVE = """
+INSERT INTO moves(old, new, sequence, received_no, is_signed) VALUES (?, ?, ?, ?, ?)
+ON CONFLICT DO UPDATE
+SET sequence = excluded.sequence, received_no = excluded.received_no, is_signed = excluded.is_signed
+WHERE excluded.sequence > sequence
+"""
+_SET_ANSWER = """
+INSERT INTO move_answers(old, author, sequence, new) VALUES (?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET sequence = excluded.sequence, new = excluded.new
 WHERE excluded.sequence > sequence
 """
 
@@ -97,6 +109,39 @@ class PrivateNamesView:
             for subject, name in private_name_in(row.author, row.content).items()
         ]
         db.executemany(_SET_PRIVATE, names)
+
+
+class MovesView:
+    """Each feed's latest claim to succeed another, and whom each author accepts as a successor.
+
+    A withdrawn claim stays here; the view ``revisions`` has its deletion.
+    """
+
+    name = "moves"
+    title = N_("Moves to new identities")
+    version = 1
+    types = frozenset({MOVE, ANSWER})
+    schema = """
+    CREATE TABLE moves(
+        old TEXT NOT NULL, new TEXT NOT NULL, sequence INTEGER NOT NULL,
+        received_no INTEGER NOT NULL, is_signed INTEGER NOT NULL,
+        PRIMARY KEY (old, new)) STRICT, WITHOUT ROWID;
+    CREATE INDEX moves_by_new ON moves(new);
+    CREATE TABLE move_answers(
+        old TEXT NOT NULL, author INTEGER NOT NULL, sequence INTEGER NOT NULL, new TEXT,
+        PRIMARY KEY (old, author)) STRICT, WITHOUT ROWID;
+    """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Store the claims and answers that are newer than the stored ones."""
+        for row in rows:
+            if move := parse_move(row.author, row.content):
+                values = move.old, move.new, row.sequence, row.received_no, move.is_signed
+                db.execute(_SET_MOVE, values)
+            elif (answer := parse_answer(row.content)) and row.author not in answer[:2]:
+                old, new, is_accepted = answer
+                author = feed_mark(row.author)
+                db.execute(_SET_ANSWER, (old, author, row.sequence, new if is_accepted else None))
 
 
 def private_name_in(author: FeedId, content: JsonValue) -> dict[str, str]:

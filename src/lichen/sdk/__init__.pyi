@@ -73,6 +73,10 @@ from lichen.sdk.requests import StreamRequest as StreamRequest
 from lichen.people.acquaintances import Acquaintance as Acquaintance
 from lichen.people.faces import Face as Face
 from lichen.people.known import known_people as known_people
+from lichen.people.moves import MoveClaim as MoveClaim
+from lichen.people.moves import Succession as Succession
+from lichen.people.moves import successions as successions
+from lichen.people.moves import successions_around as successions_around
 from lichen.people.mutes import Cause as Cause
 from lichen.people.names import feeds_named as feeds_named
 from lichen.people.names import names_of as names_of

@@ -7,6 +7,7 @@ from lichen.apps.social.holds import hold_posts
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
+from lichen.people.view import MovesView
 from lichen.sdk import App, Kind, NavItem, later
 from lichen.text.excerpts import first_line
 from lichen.words import N_
@@ -21,7 +22,7 @@ def _title(content: Mapping[str, JsonValue]) -> str:
 APP = App(
     name="social",
     package="lichen.apps.social",
-    views=(ThreadsView(), ChannelsView(), VotesView(), SearchView()),
+    views=(ThreadsView(), ChannelsView(), VotesView(), SearchView(), MovesView()),
     private_views=(PrivateSearchView(),),
     private_pages=("/search", "/message/{message}", "/message/{message}/menu"),
     newest_posts=later("lichen.apps.social.queries.timeline:newest_posts"),
