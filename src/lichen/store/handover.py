@@ -27,6 +27,8 @@ from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import phrase_of
 
 INCOMING_FOLDER = "next-identity"
+SHARE_REQUEST_FILE = "share-request.json"
+"""A request for friends' shares with their answers. It ends with any change of identity."""
 _COMMIT_FILE = "handover.json"
 
 
@@ -79,6 +81,7 @@ def finish_handover(directory: Path) -> None:
             _take_backup(directory)
             _bind(directory, handover)
             _take_secret(directory, handover.old_secret)
+            (directory / SHARE_REQUEST_FILE).unlink(missing_ok=True)
             commit.unlink()
             flush_folder(commit.parent)
     discard_incoming(directory)
