@@ -20,6 +20,7 @@ from lichen.node.home import supports_permissions
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
+from lichen.node.recovery.backups import OVERDUE
 from lichen.node.service import Service
 from lichen.store.errors import (
     DAMAGED,
@@ -31,7 +32,7 @@ from lichen.store.errors import (
 )
 from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
 from lichen.version import __version__
-from lichen.words import N_, N_many, phrase_of
+from lichen.words import N_, N_many, Phrase, phrase_of
 
 FREE_BYTES_LOW = 1 << 30
 CLOCK_YEAR_MIN = 2026
@@ -59,7 +60,7 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
     for check in (_versions, _apps, _secret, _clock, _disk, _feed_limit):
         findings += check(service)
     findings += await asyncio.to_thread(list, _log(service, is_thorough=is_thorough))
-    for check in (_signatures, _trust, _views, _blobs, _guard, _network, _lan):
+    for check in (_signatures, _trust, _views, _blobs, _backups, _guard, _network, _lan):
         findings += check(service)
     return findings + await _proxy(service)
 
@@ -281,6 +282,26 @@ def _blobs(service: Service) -> Iterator[Finding]:
     yield Finding("blobs", "ok", words)
 
 
+def _backups(service: Service) -> Iterator[Finding]:
+    status = service.backups.status()
+    if not status.folder:
+        return
+    words = status.describe(lambda at: time.strftime("%Y-%m-%d %H:%M", time.localtime(at)))
+    if not status.needs_attention:
+        yield Finding("backups", "ok", words)
+        return
+    remedy = N_("To make one now: lichen identity backups now")
+    if status.problem is not None:
+        remedy = _joined(status.problem.message, status.problem.hint)
+    yield Finding(
+        "backups", "warn", _joined(OVERDUE, words) if status.is_overdue else words, remedy
+    )
+
+
+def _joined(first: str, second: str) -> Phrase:
+    return Phrase("{first} {second}" if second else "{first}", {"first": first, "second": second})
+
+
 def _guard(service: Service) -> Iterator[Finding]:
     if pause := service.store.pause:
         yield Finding("publishing", "fail", pause.message, pause.hint)
@@ -338,6 +359,7 @@ TITLES = {
     "trust": N_("Trust"),
     "views": N_("Tables"),
     "blobs": N_("Pictures"),
+    "backups": N_("Backup"),
     "publishing": N_("Writing"),
     "network": N_("Network"),
     "lan": N_("On this Wi-Fi"),

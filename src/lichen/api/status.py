@@ -9,6 +9,7 @@ from lichen.api.call import OwnCall
 from lichen.api.connections import with_dates
 from lichen.api.doctor import distrusted_peers, examine, free_bytes
 from lichen.api.reach import reach_json
+from lichen.api.recovery.backups import backups_json
 from lichen.api.ssb_server.server import status_members
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Item, Method, answer, source
@@ -35,7 +36,7 @@ async def status(call: OwnCall) -> JsonValue:
 
     ``paused`` is null, or ``{reason, words, remedy}`` while publishing is paused; the reason is
     ``copy`` or ``fork``. ``limitedFeeds`` lists the feeds that have reached the limit per feed.
-    ``reach`` is the result of ``lichen.reach``.
+    ``reach`` is the result of ``lichen.reach``, and ``backups`` that of ``lichen.backups``.
     """
     service = call.service
     core, closed = service.shell.core.snapshot(), service.shell.close_reasons
@@ -65,6 +66,7 @@ async def status(call: OwnCall) -> JsonValue:
         "lan": to_json(service.lan),
         "proxy": service.route.shown,
         "reach": reach_json(service),
+        "backups": backups_json(service),
         "views": to_json(service.store.views.progress()),
         "folding": to_json(service.store.views.behind()),
         "network": to_json(msgspec.structs.replace(core, close_reasons=closed, peers=peers)),

@@ -64,6 +64,7 @@ from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.progress import Backlog, RateMeter
 from lichen.node.reach.reach import Reach
+from lichen.node.recovery.backups import Backups
 from lichen.node.recovery.move_state import finish_move, seek_lost_feed
 from lichen.node.shell import Shell
 from lichen.node.store_events import StoreEvents
@@ -119,6 +120,7 @@ class Service:
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
         self.groups = Groups(self)
         self.blob_quota = BlobQuota(context, self.groups.memberships)
+        self.backups = Backups(context)
         self.listeners: Listeners | None = None
         self.autostart: Autostart | None = None  # set by ``lichen start``
         self.started_at = time.time()
@@ -219,12 +221,15 @@ class Service:
         if self.settings.has_lan:
             self._lan = Lan(self.context, self.listeners)
             await self._lan.set_mode(chosen_mode(self.context))
+        if not is_brief:
+            self.backups.start()
         if self.has_radio and not is_brief:
             await self.radios.apply()
 
     async def close(self) -> None:
         """Close listeners and connections, finish pending writes, and record a clean shutdown."""
         self._store_events.close()
+        await self.backups.close()
         if "radios" in vars(self):
             await self.radios.close()
         await self.candidates.close()

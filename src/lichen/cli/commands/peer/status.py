@@ -8,6 +8,7 @@ import click
 
 from lichen.cli.command import command
 from lichen.cli.commands.reach import print_rows, reach_rows
+from lichen.cli.commands.recovery.backups import backup_words
 from lichen.cli.commands.storage import limited_words
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
@@ -106,6 +107,8 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         rows.append((_("publishing"), " ".join(pause)))
     elif member(answer, "isGuarded"):
         rows.append((_("publishing"), _("waiting until other peers have been asked for your feed")))
+    if member(answer, "backups", "folder"):
+        rows.append((_("backup"), " ".join(backup_words(member(answer, "backups")))))
     if limited := limited_words(answer):
         rows.append((_("disk"), limited))
     if forked := list_member(answer, "forkedFeeds"):

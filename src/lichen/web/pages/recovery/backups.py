@@ -1,6 +1,68 @@
-"""The pages for backups."""
+"""Automatic backups: their folder and interval, their state, and a backup on request."""
 
-from lichen.node.page import Page, Watch
+import asyncio
 
-PAGES: tuple[Page, ...] = ()
-WATCHES: tuple[Watch, ...] = ()
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.folders import find_drives
+from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.recovery.backups import Status
+from lichen.node.recovery.words import is_checked
+
+PATH = "/recovery/backups"
+
+
+async def card(visit: OwnVisit) -> Status:
+    """Return the data of the card on the overview."""
+    return visit.service.backups.status()
+
+
+async def show_backups(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show the state and the forms."""
+    data = {
+        "status": visit.service.backups.status(),
+        "is_checked": is_checked(visit.service.store.local, visit.peer.id),
+        "drives": await asyncio.to_thread(find_drives),
+        "version": await _version(visit),
+        "fault": error,
+        "typed": visit.form,
+    }
+    return Shown("web/recovery/backups.html", data, 400 if error else 200)
+
+
+async def _version(visit: OwnVisit) -> str:
+    status = visit.service.backups.status()
+    drives = [*map(str, await asyncio.to_thread(find_drives))]
+    problem = status.problem and status.problem.words
+    return digest_of((status.progress, status.last_s, status.folder, problem, drives))
+
+
+async def watch_backups(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes when the page does."""
+    return {"version": await _version(visit)}
+
+
+async def act_on_backups(visit: OwnVisit) -> Answer:
+    """Do what the form's button says."""
+    backups, form = visit.service.backups, visit.form
+    try:
+        match form.get("act"):
+            case "choose":
+                await backups.choose(form.get("drive") or form.get("folder", ""), form.get("every"))
+                backups.begin()
+            case "every":
+                await backups.choose(None, form.get("every"))
+            case "now":
+                backups.begin()
+            case "off":
+                await backups.turn_off()
+            case "later":
+                backups.dismiss_reminder()
+                return Moved("/")
+    except ApiError as error:
+        return await show_backups(visit, error)
+    return Moved(PATH)
+
+
+PAGES = (Page(PATH, show_backups), Page(PATH, act_on_backups, "POST"))
+WATCHES = (Watch("web.backups", watch_backups, is_polled=True),)
