@@ -13,7 +13,7 @@ import platformdirs
 from lichen.api.ssb_server.folder import refuse_other_server
 from lichen.cli.command import usage_error
 from lichen.cli.commands.files import import_news, warn_or_log
-from lichen.cli.commands.identity import read_secret, take_identity, warn_if_exposed
+from lichen.cli.commands.recovery.comeback import take_identity, warn_if_exposed
 from lichen.cli.config import change_config
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
@@ -31,6 +31,7 @@ from lichen.node.home import (
 from lichen.node.migration.config import read_config, served_folder
 from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
 from lichen.node.migration.predecessor import WAITING, fork_warning_for, owner_of
+from lichen.node.recovery.comeback import read_key_file
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
 
@@ -124,10 +125,11 @@ async def _prepare(session: Session, folder: Path) -> Session:
     session = Session(session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _all(session))
     with without_server(folder):
         if secret.exists() or secret.is_symlink():  # a broken link must not give a new identity
-            theirs, ours = read_secret(secret), load_identity(session.home)
+            arrival, ours = read_key_file(secret), load_identity(session.home)
+            theirs = arrival.identity
             if ours is None or ours.id != theirs.id:
                 if ours or _has_log(session.home.directory):
-                    await take_identity(session, theirs)
+                    await take_identity(session, arrival)
                 else:  # nothing can conflict, so avoid opening the folder twice
                     make_private_directory(session.home.directory)
                     write_secret(session.home, theirs)

@@ -113,6 +113,8 @@ async def sync_command(
     if text_member(report, "paused", "reason") == "fork":
         raise ApiError(text_member(report, "outcome"), *pause_words(report))
     warn_if_paused(out, report)
+    if member(report, "isGuarded"):
+        out.warning(_("Publishing still waits for your feed. See: lichen identity status"))
     if text_member(report, "outcome") != Exit.DONE.slug:
         raise ApiError(text_member(report, "outcome"), *_shortfall(report, names))
 
@@ -124,10 +126,12 @@ async def _peer(client: "Client", text: str) -> str:
 
 
 def _summary(report: JsonValue) -> str:
-    if not member(report, "sequence"):
-        words = _("New messages: {received}. You have published nothing yet.")
-    else:
+    if member(report, "sequence"):
         words = _("New messages: {received}. Peers that have all of yours: {replicas}.")
+    elif member(report, "isGuarded"):
+        words = _("New messages: {received}. None of your own has come back yet.")
+    else:
+        words = _("New messages: {received}. You have published nothing yet.")
     return with_counts(words, report)
 
 

@@ -1,7 +1,8 @@
 """Reports to the core which blobs strangers may fetch (``gossip/exchange/blob_peer.py``).
 
 These are the blobs that own messages name, that programs added, or that apps hold. The own feed is
-scanned at each start, so imported and restored messages count as well.
+scanned at each start, so imported and restored messages count as well. While the own feed is
+fetched from peers, so are the blobs that it names, within the core's limit on wants.
 """
 
 import asyncio
@@ -98,14 +99,18 @@ class BlobSharing:
             run = self._context.store.log.run(keyring.id, first, last, limits.RUN_BYTES_MAX)
         except StoreError as error:
             log.warning("own-feed-unreadable", reason=str(error))
-        return (run[-1].sequence if run else last) + 1, _named_in(keyring, run)
+        return (run[-1].sequence if run else last) + 1, named_in(keyring, run)
 
     def _report(self, named: events.BlobsNamed) -> None:
         if named.public or named.private:
             self._shell.deliver(named)
+        if self._shell.is_guarded:
+            for blob in (*named.public, *named.private):
+                self._shell.blobs.want(blob)
 
 
-def _named_in(keyring: Keyring, messages: Iterable[Stored]) -> events.BlobsNamed:
+def named_in(keyring: Keyring, messages: Iterable[Stored]) -> events.BlobsNamed:
+    """Return the blobs that own messages name, the private ones with their readers."""
     public: list[BlobId] = []
     private: dict[BlobId, tuple[FeedId, ...]] = {}
     for stored in messages:

@@ -19,6 +19,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip import events
 from lichen.gossip.calls.receipts import Exchange
+from lichen.gossip.limits import GUARD_PEERS_MIN, GUARD_QUIET_S
 from lichen.gossip.status import NodeStatus
 from lichen.node import limits
 from lichen.node.errors import ApiError
@@ -73,6 +74,7 @@ class Report(msgspec.Struct, frozen=True, rename="camel"):
     done: bool
     paused: JsonValue = None
     limited_feeds: list[FeedId] = []
+    is_guarded: bool = False
 
 
 class SyncRun:
@@ -98,7 +100,7 @@ class SyncRun:
         """Peers that left in the middle of the exchange."""
         self._activity: object = None
         self._app_answers: list[object] = []
-        self._has_asked = False
+        self._has_asked = self._is_guard_due = False
         self._unanswered: set[events.ConnectionId] = set()
 
     def _parse_peer(self, text: str) -> tuple[FeedId, str]:
@@ -178,6 +180,9 @@ class SyncRun:
         self._broken_off |= {
             each.peer for each in self._awaited() if each.keeps_feeds and each.is_busy
         }
+        if status.is_guarded:  # the own feed is coming back
+            self._sequence = self._service.store.log.received(self._service.keyring.id)
+        self._is_guard_due = status.is_guarded and len(status.asked_peers) >= GUARD_PEERS_MIN
         self._open, self._behind = shell.core.exchanges(), status.messages_behind
         for each in self._open:
             self._seen.setdefault(each.peer, {})[each.connection] = each
@@ -225,7 +230,8 @@ class SyncRun:
 
     def _is_over(self) -> bool:
         quiet_s = self._now() - self._quiet_since
-        if quiet_s < QUIET_S or self._broken_off:
+        # The guard lifts only while a peer runs, so a brief one must wait for it.
+        if quiet_s < QUIET_S + self._is_guard_due * GUARD_QUIET_S or self._broken_off:
             return False
         is_met = self._is_met()
         if is_met and self._named:
@@ -273,6 +279,7 @@ class SyncRun:
             behind=self._behind,
             is_caught_up=is_caught_up,
             is_timed_out=is_timed_out,
+            is_guarded=self._service.shell.is_guarded,
             peers=peers,
             done=is_done,
             paused=pause_json(pause),

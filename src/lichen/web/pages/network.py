@@ -327,4 +327,5 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
 def back_of(visit: OwnVisit) -> str:
     """Return the page that a form redirects back to."""
     back = visit.form.get("back", "")
-    return back if back in {"/network/invite", "/network/rooms", "/welcome"} else "/network"
+    pages = {"/network/invite", "/network/rooms", "/recovery/progress", "/welcome"}
+    return back if back in pages else "/network"

@@ -1,8 +1,8 @@
 """The pages on the state of the peer: Status, the guide, and why publishing waits or is paused.
 
 A key that was used elsewhere cannot publish until two peers have been asked for its latest message.
-The core enforces that. Here the user can watch the progress, or confirm that no newer message
-exists. A pause (``api/pause.py``) is explained and ended here, too.
+The core enforces that. Here the user can reach them and see what returns, or confirm that no newer
+message exists. A pause (``api/pause.py``) is explained and ended here, too.
 """
 
 import msgspec
@@ -11,13 +11,19 @@ from lichen.api.client import OfflineClient
 from lichen.api.doctor import TITLES, Finding, examine
 from lichen.api.pause import SENTENCES, method_for
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.node.recovery.progress import Returned, read_returned
+from lichen.people.faces import Face
 from lichen.version import __version__
+from lichen.web.data.readonly import ScriptPeer
 from lichen.web.frame import waiting_state
 from lichen.web.pages.network import describe_failure
 from lichen.words import N_
 
+PROGRESS = "/recovery/progress"
 REMEDIES = {
+    "backups": ("/recovery/backups", N_("Automatic backups")),
     "disk": ("/settings#files", N_("Limit the disk space for files")),
     "views": ("#views", N_("Show the progress")),
     "publishing": ("/publishing", N_("What this means and what you can do")),
@@ -38,7 +44,8 @@ async def show_status(visit: OwnVisit) -> Answer:
     remedies = REMEDIES
     if visit.device:
         findings = [*filter(None, map(_for_device, findings))]
-        remedies = {check: to for check, to in REMEDIES.items() if "/settings" not in to[0]}
+        closed = ("/settings", "/recovery")
+        remedies = {check: to for check, to in REMEDIES.items() if not to[0].startswith(closed)}
     findings.sort(key=lambda finding: ("fail", "warn", "ok").index(finding.verdict))
     return Shown(
         "web/status.html",
@@ -88,15 +95,46 @@ OVERRIDE_WORDS = SENTENCES["guard"]
 """The sentence that the user must type, as for ``lichen allow-publishing``."""
 
 
-async def show_publishing(visit: OwnVisit, typed: str = "") -> Answer:
-    """Show why publishing is blocked, and how to override it."""
+class Comeback(msgspec.Struct, frozen=True):
+    """What has come back, who was asked for it, and who else could be."""
+
+    returned: Returned
+    people: list[FeedId]
+    offered: dict[FeedId, str]
+    rooms: tuple[tuple[FeedId, str], ...]
+    is_hidden: bool
+    faces: dict[FeedId, Face]
+
+
+async def read_comeback(visit: OwnVisit) -> Comeback:
+    """Return the data of the steps on the page Publishing."""
+    returned, status = await read_returned(visit.service), visit.peer.status()
+    people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
+    offered = dict(status.nearby) | returned.pubs
+    is_hidden = status.lan_mode == "listen" and not status.has_proxy
+    faces = await visit.peer.faces([*people, *offered])
+    return Comeback(returned, people, offered, status.rooms, is_hidden, faces)
+
+
+async def show_publishing(
+    visit: OwnVisit, typed: str = "", *, is_returning: bool = False
+) -> Answer:
+    """Show why publishing is blocked, and how to override it.
+
+    Only the owner's computer gets the steps of coming back, which count private data.
+    """
     pause = visit.service.store.pause
+    is_open = not (pause or visit.device or isinstance(visit.peer, ScriptPeer))
+    has_steps = is_open and (is_returning or visit.service.shell.is_guarded)
+    comeback = await read_comeback(visit) if has_steps else None
     data = {
         "pause": pause and {"reason": pause.reason, "words": visit.words.translate(pause.message)},
         "state": waiting_state(visit.service, visit.words),
         "override": visit.words.translate(SENTENCES[pause.reason] if pause else OVERRIDE_WORDS),
         "typed": typed,
-        "faces": {},
+        "comeback": comeback,
+        "version": digest_of(comeback),
+        "faces": comeback.faces if comeback else {},
     }
     return Shown("web/publishing.html", data, 400 if typed else 200)
 

@@ -1,0 +1,157 @@
+"""Taking in an existing identity, from its words, its secret file or a backup.
+
+``find_arrival`` only reads, so that the owner sees whose identity it is before ``take_in`` uses it.
+"""
+
+import asyncio
+import os
+from collections.abc import AsyncGenerator
+from contextlib import aclosing, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.identity import Identity, SecretError, parse_secret_file
+from lichen.node.errors import ApiError, cannot_read, no_file, store_errors
+from lichen.node.recovery import words
+from lichen.node.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
+from lichen.node.tasks import in_threads
+from lichen.store.errors import StoreError
+from lichen.store.handover import discard_incoming
+from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups
+from lichen.store.maintenance.files import SECRET_FILE
+from lichen.store.maintenance.manifest import MANIFEST_FILE, Manifest, read_manifest
+from lichen.store.maintenance.report import Progress
+from lichen.store.maintenance.restore import Restore
+from lichen.words import N_, phrase_of
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+KEY_BYTES_MAX = 64 * 1024
+
+
+class Arrival(msgspec.Struct, frozen=True):
+    """An identity that is about to be taken in, and the backup that comes with it."""
+
+    identity: Identity
+    has_words: bool = False
+    """The owner has typed its words, so they need no further check."""
+    backup: Path | None = None
+    created_ms: float = 0
+
+
+class KeyNeeded(ApiError):  # noqa: N818 (the name states the problem)
+    """A backup is encrypted, or has no secret."""
+
+    def __init__(self) -> None:
+        message = N_("This backup needs your recovery words or your secret file.")
+        super().__init__("wrong-key", message)
+
+
+def read_key_file(path: Path) -> Arrival:
+    """Read a secret file, or a file with recovery words. Raises ApiError."""
+    try:
+        with path.open("rb") as file:
+            return parse_key_file(file.read(KEY_BYTES_MAX), str(path))
+    except FileNotFoundError as error:
+        raise no_file(path, _secret_hint()) from error
+    except OSError as error:
+        raise cannot_read(path, error, N_("Specify a file that you can read.")) from error
+
+
+def parse_key_file(data: bytes, name: str) -> Arrival:
+    """Like ``read_key_file``, for the content of a file."""
+    data = data[:KEY_BYTES_MAX]
+    try:
+        return Arrival(parse_secret_file(data))
+    except SecretError as error:
+        text = data.replace(b"\0", b"").decode("latin-1")  # enough of UTF-16 to count words
+        count = 0 if '"private"' in text else len(words.split_words(text))
+        if not min(words.WALLET_COUNTS) <= count <= 4 * words.COUNT:
+            reason = phrase_of(str(error))
+            message = N_("{path} is not a secret file: {words}", path=name, words=reason)
+            raise ApiError("wrong-key", message, _secret_hint()) from error
+    return Arrival(words.read_words(data), has_words=True)
+
+
+def _secret_hint() -> str:
+    return N_("Specify the path of the file named secret of the other program.")
+
+
+def add_backup(key: Arrival | None, folder: Path) -> Arrival:
+    """Add an identity's newest backup, which is ``folder`` or lies in it. Raises ApiError. Blocks.
+
+    Without a key, that of the newest backup with a secret file is used.
+    """
+    with store_errors():
+        encrypted, plain = find_backups(folder), _plain_backups(folder)
+    if not encrypted and not plain:
+        hint = N_("Choose the folder of a backup, or the one that contains your backups.")
+        raise ApiError("not-found", N_("There is no backup in {path}.", path=folder), hint)
+    if key is None:
+        with_secret = [(each.created_ms, path) for path, each in plain.items() if each.has_secret]
+        if not with_secret:
+            raise KeyNeeded
+        key = read_key_file(max(with_secret)[1] / SECRET_FILE)
+    own = [(each.created_ms, each.path) for each in encrypted if each.belongs_to(key.identity)]
+    own += [(each.created_ms, path) for path, each in plain.items() if each.feed == key.identity.id]
+    if not own:
+        raise ApiError(
+            "wrong-key",
+            N_("No backup in {path} belongs to {id}.", path=folder, id=key.identity.id),
+            N_("The words or the secret file may be those of another identity."),
+        )
+    created_ms, backup = max(own)
+    return Arrival(key.identity, key.has_words, backup, created_ms)
+
+
+def _plain_backups(folder: Path) -> dict[Path, Manifest]:
+    if _is_plain(folder):
+        return {folder: read_manifest(folder)}
+    found = {}
+    with suppress(OSError):
+        for path in filter(_is_plain, folder.iterdir()):
+            with suppress(StoreError):  # other programs have files of that name, too
+                found[path] = read_manifest(path)
+    return found
+
+
+def _is_plain(backup: Path) -> bool:
+    return os.path.isfile(backup / MANIFEST_FILE)  # noqa: PTH113 (never raises)
+
+
+def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:
+    """Return the restore of a plain or encrypted backup into an empty folder."""
+    if _is_plain(backup):
+        return Restore(backup, directory)
+    return EncryptedRestore(backup, directory, identity)
+
+
+async def take_in(service: "Service", arrival: Arrival) -> AsyncGenerator[Progress, None]:
+    """Restore the backup if there is one, and restart as the identity. Raises ApiError.
+
+    It replaces any identity of which no message is here, even one that still waits for its feed.
+    """
+    identity, backup = arrival.identity, arrival.backup
+    settings = {words.CHECKED: identity.id} if arrival.has_words else {}
+    if backup is None:
+        await hand_over(service, identity, replaces_guarded=True, settings=settings)
+        return
+    async with service.lock(RESTORING):
+        service.refuse_if_handing_over()
+        refuse_if_used(service, replaces_guarded=True)
+        folder = await asyncio.to_thread(incoming_folder, service.home)
+        try:
+            with store_errors():
+                work = restore_of(identity, backup, folder)
+                async with aclosing(in_threads(work.run())) as steps:
+                    async for progress in steps:
+                        yield progress
+            await hand_over(
+                service, identity, has_backup=True, replaces_guarded=True, settings=settings
+            )
+        finally:
+            if not service.is_handing_over:  # a cancelled restore must not leave its secret
+                await asyncio.to_thread(discard_incoming, service.home.directory)

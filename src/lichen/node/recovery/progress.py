@@ -1,0 +1,128 @@
+"""How much of an identity has come back: who was asked for its feed, and what has arrived."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.addresses import encode_address
+from lichen.feed.canonical import parse_json
+from lichen.feed.content import pub_address_of
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.gossip.limits import GUARD_PEERS_MIN, WANTS_OWN_MAX
+from lichen.node import limits
+from lichen.node.hub import content_of
+from lichen.node.net.blob_sharing import named_in
+from lichen.node.peer import Peer
+from lichen.people.network import FOLLOWS
+from lichen.store.log import Stored
+from lichen.store.views.queries import LogPage
+from lichen.text.excerpts import first_words
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+PUBS_MAX = 5
+"""The latest pubs of the own feed that are offered."""
+
+
+class Newest(msgspec.Struct, frozen=True):
+    """The newest own message. ``text`` is the beginning of a public one, if it has a text."""
+
+    key: MsgId
+    timestamp: float
+    text: str
+
+
+class Returned(msgspec.Struct, frozen=True, rename="camel"):
+    """The answer of ``lichen.identityStatus``, which explains the members."""
+
+    id: FeedId
+    is_guarded: bool
+    is_unknown: bool
+    asked: list[FeedId]
+    unaware: list[FeedId]
+    pubs: dict[FeedId, str]
+    sequence: int
+    newest: Newest | None
+    follows: int
+    circles: int
+    private: int
+    blobs: int
+    blobs_named: int
+
+
+class _OwnBlobs:
+    """The blobs that the newest own messages name. Each message is read once in a run."""
+
+    def __init__(self, _peer: Peer) -> None:
+        self._named: list[BlobId] = []
+        self._read_to = 0
+
+    def read(self, service: "Service", last: int) -> list[BlobId]:
+        keyring, log = service.keyring, service.store.log
+        while run := log.run(keyring.id, self._read_to + 1, last, limits.RUN_BYTES_MAX):
+            named = named_in(keyring, run)
+            blobs = dict.fromkeys([*self._named, *named.public, *named.private])
+            self._named, self._read_to = [*blobs][-WANTS_OWN_MAX:], run[-1].sequence
+        return self._named
+
+
+async def read_returned(service: "Service") -> Returned:
+    """Return what has come back, and ask peers for the own blobs that have not."""
+    peer, core, own = service.peer_for(""), service.shell.core, service.keyring.id
+    await peer.folded()
+    await peer.private.folded()
+    sequence, asked = peer.log.received(own), core.snapshot().asked_peers
+    async with service.lock("own-blobs"):
+        blobs = await asyncio.to_thread(peer.shared(_OwnBlobs).read, service, sequence)
+    unaware = {
+        each.peer: None
+        for each in core.exchanges()
+        if each.has_begun and each.keeps_feeds and not each.wants_own and each.peer not in asked
+    }
+    is_fetching = any(each.is_busy for each in core.exchanges() if each.peer not in asked)
+    relations, connected = peer.relations(), peer.neighbours()
+    pubs = await asyncio.to_thread(_pubs, peer)
+    return Returned(
+        id=own,
+        is_guarded=service.shell.is_guarded,
+        is_unknown=not (sequence or is_fetching) and len(asked) + len(unaware) >= GUARD_PEERS_MIN,
+        asked=[*asked],
+        unaware=[*unaware],
+        pubs={
+            pub: address
+            for pub, address in pubs.items()
+            if relations.get(pub) == FOLLOWS and pub not in connected
+        },
+        sequence=sequence,
+        newest=_describe(newest) if (newest := peer.log.at(own, sequence)) else None,
+        follows=sum(relation == FOLLOWS for relation in relations.values()),
+        circles=len(await asyncio.to_thread(peer.circles.joined)),
+        private=await asyncio.to_thread(_count_private, peer),
+        blobs=sum(map(service.blobs.want, blobs)),
+        blobs_named=len(blobs),
+    )
+
+
+def _describe(stored: Stored) -> Newest:
+    value, content = parse_json(stored.signed.data), content_of(stored)
+    timestamp = value.get("timestamp") if isinstance(value, dict) else None
+    text = content.get("text") if isinstance(content, dict) else None
+    return Newest(
+        stored.key,
+        timestamp if isinstance(timestamp, int | float) else 0,
+        first_words(text) if isinstance(text, str) else "",
+    )
+
+
+def _pubs(peer: Peer) -> dict[FeedId, str]:
+    """Return the pubs that own messages name, which are not dialled while publishing waits."""
+    contents = map(content_of, peer.views.by_author(peer.id, LogPage(PUBS_MAX), kind="pub"))
+    found = [pub_address_of(content) for content in contents if isinstance(content, dict)]
+    return {each.key: encode_address(each) for each in reversed(found) if each}
+
+
+def _count_private(peer: Peer) -> int:
+    rows = peer.private.views.read("SELECT count(*) FROM private_messages WHERE received_no > 0")
+    return int(str(rows[0][0]))
