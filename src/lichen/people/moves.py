@@ -19,6 +19,8 @@ CLAIMS_MAX = 10
 CHAIN_MAX = 6
 """Old ids that are listed for one feed: its earlier ones, itself and its later ones."""
 
+Tie = Literal["own", "earlier", "blocked", "muted", "other"]
+
 
 class MoveClaim(msgspec.Struct, frozen=True, rename="camel"):
     """The claim of ``new`` to succeed a feed, in the message ``key``.
@@ -37,9 +39,13 @@ class MoveClaim(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Succession(msgspec.Struct, frozen=True, rename="camel"):
-    """The most credible of the ``count`` claims to succeed ``old``, which has signed some."""
+    """The most credible of the ``count`` claims to succeed ``old``, which has signed some.
+
+    ``tie`` says whether ``old`` is the viewer's own id, an earlier one, or is blocked or muted.
+    """
 
     old: FeedId
+    tie: Tie
     claims: tuple[MoveClaim, ...]
     count: int
     signed_count: int
@@ -148,4 +154,13 @@ def _succession(
         )
         for new in best
     )
-    return Succession(old, claims, len(made), sum(is_signed for _, is_signed in made.values()))
+    signed_count = sum(is_signed for _, is_signed in made.values())
+    return Succession(old, _tie(network, old), claims, len(made), signed_count)
+
+
+def _tie(network: SocialNetwork, old: FeedId) -> Tie:
+    if network.viewer in {old, network.latest(old)}:
+        return "own" if old == network.viewer else "earlier"
+    if old in network.blocks:
+        return "blocked"
+    return "muted" if old in network.choices.people else "other"

@@ -9,7 +9,7 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Cause, Json, Published, Request, StreamRequest
+from lichen.sdk import Cause, Json, Published, Request, StreamRequest, Succession
 from lichen.words import Words
 
 ALL, FOLLOWING, NEARBY, CHANNELS = "all", "following", "nearby", "channels"
@@ -526,3 +526,42 @@ class UndoTime(Request[UndoSetting]):
     METHOD = "social.undoTime"
     seconds: int | None = None
     """The new time, from 0 to 300."""
+
+
+class ListMoves(Request[list[Succession]]):
+    """List the claims that feeds have moved to new ids, the ten most credible for each old id.
+
+    By default the old ids are the owner's, and those that the owner follows, blocks, mutes or has
+    accepted a successor of.
+    """
+
+    METHOD = "social.moves"
+    READS = "always"
+    POSITIONAL = ("id",)
+    id: str | None = None
+    """Only the claims by and about this feed, with their competitors and chains."""
+
+
+class MoveAnswered(msgspec.Struct, frozen=True, rename="camel"):
+    """The contents that an answer has published, or would; none if it was in effect already."""
+
+    contents: list[dict[str, Json]]
+    is_public: bool
+    """Everybody can read some of them."""
+
+
+class AnswerMove(Request[MoveAnswered]):
+    """Accept or dismiss the claim of ``new`` to succeed ``old``, or undo either.
+
+    Accepting follows the new id, unfollows the old one, and copies a private name and a mute. It is
+    public, unless the tie to either id is private. Dismissing is private.
+    """
+
+    METHOD = "social.answerMove"
+    LOCK = ContactRequest.LOCK
+    POSITIONAL = ("old", "new", "answer")
+    old: str
+    new: str
+    answer: Literal["accept", "dismiss", "undo"]
+    dry_run: bool = False
+    """Check and return the contents, but publish nothing."""

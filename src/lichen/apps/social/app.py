@@ -7,6 +7,7 @@ from lichen.apps.social.holds import hold_posts
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
+from lichen.feed.moves import ANSWER, MOVE
 from lichen.people.view import MovesView
 from lichen.sdk import App, Kind, NavItem, later
 from lichen.text.excerpts import first_line
@@ -27,12 +28,14 @@ APP = App(
     private_pages=("/search", "/message/{message}", "/message/{message}/menu"),
     newest_posts=later("lichen.apps.social.queries.timeline:newest_posts"),
     circle_part=later("lichen.apps.social.pages.circles:show_part"),
+    activity=later("lichen.apps.social.moves:activity"),
     work=hold_posts,
     methods=ChainMap(
         later("lichen.apps.social.service:METHODS"),
         later("lichen.apps.social.people:METHODS"),
         later("lichen.apps.social.search.service:METHODS"),
         later("lichen.apps.social.home:METHODS"),
+        later("lichen.apps.social.moves:METHODS"),
     ),
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),
@@ -51,6 +54,8 @@ APP = App(
         Kind("pub", N_("Announcement of a server"), _title, "social/kind.html"),
         Kind("room/alias", N_("Web address on a server"), _title, "social/kind.html"),
         Kind("radio", N_("Radio"), _title, "social/kind.html"),
+        Kind(MOVE, N_("New identity"), _title, "social/kind.html"),
+        Kind(ANSWER, N_("New identity"), _title, "social/kind.html"),
         Kind("edit", N_("Edit of a post"), lambda _: "", "social/revising/kind.html"),
         Kind("drop-content-request", N_("Deletion"), lambda _: "", "social/revising/kind.html"),
     ),

@@ -22,10 +22,14 @@ COMMANDS = Commands(
             "unfollow": ("people", _("Unfollow or unblock a feed.")),
             "block": ("people", _("Block a feed.")),
             "name": ("names", _("Give somebody a name.")),
+            "moves": ("moves", _("Accept or dismiss the new identities of others.")),
         },
     },
     lines=dict.fromkeys(
-        ("post", "contact", "about", "vote", "channel", "radio", "edit", "drop-content-request"),
+        (
+            *("post", "contact", "about", "vote", "channel", "radio"),
+            *("edit", "drop-content-request", "identity-move", "identity-move-answer"),
+        ),
         "lines",
     ),
     first=("post",),

@@ -1,6 +1,7 @@
 """Short descriptions of posts, follows, names and likes, for the terminal."""
 
 from lichen.apps.social import content as social
+from lichen.feed.refs import is_feed_id
 from lichen.feed.revisions import original_of
 from lichen.people import abouts
 from lichen.sdk.cli import Content, NameLookup, _, safe_line, short_id
@@ -81,3 +82,21 @@ def drop_content_request_line(content: Content, _author: str, _names: NameLookup
     """Describe a deletion request."""
     key = original_of(content)
     return _("asks to delete {message}").format(message=short_id(key)) if key else ""
+
+
+def identity_move_line(content: Content, _author: str, names: NameLookup) -> str:
+    """Describe a claim to succeed another feed."""
+    old = content.get("from")
+    words = _("claims to be the new identity of {name}")
+    return words.format(name=names.name(old)) if is_feed_id(old) else ""
+
+
+def identity_move_answer_line(content: Content, _author: str, names: NameLookup) -> str:
+    """Describe the acceptance of such a claim, or its end."""
+    old, new = content.get("from"), content.get("to")
+    if not is_feed_id(old) or not is_feed_id(new):
+        return ""
+    words = _("no longer accepts the move from {old} to {new}")
+    if content.get("accepted") is True:
+        words = _("accepts the move from {old} to {new}")
+    return words.format(old=names.name(old), new=names.name(new))

@@ -2,6 +2,7 @@
 
 from lichen.apps.social.pages import (
     composer,
+    moves,
     names,
     people,
     reactions,
@@ -43,9 +44,15 @@ _EVERYDAY_PAGES = everyday(
     Page("/welcome", welcome.leave_welcome, "POST"),
     Page("/welcome/name", welcome.save_own_name, "POST"),
 )
-PAGES = (*_EVERYDAY_PAGES, Page("/welcome/start", welcome.set_autostart, "POST"))
+PAGES = (
+    *_EVERYDAY_PAGES,
+    Page("/people/{feed}/move", moves.send_answer, "POST"),
+    Page("/welcome/start", welcome.set_autostart, "POST"),
+)
 WATCHES = everyday(
     Watch("social.fresh", threads.watch_fresh),
+    Watch("social.moved", moves.watch_moved),
+    Watch("social.moves", moves.watch_moves),
     Watch("social.near", threads.watch_near),
     Watch("social.replies", threads.watch_replies),
     Watch("social.unchecked", threads.watch_unchecked),

@@ -19,6 +19,7 @@ from lichen.apps.social.api import (
 )
 from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
+from lichen.apps.social.pages.moves import moves_part
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, timeline
 from lichen.apps.social.queries.reactions import reactions
@@ -78,8 +79,9 @@ async def show_profile(visit: Visit) -> Answer:
     before = query_number(visit, "before")
     is_replies = visit.query.get("show") == "replies"
     written, named = await (_replies if is_replies else _threads)(visit, network, feed, before)
+    moves, movers = await moves_part(visit, feed)
     named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)
-    named.update([feed], profile.followed_by.feeds, profile.blocked_by.feeds)
+    named.update([feed], movers, profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
     is_measured = "measure" in visit.query or profiles.is_quick(store, feed)
     used = await asyncio.to_thread(profiles.storage_of, store, feed) if is_measured else None
@@ -89,6 +91,7 @@ async def show_profile(visit: Visit) -> Answer:
             "profile": profile,
             "twins": twins,
             **written,
+            **moves,
             "is_replies": is_replies,
             "storage": used,
             "is_limited": feed in store.storage.limit.feeds(),

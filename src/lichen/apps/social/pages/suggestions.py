@@ -56,7 +56,8 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     network = network_of(peer, peer.id)
     found = suggestions.people_called(peer, peer.id, typed, first=list(_present(visit)))
     if len(found) < SUGGESTIONS_MAX and len(typed) > 1:
-        found += people_called(peer, peer.id, typed, network=network)
+        called = people_called(peer, peer.id, typed, network=network)
+        found += [*map(network.preferred, called), *called]
     left_out = {peer.id, *network.hidden}
     feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
     seen = faces(peer, peer.id, feeds, network=network)

@@ -6,6 +6,7 @@ from itertools import chain, groupby
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.moves import ANSWER, MOVE
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import Cause, LogPage, SocialNetwork, SqlValue, link_of
 from lichen.sdk.web import Entry, read_entry
@@ -16,6 +17,12 @@ ABOUT_PAGES = (LogPage(limit=100), LogPage(limit=10, newest_first=False))
 
 Each guest of a gathering adds one, so the newest alone may not include it.
 """
+_PERSON_MEMBERS: dict[str | None, str] = {
+    "contact": "contact",
+    "about": "about",
+    MOVE: "from",
+    ANSWER: "to",
+}
 
 
 class Gap(msgspec.Struct, frozen=True):
@@ -62,10 +69,9 @@ def named_by(causes: Iterable[Cause]) -> set[FeedId]:
 
 
 def person_in(entry: Entry) -> FeedId | None:
-    """Return whom a follow, block or name is about."""
-    if entry.type not in {"contact", "about"}:
-        return None
-    subject = link_of(entry.content.get(entry.type))
+    """Return whom a follow, block, name or move is about."""
+    member = _PERSON_MEMBERS.get(entry.type)
+    subject = member and link_of(entry.content.get(member))
     return subject if is_feed_id(subject) else None
 
 

@@ -1,0 +1,188 @@
+"""Moves to new identities: listing claims, answering them, and their items in Activity.
+
+An answer is one transaction. Its private fact lists what accepting changed, and undoing reverts
+those changes that the owner has not changed again.
+"""
+
+import asyncio
+
+from lichen.apps.social.api import AnswerMove, ListMoves, MoveAnswered
+from lichen.apps.social.publish import check_id
+from lichen.feed.moves import encode_answer
+from lichen.people.abouts import encode_follow, encode_profile, encode_unfollow
+from lichen.people.mutes import PERSON_FACT
+from lichen.people.network import MOVE_FACT
+from lichen.people.view import MovesView, PrivateNamesView
+from lichen.sdk import (
+    BLOCKS,
+    ActivityItem,
+    ApiError,
+    FactsView,
+    FeedId,
+    JsonValue,
+    Peer,
+    SocialNetwork,
+    Succession,
+    cached,
+    feed_mark,
+    is_feed_id,
+    method_table,
+    names_of,
+    network_of,
+    successions,
+    successions_around,
+)
+from lichen.sdk.blocks import ContactMessage, Content, own_contacts
+from lichen.sdk.web import segment_of
+from lichen.words import N_
+
+VIEWS = (MovesView.name, "revisions", "contacts")
+
+_HIDDEN = N_("{name} claims to be the new identity of somebody you block or mute", name="{name}")
+_OWN = N_("{name} claims to be your new identity", name="{name}")
+_KNOWN = N_("{name} claims to be the new identity of somebody you know", name="{name}")
+_SENTENCES = {"own": _OWN, "earlier": _OWN, "blocked": _HIDDEN, "muted": _HIDDEN, "other": _KNOWN}
+_OWN_SIGNED = N_("Your secret key has named {name} as your new identity", name="{name}")
+
+
+async def list_moves(peer: Peer, request: ListMoves) -> list[Succession]:
+    """Return the claims around one feed, or all that concern the owner."""
+    await peer.folded(*VIEWS)
+    if request.id is None:
+        return await asyncio.to_thread(_concerning_owner, peer)
+    feed = _feed(request.id)
+    return await asyncio.to_thread(
+        lambda: successions_around(peer, network_of(peer, peer.id), feed)
+    )
+
+
+def _concerning_owner(peer: Peer) -> list[Succession]:
+    network = network_of(peer, peer.id)
+    olds = {*network.mine, *network.blocks, *network.choices.people, *network.successors}
+    return successions(peer, network, sorted(olds))
+
+
+async def answer_move(peer: Peer, request: AnswerMove) -> MoveAnswered:
+    """Accept or dismiss a claim, or undo that. Raises ApiError."""
+    old, new = _feed(request.old), _feed(request.new)
+    await peer.folded(*VIEWS)
+    await peer.private.folded("private", FactsView.name, PrivateNamesView.name)
+    contents = await asyncio.to_thread(_contents, peer, old, new, request.answer)
+    if contents and not request.dry_run:
+        await peer.publish(contents)
+        await peer.private.folded(FactsView.name, PrivateNamesView.name)
+    return MoveAnswered(contents, any("recps" not in each for each in contents))
+
+
+def _contents(peer: Peer, old: FeedId, new: FeedId, answer: str) -> list[Content]:
+    """Return what an answer publishes. Raises ApiError."""
+    network, facts, name = network_of(peer, peer.id), peer.private.facts, f"{old} {new}"
+    accepted, is_own = network.successors.get(old), peer.id in {old, network.latest(old)}
+    if new == peer.id or (is_own and (answer == "accept" or new == accepted)):
+        raise ApiError("refused", N_("This claim is about your own identity."))
+    if answer == "undo":
+        fact = facts.get(MOVE_FACT, name)
+        if not isinstance(fact, dict):
+            return []
+        return [*_undoing(peer, network, old, new, fact), facts.encode(MOVE_FACT, name, None)]
+    if accepted == new if answer == "accept" else (old, new) in network.dismissed:
+        return []
+    found = successions(peer, network, [old], with_new=new)
+    if not any(claim.new == new for each in found for claim in each.claims):
+        raise ApiError("not-found", N_("There is no such claim here. It may have been withdrawn."))
+    if answer == "dismiss" and accepted != new:
+        return [facts.encode(MOVE_FACT, name, {"state": "dismissed"})]
+    if accepted or network.latest(new) == old:
+        raise ApiError("refused", N_("This contradicts a move that you accepted. Undo that first."))
+    if new in network.blocks:
+        raise ApiError("refused", N_("You block the new identity. Unblock it first."))
+    changes = _accepting(peer, network, old, new)
+    value: JsonValue = {"state": "accepted", "changed": [*changes]}
+    return [*changes.values(), facts.encode(MOVE_FACT, name, value)]
+
+
+def _accepting(peer: Peer, network: SocialNetwork, old: FeedId, new: FeedId) -> dict[str, Content]:
+    """Return the contents that accept a claim, by the names under which they are undone."""
+    ties, names, facts = _ties(peer, old, new), peer.private_names(), peer.private.facts
+    is_old_private = old in ties and ties[old].is_private
+    is_private = is_old_private or (new in network.follows and ties[new].is_private)
+    changes = {}
+    if new not in network.follows:
+        changes["follow"] = _addressed(peer, encode_follow(new), is_private)
+    if old in network.follows:
+        changes["unfollow"] = _addressed(peer, encode_unfollow(old), is_old_private)
+    if not is_private:
+        changes["answer"] = encode_answer(old, new, is_accepted=True)
+    if old in names and new not in names:
+        changes["name"] = _addressed(peer, encode_profile(new, {"name": names[old]}), True)
+    if old in network.choices.people and new not in network.choices.people:
+        changes["mute"] = facts.encode(PERSON_FACT, new, facts.get(PERSON_FACT, old))
+    return changes
+
+
+def _undoing(
+    peer: Peer, network: SocialNetwork, old: FeedId, new: FeedId, fact: Content
+) -> list[Content]:
+    ties, names, facts = _ties(peer, old, new), peer.private_names(), peer.private.facts
+    changed = listed if isinstance(listed := fact.get("changed"), list) else []
+    contents = []
+    if "follow" in changed and new in network.follows:
+        contents.append(_addressed(peer, encode_unfollow(new), ties[new].is_private))
+    if "unfollow" in changed and old in ties and old not in network.follows | network.blocks:
+        contents.append(_addressed(peer, encode_follow(old), ties[old].is_private))
+    # Facts are copied when the owner moves, but the new feed has not published this answer.
+    if peer.views.read(
+        "SELECT 1 FROM move_answers WHERE old = ? AND author = ? AND new = ?",
+        (old, feed_mark(peer.id), new),
+    ):
+        contents.append(encode_answer(old, new, is_accepted=False))
+    if "name" in changed and new in names and names[new] == names.get(old):
+        contents.append(_addressed(peer, encode_profile(new, {"name": None}), True))
+    if "mute" in changed and facts.get(PERSON_FACT, new) == facts.get(PERSON_FACT, old):
+        contents.append(facts.encode(PERSON_FACT, new, None))
+    return contents
+
+
+def _ties(peer: Peer, *feeds: FeedId) -> dict[FeedId, ContactMessage]:
+    """Return the owner's latest contact message about each feed; a block only if that is all."""
+    contacts = sorted(own_contacts(peer, feeds), key=lambda each: each.value != BLOCKS)
+    return {each.target: each for each in contacts}
+
+
+def _addressed(peer: Peer, content: Content, is_private: bool) -> Content:
+    return {**content, "recps": [peer.id]} if is_private else content
+
+
+def _feed(given: str) -> FeedId:
+    return FeedId(check_id(given, is_feed_id, N_("feed")))
+
+
+async def activity(peer: Peer, _now_ms: float) -> list[ActivityItem]:
+    """Return the most credible open claim for each old id, and at most one by each new id."""
+    await peer.folded(*VIEWS)
+    changes = [peer.views.changes(name) for name in VIEWS]
+    return await asyncio.to_thread(lambda: cached(peer, _items, network_of(peer, peer.id), changes))
+
+
+def _items(peer: Peer) -> list[ActivityItem]:
+    network, items = network_of(peer, peer.id), dict[FeedId, ActivityItem]()
+    known = peer.known() - network.hidden
+    # If one feed claims several ids, the owner's counts first, and then one that signed.
+    for each in sorted(_concerning_owner(peer), key=lambda e: (e.old != peer.id, -e.signed_count)):
+        for claim in each.claims:
+            is_alarm = each.tie in {"own", "earlier"} and claim.is_signed
+            is_due = claim.state == "open" and (claim.is_near or claim.new in known or is_alarm)
+            is_new = claim.new != peer.id and claim.new not in items
+            if is_due and is_new and claim.key and (stored := peer.log.get(claim.key)):
+                items[claim.new] = ActivityItem(
+                    *(f"move {each.old} {claim.new}", stored.key, claim.new),
+                    sentence=_OWN_SIGNED if is_alarm else _SENTENCES[each.tie],
+                    text=names_of(peer, peer.id, [each.old], is_public=True).get(each.old, ""),
+                    path=f"/people/{segment_of(claim.new)}#moves",
+                    at_ms=stored.received_ms,
+                )
+                break
+    return [*items.values()]
+
+
+METHODS = method_table(list_moves, answer_move)
