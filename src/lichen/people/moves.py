@@ -82,23 +82,24 @@ def successions_around(store: Records, network: SocialNetwork, feed: FeedId) -> 
     """
     found: dict[FeedId, list[Succession]] = {}
 
-    def add(old: FeedId, new: str = "") -> bool:
-        if old in found or sum(map(len, found.values())) >= CHAIN_MAX:
-            return False
-        found[old] = successions(store, network, [old], with_new=new)
-        return True
+    def add(chain: list[FeedId], old: FeedId, new: str = "") -> None:
+        if old not in found and sum(map(len, found.values())) < CHAIN_MAX:
+            found[old] = successions(store, network, [old], with_new=new)
+        if old in found and old not in chain:
+            chain.append(old)
 
-    add(feed)
     earlier, later = [feed], [feed]
+    add(later, feed)
     for new in earlier:
-        earlier += [old for old in predecessors(store, network, new) if add(old, new)]
+        for old in _predecessors(store, network, new):
+            add(earlier, old, new)
     for old in later:
-        claims = (claim for each in found[old] for claim in each.claims)
-        later += [claim.new for claim in claims if claim.is_near and add(claim.new)]
-    return [each for old in (*earlier[:0:-1], *later) for each in found[old]]
+        for claim in (claim for each in found[old] for claim in each.claims if claim.is_near):
+            add(later, claim.new)
+    return [each for old in dict.fromkeys([*reversed(earlier), *later]) for each in found[old]]
 
 
-def predecessors(store: Records, network: SocialNetwork, feed: FeedId) -> list[FeedId]:
+def _predecessors(store: Records, network: SocialNetwork, feed: FeedId) -> list[FeedId]:
     """Return a few feeds that one claims to succeed, first those that the viewer has a tie to."""
     rows = store.views.read(
         "SELECT old FROM moves m INDEXED BY moves_by_new WHERE new = ?"
