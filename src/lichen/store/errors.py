@@ -220,8 +220,9 @@ class OwnFeedForked(PublishPaused):
                 sequence=str(sequence),
             ),
             N_(
-                "Stop using the other copy. Then move to a new identity with lichen identity move, "
-                "or, if most people have this version, run: {command}",
+                "Stop using the other copy. Then move to a new identity ({move}), or, if most "
+                "people have this version, run: {command}",
+                move=f"lichen identity move --home {shlex.quote(str(directory))}",
                 command=_allowing(THIS_BRANCH, directory),
             ),
         )

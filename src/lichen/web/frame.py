@@ -90,6 +90,9 @@ class FrameBuilder:
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
+            "has_backup_reminder": path == "/"
+            and not visit.device
+            and self._service.backups.needs_reminder(),
             "is_forked": pause is not None and pause.reason == "fork",
         }
         delivery = DeliveryTexts(visit)

@@ -104,6 +104,9 @@ def test_only_the_previewed_state_is_published(visit: Any) -> None:
         assert [parse_move(site.own, each) for each in public(site)[1:]] == [
             Move(old, site.own, is_signed=True)
         ]
+        log = site.service.store.log
+        await site.call("social.delete", {"id": log.at(site.own, log.received(site.own)).key})
+        assert not (await site.call("lichen.lastMove"))["isClaimed"]
 
     visit(scene)
 

@@ -6,7 +6,6 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Method, answer
 from lichen.node.later import later
-from lichen.node.recovery.move_state import last_move
 from lichen.node.values import to_json
 
 _moves = later("lichen.node.recovery.move")
@@ -39,7 +38,7 @@ async def last(call: OwnCall) -> JsonValue:
 
     Returns null if there was none.
     """
-    return to_json(last_move(call.service.context))
+    return to_json(await _moves.last_move(call.service))
 
 
 async def claim(call: OwnCall) -> JsonValue:

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats import ContentError, FeedFormat
@@ -33,6 +34,8 @@ from lichen.node.recovery.handover import hand_over
 from lichen.node.recovery.move_entries import Content, Decisions, Entry, encode_fact
 from lichen.node.recovery.move_state import Move, Plan, Task
 from lichen.node.values import to_json
+from lichen.people.moves import successions
+from lichen.people.network import MOVE_FACT, network_of
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -49,7 +52,6 @@ _DROPPED = (
     "web_backup",
 )
 """The settings that are true only of the old identity."""
-MOVE_FACT = "social-move"
 _MIRROR = "mirror.choices"
 _LATE_PLACE = FeedState(9_999_999, msg_id_from_bytes(bytes(32)))
 """A place in a feed at which a message is at least as long as at any real one."""
@@ -117,7 +119,7 @@ async def preview_move(service: "Service", choices: Choices) -> Preview:
         old,
         is_lost=old != keyring.id,
         is_guarded=service.shell.is_guarded and service.store.pause is None,
-        is_claimed=old in own.claimed,
+        is_claimed=await _is_claimed(service, old),
         sequence=state.sequence,
         at_ms=state.at_ms,
         ignored=log.audited(old) - state.sequence,
@@ -189,7 +191,7 @@ async def _change_key(
     for fact in (earlier_keys.KIND, "", keys[earlier_keys.SETTING]), _acceptance(result):
         contents[fact[0]] = {**encode_fact(*fact), "recps": [new.id]}
     sealed = await asyncio.to_thread(_seal, service.format, new, contents, now_ms)
-    joined = [msgspec.structs.replace(room, aliases={}) for room in service.rooms.joined.values()]
+    joined = [replace(room, aliases={}) for room in service.rooms.joined.values()]
     settings: dict[str, JsonValue] = {
         **dict.fromkeys(_DROPPED),
         **keys,
@@ -230,30 +232,40 @@ async def _take_over(
     if not preview.sequence:
         raise ApiError("not-found", texts.NOT_HERE, texts.HOW_TO_FETCH)
     own, old = service.keyring.id, preview.old
-    result = move_state.last_move(service.context)
+    result = move_state.saved_move(service.context)
     if result is None or result.old != old:
         result = Move(old, own, time.time() * 1000, False, encode_move(old, own), preview.tasks)
     claims = [result.claim] if choices.claim and not preview.is_claimed else []
     await service.publish([*claims, *(each.content_for(own) for each in entries)])
     await service.peer_for("").private.facts.set(*_acceptance(result))
-    service.store.local.set_setting(move_state.LOST, None)
-    return await _save(service, result, is_claimed=choices.claim or preview.is_claimed)
+    local, sealed = service.store.local, move_state.seal_move(result, service.keyring.identity)
+    local.set_setting(move_state.LOST, None)
+    await asyncio.wrap_future(local.set_setting(move_state.RESULT, sealed, is_durable=True))
+    return replace(result, is_claimed=choices.claim or preview.is_claimed)
+
+
+async def last_move(service: "Service") -> Move | None:
+    """Return the move that led to this identity, if any. Raises ApiError."""
+    result = move_state.saved_move(service.context)
+    return result and replace(result, is_claimed=await _is_claimed(service, result.old))
 
 
 async def publish_claim(service: "Service") -> Move:
-    """Publish the claim of the last move, if it was left out then. Raises ApiError."""
+    """Publish the claim of the last move, if it was left out or withdrawn. Raises ApiError."""
     async with service.lock(move_state.RESULT):
-        if (result := move_state.last_move(service.context)) is None:
+        if (result := await last_move(service)) is None:
             raise ApiError("not-found", N_("This identity does not come from a move."))
         if not result.is_claimed:
             await service.publish([result.claim])
-        return await _save(service, result, is_claimed=True)
+        return replace(result, is_claimed=True)
 
 
-async def _save(service: "Service", result: Move, *, is_claimed: bool) -> Move:
-    result = msgspec.structs.replace(result, is_claimed=is_claimed)
-    sealed = move_state.seal_move(result, service.keyring.identity)
+async def _is_claimed(service: "Service", old: FeedId) -> bool:
+    peer = service.peer_for("")
     with store_errors():
-        saved = service.store.local.set_setting(move_state.RESULT, sealed, is_durable=True)
-        await asyncio.wrap_future(saved)
-    return result
+        await peer.folded()
+        network = await asyncio.to_thread(network_of, peer, peer.id)
+        found = await asyncio.to_thread(
+            successions, service.store, network, [old], with_new=peer.id
+        )
+    return any(claim.key and claim.new == peer.id for each in found for claim in each.claims)

@@ -12,7 +12,6 @@ from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of, pub_address_of
 from lichen.feed.message import FeedId
-from lichen.feed.moves import parse_move
 from lichen.feed.refs import is_feed_id
 from lichen.node.context import Context
 from lichen.node.private import facts
@@ -59,7 +58,6 @@ class Decisions:
         self.feed, self.sequence, self.at_ms = feed, 0, 0.0
         self.entries: dict[tuple[str, str], Entry | None] = {}
         """By topic and subject, oldest first; None if it was taken back."""
-        self.claimed: set[FeedId] = set()
         self.pubs: dict[FeedId, str] = {}
         self.allows_radio = False
 
@@ -92,8 +90,6 @@ class Decisions:
                     self._set("name", about.subject, naming, text)
         elif pub := pub_address_of(content):
             self.pubs[pub.key] = pub.host
-        elif move := parse_move(self.feed, content):
-            self.claimed.add(move.old)
         match content:
             case {"type": "channel", "channel": str(text), "subscribed": bool(is_on)}:
                 if name := channel_meant(text):

@@ -64,8 +64,8 @@ def seal_move(move: Move, new: Identity) -> JsonValue:
     return b64encode(_box(new).encrypt(msgspec.json.encode(move))).decode()
 
 
-def last_move(context: Context) -> Move | None:
-    """Return the move that led to this identity, if any."""
+def saved_move(context: Context) -> Move | None:
+    """Return the move that led to this identity, if any, as it was saved then."""
     saved = context.store.local.setting(RESULT)
     with suppress(CryptoError, ValueError):  # none, or of another identity
         plain = _box(context.keyring.identity).decrypt(b64decode(str(saved)))

@@ -136,7 +136,7 @@ def _show_result(out: Output, result: JsonValue) -> None:
     steps = {
         _("New recovery words"): "lichen identity words",
         _("Backups"): "lichen identity backups",
-        _("New shares for friends"): "lichen identity shares",
+        _("New shares for friends"): "lichen shares give",
         _("Tell your friends"): "lichen invite friend",
     }
     if not member(result, "isClaimed"):

@@ -12,7 +12,7 @@ from lichen.node.errors import ApiError
 from lichen.node.later import later
 from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown, Watch
 from lichen.node.recovery import move_texts as texts
-from lichen.node.recovery.move_state import LOST, Move, last_move
+from lichen.node.recovery.move_state import LOST, Move, saved_move
 from lichen.node.recovery.words import is_checked
 from lichen.words import N_
 
@@ -25,7 +25,7 @@ _times = later("lichen.node.times")
 
 async def card(visit: OwnVisit) -> Move | None:
     """Return the last move, for the overview."""
-    return last_move(visit.service.context)
+    return saved_move(visit.service.context)
 
 
 def _parse_choices(visit: OwnVisit) -> JsonValue:
@@ -60,7 +60,8 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None = None) -> Answer
             raise
         return await show_lost(visit, error)
     image = next((each.text for each in preview.entries if each.id == "image"), None)
-    if image and visit.peer.blobs.size(BlobId(image)) is None:
+    has_image = image and visit.peer.blobs.size(BlobId(image)) is not None
+    if image and not has_image:
         visit.peer.blobs.want(BlobId(image))
     people = {each.subject for each in preview.entries if is_feed_id(each.subject)}
     people |= {feed for task in preview.tasks for feed in task.people}
@@ -70,6 +71,7 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None = None) -> Answer
         "typed": typed,
         "fault": fault,
         "people": people,
+        "has_image": has_image,
         "faces": await visit.peer.faces({preview.old, *people}, unpictured=people),
     }
     return Shown("web/recovery/move.html", data, 400 if fault else 200)
@@ -91,7 +93,7 @@ async def watch_lost_feed(visit: OwnVisit) -> JsonValue:
 
 async def submit_move(visit: OwnVisit) -> Answer:
     """Move as previewed. The form of a move that has happened leads to its result."""
-    last = last_move(visit.service.context)
+    last = saved_move(visit.service.context)
     if last and not visit.form.get("lost") and visit.form.get("old") == last.old:
         return Moved(DONE)
     try:
@@ -104,7 +106,7 @@ async def submit_move(visit: OwnVisit) -> Answer:
 async def show_done(visit: OwnVisit) -> Answer:
     """Show the steps after a move."""
     service = visit.service
-    if (last := last_move(service.context)) is None:
+    if (last := await _moves.last_move(service)) is None:
         return Moved(PATH)
     data = {
         "move": last,
