@@ -1,5 +1,9 @@
 """``fsck``, ``rebuild``, ``backup`` and ``restore`` on real folders: output and exit codes."""
 
+import os
+import pty
+import subprocess
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -9,6 +13,9 @@ import pytest
 
 from lichen.cli.commands.maintenance import format_progress
 from lichen.cli.exits import Exit
+from lichen.feed.identity import generate_identity, parse_secret_file
+from lichen.node.recovery.words import words_of
+from lichen.store.maintenance.encrypted import EncryptedBackup
 
 Lichen = Callable[..., Any]
 
@@ -131,6 +138,69 @@ def test_damaged_backup(lichen: Lichen, home: str, tmp_path: Path) -> None:
     assert ended.code == Exit.DAMAGED
     assert "log.db" in ended.err
     assert lichen("restore", str(tmp_path), "--home", str(tmp_path / "x")).code == Exit.REFUSED
+
+
+@pytest.fixture
+def backups(home: str, tmp_path: Path) -> list[Path]:
+    """Two encrypted backups in ``stick``, the newer one last, and their words in ``words``."""
+    me, made = parse_secret_file((Path(home) / "secret").read_bytes()), []
+    (tmp_path / "words").write_text(" ".join(words_of(me)))
+    (tmp_path / "stick").mkdir()
+    for now_ms in (1e12, 2e12):
+        work = EncryptedBackup(Path(home), tmp_path / "stick", me, program="test", now_ms=now_ms)
+        list(work.run())
+        made.append(work.path)
+    return made
+
+
+def test_words_restore_the_newest_encrypted_backup(
+    lichen: Lichen, home: str, backups: list[Path], tmp_path: Path
+) -> None:
+    again = tmp_path / "again"
+    restore = ("restore", str(tmp_path / "stick"), "--home", str(again))
+    other = " ".join(words_of(generate_identity(bytes(32))))
+    assert lichen(*restore, stdin=other.encode()).code == Exit.WRONG_KEY
+    assert not again.exists()
+    ended = lichen(*restore, "--words", str(tmp_path / "words"))
+    assert ended.code == Exit.DONE
+    assert f"The newest backup is {backups[1]}" in ended.err
+    assert "secret key was not in it" not in ended.err
+    assert lichen("whoami", "--home", str(again)).out == lichen("whoami", "--home", home).out
+    assert len(lichen("log", "--home", str(again), "--json").lines) == 20
+    assert lichen("post", "no", "--home", str(again)).code == Exit.REFUSED
+    assert "not empty" in lichen(*restore).err, "before it asks for the words"
+
+
+def test_the_backup_before_a_damaged_one_is_offered(
+    lichen: Lichen, backups: list[Path], tmp_path: Path
+) -> None:
+    os.truncate(backups[1] / "part-0001.lichen", 1000)
+    again, words = tmp_path / "again", str(tmp_path / "words")
+    restore = ("restore", str(tmp_path / "stick"), "--home", str(again), "--words", words)
+    ended = lichen(*restore)
+    assert ended.code == Exit.DAMAGED
+    assert "is cut off" in ended.err
+    assert f"The backup before it is {backups[0]}" in ended.err
+    assert not again.exists()
+    keyboard, terminal = pty.openpty()
+    try:
+        os.write(keyboard, b"y\n")
+        command = [sys.executable, "-m", "lichen", *restore]
+        subprocess.run(command, stdin=terminal, stderr=terminal, timeout=60, check=True)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+    assert (again / "secret").exists()
+
+
+def test_a_plain_backup_beside_encrypted_ones_needs_no_words(
+    lichen: Lichen, home: str, backups: list[Path], tmp_path: Path
+) -> None:
+    plain = tmp_path / "plain"
+    lichen("backup", str(plain), "--home", home)
+    backups[0].rename(plain / backups[0].name)
+    ended = lichen("restore", str(plain), "--home", str(tmp_path / "again"), "--json")
+    assert (ended.code, ended.lines[-1]["backup"]) == (Exit.DONE, str(plain))
 
 
 def test_progress_reports_rate_and_time_left() -> None:

@@ -5,6 +5,7 @@ in use. Long tasks yield progress records, and then their result with ``done`` s
 """
 
 import asyncio
+import os
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
 from contextlib import aclosing, suppress
@@ -28,6 +29,7 @@ from lichen.store.lock import REPAIR_LOCK_FILE, is_locked
 from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.check import Check
 from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups
+from lichen.store.maintenance.manifest import MANIFEST_FILE
 from lichen.store.maintenance.repair import Repair, settle_audit
 from lichen.store.maintenance.report import Depth, Progress, Report
 from lichen.store.maintenance.restore import Restore, refuse_used_target
@@ -202,7 +204,7 @@ async def back_up(
 
 def plan_restore(path: Path, home: Home, ask_identity: Callable[[], Identity]) -> Restore:
     """Return the restore for a backup of either kind; only an encrypted one needs the identity."""
-    if not find_backups(path):
+    if os.path.exists(path / MANIFEST_FILE) or not find_backups(path):  # noqa: PTH110 (never raises)
         return Restore(path, home.directory)
     with store_errors():
         refuse_used_target(home.directory)  # before anybody types the words

@@ -16,7 +16,7 @@ from recorder import Recorder
 from lichen.feed.message import BlobId
 from lichen.store import disk
 from lichen.store.errors import BackupRefused, StoreError
-from lichen.store.maintenance import backup, repair, restore
+from lichen.store.maintenance import backup, encrypted, repair, restore
 from lichen.store.maintenance.check import Check
 from lichen.store.maintenance.files import RESTORING_FILE
 from lichen.store.maintenance.report import Damage, Depth
@@ -71,6 +71,8 @@ class Scene(msgspec.Struct):
 
     def restore(self, to: str = "restored") -> restore.Restore:
         work = restore.Restore(self.place / "backup", self.place / to)
+        if encrypted.find_backups(work.backup):
+            work = encrypted.EncryptedRestore(work.backup, self.place / to, ME)
         assert list(work.run())
         return work
 
@@ -168,6 +170,13 @@ def restore_and_look(scene: Scene) -> None:
     cut(scene.restore, scene, look_at_restored)
 
 
+def decrypt_and_look(scene: Scene) -> None:
+    work = encrypted.EncryptedBackup(scene.home, scene.place, ME, program="test", now_ms=1.0)
+    assert list(work.run())
+    work.path.rename(scene.place / "backup")
+    cut(scene.restore, scene, look_at_restored)
+
+
 def repair_and_look(scene: Scene) -> None:
     spoil(scene)
     cut(scene.heal, scene, look_at_repaired)
@@ -183,7 +192,9 @@ def play(act: Act) -> None:
         act(scene)
 
 
-@pytest.mark.parametrize("act", [back_up_and_look, restore_and_look, repair_and_look])
+@pytest.mark.parametrize(
+    "act", [back_up_and_look, restore_and_look, decrypt_and_look, repair_and_look]
+)
 def test_what_is_kept_outlives_a_power_cut(act: Act) -> None:
     play(act)
 
@@ -196,6 +207,7 @@ def test_what_is_kept_outlives_a_power_cut(act: Act) -> None:
         (restore_and_look, restore, "flush_folders"),
         (restore_and_look, restore, "flush_folder"),
         (restore_and_look, disk, "flush"),
+        (decrypt_and_look, encrypted, "flush_folders"),
         (repair_and_look, repair, "flush_folder"),
     ],
 )

@@ -7,12 +7,11 @@ import os
 import random
 import re
 import shutil
-import signal
 import struct
+import subprocess
 import sys
 import tracemalloc
 from collections.abc import Callable, Iterator
-from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -376,6 +375,20 @@ def test_a_stick_that_loses_data_gets_no_backup(
     assert_nothing_left(peer, stick)
 
 
+def test_it_is_on_the_disk_before_it_gets_its_name(
+    peer: Peer, stick: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    flushed, work = list[Path](), begin(peer, stick)
+    monkeypatch.setattr(
+        disk, "flush", lambda file: flushed.append(Path(f"/proc/self/fd/{file}").readlink())
+    )
+    list(work.run())
+    *files, unfinished, last = flushed
+    assert files == [unfinished / path.name for path in sorted(work.path.iterdir())]
+    assert unfinished != work.path
+    assert last == stick
+
+
 def test_blobs_cost_no_files_flushes_or_memory(
     peer: Peer, stick: Path, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -393,40 +406,61 @@ def test_blobs_cost_no_files_flushes_or_memory(
         list(work.run())
         assert (len(flushes), len(list(work.path.iterdir()))) == (3, 1)
         restored = restore(stick, home, peer.me.identity)
-        assert tracemalloc.get_traced_memory()[1] < 10 << 20
+        assert tracemalloc.get_traced_memory()[1] < 4 << 20
     finally:
         tracemalloc.stop()
     assert (restored.manifest.blobs, restored.blobs_damaged) == (302, 0)
 
 
-def killed_at_each_step(work: Callable[[], object]) -> Iterator[None]:
-    """Kill a child before its first operation on a file, then its second, until it finishes."""
-    events = {"open", "os.mkdir", "os.rename", "os.remove", "os.rmdir", "os.chmod", "os.utime"}
-    for last in count():
-        if (child := os.fork()) == 0:
-            left = iter(range(last, -1, -1))
+KILLER = """
+import itertools, os, signal, sys
+from pathlib import Path
+from lichen.feed.identity import generate_identity
+from lichen.store.maintenance.encrypted import EncryptedBackup, EncryptedRestore, remove_backup
 
-            def note(event: str, _: object, left: Iterator[int] = left) -> None:
-                if event in events and next(left) == 0:
-                    os.kill(os.getpid(), signal.SIGKILL)
+EVENTS = {"open", "os.mkdir", "os.rename", "os.remove", "os.rmdir", "os.chmod", "os.utime"}
+task, source, target = sys.argv[1], Path(sys.argv[2]), Path(sys.argv[3])
+me, steps = generate_identity(bytes.fromhex(input())), itertools.count()
 
-            try:
-                sys.addaudithook(note)
-                work()
-                os._exit(0)
-            finally:
-                os._exit(1)
-        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-        if code == 0:
-            assert last > 20
-            return
-        assert code == -signal.SIGKILL
-        yield
+def note(event, _):
+    if event in EVENTS and next(steps) == last:
+        os.kill(os.getpid(), signal.SIGKILL)
+
+for last in itertools.count():
+    if os.fork() == 0:
+        sys.addaudithook(note)
+        if task == "restore":
+            list(EncryptedRestore(source, target, me).run())
+        else:
+            work = EncryptedBackup(source, target, me, program="", now_ms=1, part_bytes_max=100000)
+            list(work.run())
+            remove_backup(work.path, me)
+        os._exit(0)
+    print(os.waitstatus_to_exitcode(os.wait()[1]), flush=True)
+    if not sys.stdin.readline():
+        break
+"""
+
+
+def killed_at_each_step(task: str, source: Path, target: Path, me: Identity) -> Iterator[None]:
+    """Kill a task before its first operation on a file, then its second, until it finishes."""
+    command = [sys.executable, "-c", KILLER, task, source, target]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as killer:
+        assert killer.stdin is not None
+        assert killer.stdout is not None
+        os.write(killer.stdin.fileno(), me.seed.hex().encode() + b"\n")
+        kills = 0
+        while (code := killer.stdout.readline()) == b"-9\n":
+            yield
+            kills += 1
+            os.write(killer.stdin.fileno(), b"\n")
+    assert code == b"0\n"
+    assert kills > 20
 
 
 def test_a_killed_backup_or_removal_is_cleared_by_the_next(peer: Peer, stick: Path) -> None:
     me = peer.me.identity
-    for _ in killed_at_each_step(lambda: remove_backup(back_up(peer, stick), me)):
+    for _ in killed_at_each_step("backup", peer.directory, stick, me):
         for found in find_backups(stick):
             list(Verification(found.path, me).run())
             shutil.rmtree(found.path)
@@ -447,7 +481,7 @@ def test_a_killed_restore_is_finished_by_the_next(
     restore(KEPT, home, STRANGER)
     expected = contents()
     shutil.rmtree(home)
-    for _ in killed_at_each_step(lambda: restore(KEPT, home, STRANGER)):
+    for _ in killed_at_each_step("restore", KEPT, home, STRANGER):
         if (home / "restoring").exists():
             with pytest.raises(RestoreUnfinished):
                 open_store(directory=home)

@@ -181,7 +181,7 @@ class EncryptedBackup(Backup):
         """Yield the plain text: the databases, the blobs, and the manifest that counts them."""
         for name, file in manifest.files.items():
             yield _entry(name, file.bytes)
-            yield from read_pieces(self._to / name)
+            yield from read_pieces(self._to / name, parts.RECORD_BYTES_MAX)
         blobs = blob_bytes = 0
         for _, path, _ in find_blobs(self._directory / BLOBS_FOLDER):
             with suppress(FileNotFoundError), path.open("rb") as blob:  # or deleted meanwhile

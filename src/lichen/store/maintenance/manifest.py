@@ -105,10 +105,10 @@ def write_manifest(folder: Path, manifest: Manifest) -> None:
     flush_folder(folder)
 
 
-def read_pieces(path: Path) -> Iterator[bytes]:
+def read_pieces(path: Path, size: int = COPY_BYTES) -> Iterator[bytes]:
     """Yield the bytes of a file in pieces."""
     with path.open("rb") as file:
-        while piece := file.read(COPY_BYTES):
+        while piece := file.read(size):
             yield piece
 
 

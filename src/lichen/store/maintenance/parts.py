@@ -10,7 +10,7 @@ import struct
 from collections.abc import Iterable, Iterator
 from itertools import count
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, TypeAlias
 
 import msgspec
 from nacl import bindings as sodium
@@ -26,8 +26,8 @@ VERSION = 1
 SALT_BYTES = 32
 PART_BYTES_MAX = 2_000_000_000
 """Well below 4 GiB, the largest file on FAT."""
-RECORD_BYTES_MAX = 1 << 20
-"""The most plain text in one record, which is held in memory."""
+RECORD_BYTES_MAX = 1 << 18
+"""The most plain text in one record. Larger buffers were measured to be slower."""
 PART_PATTERN = "part-*.lichen"
 _KEY_LABEL = b"lichen encrypted backup key"
 _HEADER = struct.Struct(">16sHQ32s32sI")
@@ -36,10 +36,11 @@ _LENGTH_BYTES = 4
 _STREAM_HEADER_BYTES = sodium.crypto_secretstream_xchacha20poly1305_HEADERBYTES
 _MAC_BYTES = sodium.crypto_secretstream_xchacha20poly1305_ABYTES
 _RECORD_OVERHEAD = _LENGTH_BYTES + _MAC_BYTES
-_PART_OVERHEAD = _HEADER.size + _CHECKSUM_BYTES + _STREAM_HEADER_BYTES + _RECORD_OVERHEAD
+_START_BYTES = _HEADER.size + _CHECKSUM_BYTES + _STREAM_HEADER_BYTES
 _DATA = sodium.crypto_secretstream_xchacha20poly1305_TAG_MESSAGE
 _END_OF_PART = sodium.crypto_secretstream_xchacha20poly1305_TAG_PUSH
 _END_OF_BACKUP = sodium.crypto_secretstream_xchacha20poly1305_TAG_FINAL
+_State: TypeAlias = sodium.crypto_secretstream_xchacha20poly1305_state
 _hash = sodium.crypto_generichash_blake2b_salt_personal
 
 
@@ -77,16 +78,12 @@ def write_parts(
     folder: Path, header: Header, key: bytes, pieces: Iterable[bytes], part_bytes_max: int
 ) -> Iterator[int]:
     """Encrypt pieces into parts, each flushed once, and yield how many bytes are done."""
-    room = part_bytes_max - _PART_OVERHEAD
-    record_bytes = min(RECORD_BYTES_MAX, room - _RECORD_OVERHEAD)
+    record_bytes = min(RECORD_BYTES_MAX, part_bytes_max - _START_BYTES - 2 * _RECORD_OVERHEAD)
     records, done = _regroup(pieces, record_bytes), 0
     record = next(records, b"")
     for number in count(1):
         with new_file(_part_path(folder, number)) as file:
-            state, clear = (
-                sodium.crypto_secretstream_xchacha20poly1305_state(),
-                header.encode(number),
-            )
+            state, clear = _State(), header.encode(number)
             file.write(clear + sodium.crypto_secretstream_xchacha20poly1305_init_push(state, key))
             while record and file.tell() + len(record) + 2 * _RECORD_OVERHEAD <= part_bytes_max:
                 _write_record(file, state, record, clear, _DATA)
@@ -108,8 +105,7 @@ def read_parts(folder: Path, header: Header, key: bytes) -> Iterator[bytes]:
         try:
             with path.open("rb") as file:
                 _check_place(path, read_header(file), header, number)
-                state = sodium.crypto_secretstream_xchacha20poly1305_state()
-                start = _read(file, _STREAM_HEADER_BYTES)
+                state, start = _State(), _read(file, _STREAM_HEADER_BYTES)
                 sodium.crypto_secretstream_xchacha20poly1305_init_pull(state, start, key)
                 tag, clear = _DATA, header.encode(number)
                 while tag == _DATA:
@@ -148,20 +144,12 @@ def _regroup(pieces: Iterable[bytes], size: int) -> Iterator[bytes]:
     yield bytes(waiting)
 
 
-def _write_record(
-    file: BinaryIO,
-    state: sodium.crypto_secretstream_xchacha20poly1305_state,
-    record: bytes,
-    clear: bytes,
-    tag: int,
-) -> None:
+def _write_record(file: BinaryIO, state: _State, record: bytes, clear: bytes, tag: int) -> None:
     file.write(len(record).to_bytes(_LENGTH_BYTES))
     file.write(sodium.crypto_secretstream_xchacha20poly1305_push(state, record, clear, tag))
 
 
-def _read_record(
-    file: BinaryIO, state: sodium.crypto_secretstream_xchacha20poly1305_state, clear: bytes
-) -> tuple[bytes, int]:
+def _read_record(file: BinaryIO, state: _State, clear: bytes) -> tuple[bytes, int]:
     length = int.from_bytes(_read(file, _LENGTH_BYTES))
     if length > RECORD_BYTES_MAX:
         raise BackupDamaged(Path(file.name))
