@@ -3,16 +3,13 @@
 import asyncio
 from typing import Any
 
-from lichen.feed.identity import Identity, generate_identity
-from lichen.node.recovery.earlier_keys import earlier_settings
-from lichen.node.recovery.handover import hand_over
+from lichen.feed.identity import Identity
 
 
-async def move(site: Any, number: int = 101) -> Identity:
-    """Move to the identity with a seed number, and return the old one."""
-    keyring, new = site.service.keyring, generate_identity(bytes([number]) * 32)
-    settings = earlier_settings(keyring, new, site.service.store.log.received(keyring.id))
-    await hand_over(site.service, new, is_new=True, settings=settings)
+async def move(site: Any) -> Identity:
+    """Move to a new identity, and return the old one."""
+    keyring, preview = site.service.keyring, await site.call("lichen.previewMove")
+    await site.call("lichen.move", {"digest": preview["digest"]})
     await site.reopen()
     await settle(site)
     return keyring.identity

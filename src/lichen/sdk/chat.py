@@ -31,9 +31,8 @@ from lichen.people.mentions import Resolved, resolve, was_typed_as
 from lichen.sdk.forms import message_in, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.sdk.private_changes import delete_private, edit_private, react_privately
-from lichen.sdk.private_posts import Prepared, PrivatePost, open_among
+from lichen.sdk.private_posts import Prepared, PrivatePost, blocked, moved_among, open_among
 from lichen.sdk.private_requests import PrivatePostRequest
-from lichen.sdk.private_senders import blocked
 from lichen.store.errors import StoreError
 from lichen.text.excerpts import first_words
 from lichen.words import N_
@@ -200,6 +199,7 @@ class Chat(msgspec.Struct, frozen=True):
         people |= {feed for each in form.said.named for fit in each.fits for feed in fit.feeds}
         unknown = await asyncio.to_thread(self._unknown)
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
+        moved = await asyncio.to_thread(moved_among, peer, self.readers)
         unpictured = unknown if senders else ()
         before = {"before": query["before"]} if query.get("before") else {}
         # Stamps appear in URLs, where they must not confirm a guess of the text.
@@ -226,11 +226,12 @@ class Chat(msgspec.Struct, frozen=True):
             "is_first": not before,
             "typed": form,
             "readers": self.readers,
+            "moved": moved,
             "answered": answered,
             "new_word": secrets.token_urlsafe(12),
             "begun": [each for each in self._drafts() if each.word != form.draft.word],
             "faces": await peer.faces(
-                {*people, *[*self.readers][:PAGE_SIZE]}, unpictured=unpictured
+                {*people, *moved, *[*self.readers][:PAGE_SIZE]}, unpictured=unpictured
             ),
         }
         return Shown("web/chat.html", data, 400 if form.fault else 200)

@@ -21,6 +21,7 @@ from lichen.node.logs import log
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
 from lichen.people.mentions import Resolved, linked_in, resolve
+from lichen.people.network import network_of
 from lichen.people.rules import believable_ms
 from lichen.sdk.checks import check_message_id, parse_warning
 from lichen.sdk.entries import Entry, message_json, read_entry
@@ -137,6 +138,22 @@ def open_among(
         return None
     own = peer.private.own_ids
     return opened if group or {*own, *opened.recps} == {*own, *people} else None
+
+
+def blocked(peer: Peer) -> frozenset[FeedId]:
+    """Return the authors whose private messages are hidden.
+
+    The old id of somebody who has moved is blocked because of a thief, so its past stays visible.
+    """
+    network = network_of(peer, peer.id)
+    return network.blocks.difference(peer.private.own_ids, network.successors)
+
+
+def moved_among(peer: Peer, feeds: Collection[FeedId]) -> dict[FeedId, FeedId]:
+    """Map those feeds whose move the owner has accepted to their new ids, unless moves loop."""
+    network = network_of(peer, peer.id)
+    latest = {feed: network.latest(feed) for feed in feeds if feed in network.successors}
+    return {old: new for old, new in latest.items() if new not in network.successors}
 
 
 def listed_type(content: Mapping[str, JsonValue]) -> str | None:

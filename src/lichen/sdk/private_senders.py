@@ -10,7 +10,6 @@ from typing import TypeVar, cast
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
-from lichen.people.network import network_of
 
 Found = TypeVar("Found")
 
@@ -37,11 +36,6 @@ def is_request(peer: Peer, opened: Opened) -> bool:
         return is_request_among(peer, opened.stored.author, opened.recps)
     info = peer.groups.get(opened.group)
     return is_unasked(opened.stored.author, peer.known(), is_answer=bool(info and not info.is_left))
-
-
-def blocked(peer: Peer) -> frozenset[FeedId]:
-    """Return the authors whose private messages are hidden: never an earlier id of the owner."""
-    return network_of(peer, peer.id).blocks.difference(peer.private.own_ids)
 
 
 def cached(peer: Peer, read: Callable[[Peer], Found], *basis: object) -> Found:

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from earlier import move
 
+from lichen.feed.moves import encode_move
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 
@@ -31,10 +32,10 @@ def test_a_group_is_history_until_the_new_identity_joins(visit: Visit, member: A
         for writing in peer.groups.publish, peer.groups.publish_after_leaving:
             with pytest.raises(ApiError, match="this group"):
                 await writing({"type": "post", "text": "No"}, group)
-        assert site.own_messages() == []
 
         anna.invite(site.own)
         await site.receive(anna.writer)
+        assert "Before the move" in (await site.get(path)).text
         assert WARNING in (await site.get(f"{path}/invitation")).text
         await site.post(f"{path}/invitation", {"act": "accept"})
         (listed,) = await site.call("groups.list", {})
@@ -44,6 +45,21 @@ def test_a_group_is_history_until_the_new_identity_joins(visit: Visit, member: A
         assert all(each in page for each in ("Back again", WARNING))
         assert anna.id in peer.known()
         assert old.id not in peer.known(), "a thief is no fellow member"
+
+    visit(scene)
+
+
+def test_a_group_warns_of_a_member_who_has_moved(visit: Visit, member: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna, new = member(1), writer(2)
+        anna.invite(site.own)
+        new.write(encode_move(anna.writer.identity, new.id))
+        await site.receive(anna.writer, new)
+        await site.call("groups.accept", {"group": anna.group.id})
+        path, warning = f"/groups/{segment_of(anna.group.root)}", "may have the old key"
+        assert warning not in (await site.get(path)).text
+        await site.call("social.answerMove", anna.id, new.id, "accept")
+        assert warning in (await site.get(path)).text
 
     visit(scene)
 

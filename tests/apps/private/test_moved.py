@@ -9,6 +9,7 @@ from earlier import continue_feed, move
 from lichen.apps.private.cutoff import first_use_ms
 from lichen.apps.private.pages.paths import path_of
 from lichen.feed.boxes.opener import Opener
+from lichen.feed.moves import encode_move
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.store.views.rows import decode_value
@@ -35,9 +36,9 @@ def test_a_conversation_continues_over_two_moves(visit: Visit, writer: Any, seal
         await site.receive(anna)
         await site.get(path)
         await site.post(f"{path}/draft", {"text": "Half written", "draft": "a"})
-        await move(site, 101)
+        await move(site)
         await write(site, anna.id, "Second of mine")
-        await move(site, 102)
+        await move(site)
         assert await unread(site) == [([anna.id], 0, False)]
         seal(anna, [first], text="Sent late")
         await site.receive(anna)
@@ -67,7 +68,7 @@ def test_nothing_is_encrypted_to_an_earlier_key(visit: Visit, writer: Any, seal:
         content = decode_value(Opener(anna.identity).open(box, site.own, None).content.data)
         assert ({*content["recps"]}, content.get("root")) == ({anna.id, site.own}, None)
         for method, *args in (
-            ("private.write", {"people": [anna.id, old.id], "text": "No"}),
+            ("publish", {"type": "post", "text": "No", "recps": [anna.id, old.id]}),
             ("private.publish", {"type": "post", "text": "No"}, [{"link": old.id}]),
             ("groups.create", {"name": "Us", "people": [old.id]}),
         ):
@@ -77,6 +78,26 @@ def test_nothing_is_encrypted_to_an_earlier_key(visit: Visit, writer: Any, seal:
             path_of([anna.id]), {"act": "react", "message": theirs, "expression": ""}
         )
         assert "Your old identity could read this" in reacted.text
+
+    visit(scene)
+
+
+def test_an_accepted_move_leads_to_the_new_id(visit: Visit, writer: Any, seal: Any) -> None:
+    async def scene(site: Any) -> None:
+        old, new, bert = writer(1), writer(2), writer(3)
+        seal(old, [site.own, bert.id], text="Long ago")
+        new.write(encode_move(old.identity, new.id))
+        await site.receive(old, new)
+        path = path_of([old.id, bert.id])
+        assert "<textarea" in (await site.get(path)).text, "a claim alone changes nothing"
+        await site.call("social.answerMove", old.id, new.id, "accept")
+        await site.call("publish", {"type": "contact", "contact": old.id, "blocking": True})
+        page = (await site.get(path)).text
+        assert all(each in page for each in ("Long ago", f'href="{path_of([new.id, bert.id])}"'))
+        assert "<textarea" not in page
+        with pytest.raises(ApiError, match="has moved") as refused:
+            await write(site, old.id, "To the thief")
+        assert new.id in refused.value.hint
 
     visit(scene)
 

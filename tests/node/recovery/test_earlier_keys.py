@@ -17,7 +17,7 @@ from lichen.feed.message import RawMessage
 from lichen.node.home import Home
 from lichen.node.keyring import Keyring
 from lichen.node.net.blob_quota import survey
-from lichen.node.recovery.earlier_keys import SETTING, publish_earlier_keys
+from lichen.node.recovery.earlier_keys import SETTING
 from lichen.node.recovery.handover import hand_over
 
 FIRST, SECOND, THIRD = (generate_identity(bytes([number]) * 32) for number in (1, 2, 3))
@@ -60,7 +60,6 @@ def test_a_plain_backup_restores_the_old_key_but_does_not_reveal_it(
     async def save(site: Any) -> None:
         await note(site, "Old note")
         secrets.extend([await move(site), site.service.keyring.identity])
-        await publish_earlier_keys(site.service.context)
         async for _ in back_up(home.directory, {"path": str(backup)}):
             pass
 
@@ -83,33 +82,33 @@ def test_a_plain_backup_restores_the_old_key_but_does_not_reveal_it(
     visit(check)
 
 
-def test_the_new_key_alone_brings_the_old_messages_back(visit: Any, tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_old_first", [True, False])
+def test_the_new_key_alone_brings_the_old_messages_back(
+    visit: Any, tmp_path: Path, is_old_first: bool
+) -> None:
     kept: dict[str, Any] = {}
 
     async def lose(site: Any) -> None:
         await note(site, "Old note")
         kept["old"], kept["new"] = await move(site), site.service.keyring.identity
-        await publish_earlier_keys(site.service.context)
-        await publish_earlier_keys(site.service.context)
-        kept["log"] = [*site.service.store.log.between(1, 10)]
-        assert len(kept["log"]) == 2
+        kept["log"] = [*site.service.store.log.between(1, 100)]
 
     async def come_back(site: Any) -> None:
         await hand_over(site.service, kept["new"])
         await site.reopen()
-        old, fact = (RawMessage(each.author, each.sequence, each.data) for each in kept["log"])
-        for message in order(old, fact):
-            await site.service.context.ingest([message], verifies_all=True)
+        old = kept["old"].id
+        for feed in (old, site.own) if is_old_first else (site.own, old):
+            raw = [RawMessage(feed, e.sequence, e.data) for e in kept["log"] if e.author == feed]
+            await site.service.context.ingest(raw, verifies_all=True)
             await settle(site)
-            is_missing = message is fact and not site.service.store.log.received(old.author)
-            assert (old.author in site.service.shell.core.wanted()) == is_missing
+            is_missing = not site.service.store.log.received(old)
+            assert (old in site.service.shell.core.wanted()) == is_missing
         assert await notes(site) == ["Old note"]
         assert site.service.store.local.setting(SETTING)
 
     visit(lose)
-    for order in (lambda *both: both, lambda *both: both[::-1]):  # noqa: B007 (come_back reads it)
-        shutil.rmtree(tmp_path / "site")
-        visit(come_back)
+    shutil.rmtree(tmp_path / "site")
+    visit(come_back)
 
 
 def test_files_of_the_old_identity_are_never_evicted(visit: Any) -> None:

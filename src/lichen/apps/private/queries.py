@@ -30,8 +30,7 @@ from lichen.sdk import (
     Peer,
     as_marks,
 )
-from lichen.sdk.private_posts import PrivatePost, causal_order, shown_types
-from lichen.sdk.private_senders import blocked
+from lichen.sdk.private_posts import PrivatePost, blocked, causal_order, shown_types
 
 CONVERSATIONS_MAX = 2_000
 """How many of the newest conversations are searched for unread ones."""

@@ -20,7 +20,7 @@ from lichen.sdk import (
     with_details,
 )
 from lichen.sdk.checks import check_encrypted_size
-from lichen.sdk.private_posts import Prepared, compose
+from lichen.sdk.private_posts import Prepared, compose, moved_among
 from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.words import N_
 
@@ -71,6 +71,12 @@ async def prepare(peer: Peer, request: api.WritePrivately) -> Prepared:
             N_("For more people, create a group."),
         )
     await folded(peer)
+    for old, new in (await asyncio.to_thread(moved_among, peer, others)).items():
+        raise ApiError(
+            "refused",
+            N_("{id} has moved to a new identity.", id=old),
+            N_("Write to this id instead: {id}", id=new),
+        )
     place = await asyncio.to_thread(place_in, peer, others, answers)
     prepared = await compose(peer, request, others, place)
     check_encrypted_size(peer, {**prepared.content, "recps": [*prepared.recps(peer.id)]})

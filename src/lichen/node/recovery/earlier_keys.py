@@ -19,7 +19,7 @@ from lichen.store.views.private import PRIVATE_FILE
 
 SETTING: Final = "earlier keys"
 KIND: Final = "lichen-earlier-keys"
-"""The kind of the fact, which has no name."""
+"""The kind of the fact, which has no name and the value of the setting. A move publishes it."""
 
 
 def earlier_settings(keyring: Keyring, new: Identity, last_sequence: int) -> dict[str, JsonValue]:
@@ -33,12 +33,6 @@ def earlier_settings(keyring: Keyring, new: Identity, last_sequence: int) -> dic
 def load_earlier_keys(context: Context) -> None:
     """Give the keyring the stored keys, before any message is decrypted."""
     context.keyring.add_earlier(context.store.local.setting(SETTING))
-
-
-async def publish_earlier_keys(context: Context) -> None:
-    """Publish the encrypted keys to oneself, unless that is done. Raises ApiError."""
-    if context.keyring.earlier:
-        await PrivateMessages(context).facts.set(KIND, "", context.store.local.setting(SETTING))
 
 
 class EarlierKeys:

@@ -72,8 +72,10 @@ async def show_all(visit: Visit) -> Answer:
 
 async def show_group(visit: Visit) -> Answer:
     """Show the chat of a group."""
-    if await invitation_at(visit) is not None:
-        return Moved(f"{path_of(message_at(visit, 'group'))}/invitation")
+    invitation = await invitation_at(visit)
+    # The group of an earlier identity can be read without accepting.
+    if invitation is not None and not invitation.is_exposed:
+        return Moved(f"{path_of(invitation.root)}/invitation")
     group = await group_at(visit)
     chat = _chat(visit, group)
     return await _show_group(chat, group, await chat.resume())

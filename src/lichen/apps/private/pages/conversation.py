@@ -1,7 +1,7 @@
 """The chat of one conversation, and its drafts."""
 
 from collections.abc import Awaitable, Iterable
-from typing import Self
+from typing import Self, cast
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -81,11 +81,13 @@ async def _show(chat: Chat, form: Form) -> Answer:
         return Window(found.messages, *numbers, found.earlier_before)
 
     shown = await chat.show(form, read, lambda _newest_no: queries.mark_read(peer, found))
+    moved = cast("dict[FeedId, FeedId]", shown.data["moved"])
     data = {
         **asdict(form),
         **shown.data,
         "conversation": found,
         "others_max": OTHERS_MAX,
+        "new_path": path_of({moved.get(feed, feed) for feed in others}),
         "draft": Draft.of(form.draft, others),
         "composers": peer.composers("conversation") if len(chat.readers) > 1 else [],
     }
