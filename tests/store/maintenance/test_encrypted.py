@@ -369,10 +369,15 @@ def test_a_stick_that_is_removed_at_any_step(peer: Peer, stick: Path) -> None:
 def test_a_stick_that_loses_data_gets_no_backup(
     peer: Peer, stick: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(parts, "_drop_from_cache", lambda path: flip(path, 200))
-    with pytest.raises(BackupRefused, match="did not return what was written"):
-        back_up(peer, stick)
-    assert_nothing_left(peer, stick)
+    for owner, step, fault in (
+        (Path, "rename", lambda _, to: to.mkdir()),
+        (parts, "_drop_from_cache", lambda path: flip(path, 200)),
+    ):
+        with monkeypatch.context() as broken:
+            broken.setattr(owner, step, fault)
+            with pytest.raises(BackupRefused, match="did not return what was written"):
+                back_up(peer, stick)
+        assert_nothing_left(peer, stick)
 
 
 def test_it_is_on_the_disk_before_it_gets_its_name(

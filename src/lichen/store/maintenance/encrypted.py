@@ -195,15 +195,19 @@ class EncryptedBackup(Backup):
         yield _entry(MANIFEST_FILE, len(text)) + text
 
     def _finish(self) -> Iterator[Progress]:
+        lost = BackupRefused(
+            N_("The disk of {path} did not return what was written.", path=self.path.parent),
+            N_("Nothing was backed up. Connect it again, or use another disk."),
+        )
         try:
             manifest = yield from _Reader(self._unfinished, self._header, self._key).verify()
         except BackupDamaged as error:
-            raise BackupRefused(
-                N_("The disk of {path} did not return what was written.", path=self.path.parent),
-                N_("Nothing was backed up. Connect it again, or use another disk."),
-            ) from error
+            raise lost from error
         self._unfinished.rename(self.path)
         flush_folder(self.path.parent)
+        if _look_at(self.path) is None:  # fusefat empties a folder that is renamed
+            shutil.rmtree(self.path, ignore_errors=True)
+            raise lost
         self.manifest = manifest
 
 
