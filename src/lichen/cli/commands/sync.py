@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import DATA_EXITS, command
+from lichen.cli.commands.recovery.backups import back_up_if_due
 from lichen.cli.commands.storage import limited_words
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
@@ -103,6 +104,7 @@ async def sync_command(
                 out.progress(_summary(report))
         names = Names(client)
         await names.learn(text_member(peer, "id") for peer in list_member(report, "peers"))
+        await back_up_if_due(out, client)
     out.end_progress()
     if not out.is_json and list_member(report, "peers"):
         _show_peers(out, report, names)

@@ -68,7 +68,8 @@ def parse_key_file(data: bytes, name: str) -> Arrival:
         return Arrival(parse_secret_file(data))
     except SecretError as error:
         text = data.replace(b"\0", b"").decode("latin-1")  # enough of UTF-16 to count words
-        count = 0 if '"private"' in text else len(words.split_words(text))
+        is_secret = text.startswith("#") or '"private"' in text  # its comment has many words
+        count = 0 if is_secret else len(words.split_words(text))
         if not min(words.WALLET_COUNTS) <= count <= 4 * words.COUNT:
             reason = phrase_of(str(error))
             message = N_("{path} is not a secret file: {words}", path=name, words=reason)

@@ -76,20 +76,20 @@ async def read_returned(service: "Service") -> Returned:
     sequence, asked = peer.log.received(own), core.snapshot().asked_peers
     async with service.lock("own-blobs"):
         blobs = await asyncio.to_thread(peer.shared(_OwnBlobs).read, service, sequence)
+    is_guarded = service.shell.is_guarded
+    others = [each for each in core.exchanges() if each.peer not in asked and is_guarded]
     unaware = {
-        each.peer: None
-        for each in core.exchanges()
-        if each.has_begun and each.keeps_feeds and not each.wants_own and each.peer not in asked
+        each.peer for each in others if each.has_begun and each.keeps_feeds and not each.wants_own
     }
-    is_fetching = any(each.is_busy for each in core.exchanges() if each.peer not in asked)
+    is_fetching = any(each.wants_own for each in others)
     relations, connected = peer.relations(), peer.neighbours()
     pubs = await asyncio.to_thread(_pubs, peer)
     return Returned(
         id=own,
-        is_guarded=service.shell.is_guarded,
+        is_guarded=is_guarded,
         is_unknown=not (sequence or is_fetching) and len(asked) + len(unaware) >= GUARD_PEERS_MIN,
         asked=[*asked],
-        unaware=[*unaware],
+        unaware=sorted(unaware),
         pubs={
             pub: address
             for pub, address in pubs.items()

@@ -123,9 +123,10 @@ async def show_publishing(
 
     Only the owner's computer gets the steps of coming back, which count private data.
     """
-    pause = visit.service.store.pause
+    pause, shell = visit.service.store.pause, visit.service.shell
     is_open = not (pause or visit.device or isinstance(visit.peer, ScriptPeer))
-    has_steps = is_open and (is_returning or visit.service.shell.is_guarded)
+    is_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(visit.peer.id)
+    has_steps = is_open and (is_returning or shell.is_guarded or is_unknown)
     comeback = await read_comeback(visit) if has_steps else None
     data = {
         "pause": pause and {"reason": pause.reason, "words": visit.words.translate(pause.message)},

@@ -54,11 +54,11 @@ class _Pending:
             self._expiry = asyncio.get_running_loop().call_later(KEPT_S_MAX, self.keep, None)
 
     async def take_in(self, service: Service, arrival: "comeback.Arrival") -> None:
+        self.keep(arrival)
         try:
-            async for self.progress in comeback.take_in(service, arrival):
-                pass
+            async for progress in comeback.take_in(service, arrival):
+                self.progress = progress
         except ApiError as error:
-            self.keep(arrival)
             self.fault = error
 
 
@@ -131,6 +131,7 @@ async def answer_confirm(visit: OwnVisit) -> Answer:
     if visit.form.get("act") == "cancel":
         if pending.task is not None:
             pending.task.cancel()
+            await asyncio.wait([pending.task])
         pending.keep(None)
         return Moved(RETURN)
     if arrival and visit.form.get("only-here") == arrival.identity.id and not pending.is_working:
