@@ -96,7 +96,12 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
         if not with_secret:
             raise KeyNeeded
         key = read_key_file(max(with_secret)[1] / SECRET_FILE)
-    own = [(each.created_ms, each.path) for each in encrypted if each.belongs_to(key.identity)]
+    # One that is unreadable may be the newest, so its restore must report it.
+    own = [
+        (each.created_ms, each.path)
+        for each in encrypted
+        if each.belongs_to(key.identity) or not each.is_readable
+    ]
     own += [(each.created_ms, path) for path, each in plain.items() if each.feed == key.identity.id]
     if not own:
         raise ApiError(
