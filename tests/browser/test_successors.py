@@ -1,0 +1,40 @@
+"""A friend learns of a move by a friend link, and accepts it with one press."""
+
+import pytest
+from audit import audit_page
+from playwright.sync_api import expect
+from windows import MakeWebPeer, OpenWindow
+
+from lichen.feed.identity import generate_identity
+from lichen.feed.message import FeedId
+from lichen.feed.moves import encode_move
+
+OLD = generate_identity(bytes(32))
+
+
+def test_a_friend_link_leads_to_the_claim(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+    mover, friend = make_web_peer(), make_web_peer()
+    mover.publish({"type": "about", "about": mover.feed, "name": "Anna"})
+    mover.publish(encode_move(OLD, FeedId(mover.feed)))
+    friend.call("social.follow", OLD.id)
+    friend.call("social.setPrivateName", {"id": OLD.id, "name": "Beekeeper"})
+    window = open_window(friend)
+    page = window.page
+    window.go("/network")
+    page.get_by_label("Invite or address").fill(
+        mover.call("invite.friend", {"local": True})["link"]
+    )
+    page.get_by_label("Invite or address").press("Enter")
+    page.get_by_role("button", name="Accept and follow").click()
+    page.get_by_role("link", name="Check the claim").click()
+    expect(page.locator("#moves")).to_contain_text("a thief could sign too")
+    audit_page(page)
+    page.get_by_role("button", name="Accept").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Beekeeper")
+    expect(page.locator("#moves")).to_contain_text("You accepted")
+    audit_page(page)
+    mover.call("social.delete", friend.call("social.moves")[0]["claims"][0]["key"])
+    expect(page.locator("#moves")).to_contain_text("The claim was withdrawn")
