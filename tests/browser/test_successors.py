@@ -8,6 +8,7 @@ from windows import MakeWebPeer, OpenWindow
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
 from lichen.feed.moves import encode_move
+from lichen.node.paths import segment_of
 
 OLD = generate_identity(bytes(32))
 
@@ -18,7 +19,6 @@ def test_a_friend_link_leads_to_the_claim(
     monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
     mover, friend = make_web_peer(), make_web_peer()
     mover.publish({"type": "about", "about": mover.feed, "name": "Anna"})
-    mover.publish(encode_move(OLD, FeedId(mover.feed)))
     friend.call("social.follow", OLD.id)
     friend.call("social.setPrivateName", {"id": OLD.id, "name": "Beekeeper"})
     window = open_window(friend)
@@ -29,6 +29,12 @@ def test_a_friend_link_leads_to_the_claim(
     )
     page.get_by_label("Invite or address").press("Enter")
     page.get_by_role("button", name="Accept and follow").click()
+    expect(page.get_by_role("link", name="See their messages")).to_be_visible()
+    profile = page.context.new_page()
+    profile.goto(f"{friend.origin}/people/{segment_of(OLD.id)}")
+    mover.publish(encode_move(OLD, FeedId(mover.feed)))
+    expect(profile.get_by_role("button", name="Accept")).to_be_visible()
+    profile.close()
     page.get_by_role("link", name="Check the claim").click()
     expect(page.locator("#moves")).to_contain_text("a thief could sign too")
     audit_page(page)

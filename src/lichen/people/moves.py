@@ -6,7 +6,8 @@ of the viewer's follows. Neither id of a claim can vouch for it.
 """
 
 from collections.abc import Collection
-from typing import Literal
+from heapq import nlargest
+from typing import Any, Literal
 
 import msgspec
 
@@ -19,6 +20,7 @@ CLAIMS_MAX = 10
 CHAIN_MAX = 6
 """Old ids that are listed for one feed: its earlier ones, itself and its later ones."""
 
+State = Literal["open", "accepted", "dismissed"]
 Tie = Literal["own", "earlier", "blocked", "muted", "other"]
 
 
@@ -33,7 +35,7 @@ class MoveClaim(msgspec.Struct, frozen=True, rename="camel"):
     new: FeedId
     key: MsgId | None
     is_signed: bool
-    state: Literal["open", "accepted", "dismissed"]
+    state: State
     accepted_by: tuple[FeedId, ...]
     is_near: bool
 
@@ -58,20 +60,52 @@ def successions(
 
     A claim by ``with_new`` is listed however little speaks for it.
     """
-    found: dict[str, dict[FeedId, tuple[int, bool]]] = {
-        old: {network.successors[old]: (0, False)} if old in network.successors else {}
-        for old in olds
+    # In the order of receipt: the key of each claim, and whether it is signed.
+    made: dict[Any, dict[Any, tuple[Any, Any]]] = {
+        old: {network.successors[old]: (None, False)} for old in olds if old in network.successors
     }
-    for old, new, number, is_signed in store.views.read(
-        "SELECT old, new, received_no, is_signed FROM json_each(?) o"
-        " CROSS JOIN moves m ON old = o.value"
-        " WHERE NOT EXISTS (SELECT 1 FROM revisions WHERE original = m.received_no)",
+    for old, new, key, is_signed in store.views.read(
+        "SELECT old, new, m.key, is_signed FROM json_each(?) o CROSS JOIN moves m ON old = o.value"
+        " WHERE NOT EXISTS (SELECT 1 FROM revisions WHERE original = m.received_no)"
+        " ORDER BY received_no",
         (as_list(olds),),
     ):
-        found[str(old)][FeedId(str(new))] = int(str(number)), bool(is_signed)
-    return [
-        _succession(store, network, FeedId(old), its, with_new) for old, its in found.items() if its
-    ]
+        made.setdefault(old, {})[new] = key, is_signed
+    if not made:
+        return []
+    accepters: dict[object, list[FeedId]] = {}
+    for old, new, mark in store.views.read(
+        "SELECT old, new, author FROM json_each(?) o CROSS JOIN move_answers ON old = o.value"
+        " WHERE +author IN (SELECT value FROM json_each(?))",
+        (as_list(made), network.follows_marked),
+    ):
+        accepters.setdefault((old, new), []).extend(feeds_marked(store, [mark]))
+    introducers = introducers_of(store, network, {new for its in made.values() for new in its})
+
+    def claim_of(old: FeedId, new: FeedId) -> MoveClaim:
+        state: State = "dismissed" if (old, new) in network.dismissed else "open"
+        if network.successors.get(old) == new:
+            state = "accepted"
+        (key, is_signed), by = made[old][new], tuple(sorted(accepters.get((old, new), ())))
+        is_vouched = by or state == "accepted" or {*introducers.get(new, ())} - {old}
+        is_near = new not in network.hidden and (new in network.mine or bool(is_vouched))
+        return MoveClaim(new, key, bool(is_signed), state, by, is_near)
+
+    def succession(old: FeedId) -> Succession:
+        def credibility(claim: MoveClaim) -> tuple[int, ...]:
+            is_alarm = claim.is_signed and old == network.viewer
+            return (
+                *(claim.state == "accepted", claim.new == with_new, claim.state == "open"),
+                *(is_alarm, claim.is_near, claim.new in network.mine, len(claim.accepted_by)),
+                *(claim.is_signed, len(introducers.get(claim.new, ()))),
+            )
+
+        claims = [claim_of(old, new) for new in made[old]]
+        best = tuple(nlargest(CLAIMS_MAX, claims, key=credibility))
+        signed_count = sum(claim.is_signed for claim in claims)
+        return Succession(old, _tie(network, old), best, len(claims), signed_count)
+
+    return [succession(old) for old in olds if old in made]
 
 
 def successions_around(store: Records, network: SocialNetwork, feed: FeedId) -> list[Succession]:
@@ -110,53 +144,6 @@ def _predecessors(store: Records, network: SocialNetwork, feed: FeedId) -> list[
     )
     accepted = [old for old, new in network.successors.items() if new == feed]
     return [*dict.fromkeys([*accepted, *(FeedId(str(old)) for (old,) in rows)])]
-
-
-def _succession(
-    store: Records,
-    network: SocialNetwork,
-    old: FeedId,
-    made: dict[FeedId, tuple[int, bool]],
-    with_new: str,
-) -> Succession:
-    """``made`` has the ``received_no`` of each feed's claim, and whether it is signed."""
-    accepters: dict[object, list[FeedId]] = {}
-    for new, mark in store.views.read(
-        "SELECT new, author FROM move_answers WHERE old = ? AND new IS NOT NULL"
-        " AND +author IN (SELECT value FROM json_each(?))",
-        (old, network.follows_marked),
-    ):
-        accepters.setdefault(new, []).extend(feeds_marked(store, [mark]))
-    accepted = network.successors.get(old)
-    introducers = {new: {*by} - {old} for new, by in introducers_of(store, network, made).items()}
-
-    def is_near(new: FeedId) -> bool:
-        is_vouched = new in accepters or bool(introducers.get(new))
-        return new not in network.hidden and (is_vouched or new == accepted or new in network.mine)
-
-    def credibility(new: FeedId) -> tuple[int, ...]:
-        number, is_signed = made[new]
-        return (
-            *(new == accepted, new == with_new, is_signed and old == network.viewer),
-            *((old, new) not in network.dismissed, is_near(new), new in network.mine),
-            *(len(accepters.get(new, ())), is_signed, len(introducers.get(new, ())), -number),
-        )
-
-    best = sorted(made, key=credibility, reverse=True)[:CLAIMS_MAX]
-    keys = {each.author: each.key for each in store.log.at_numbers([made[n][0] for n in best])}
-    claims = tuple(
-        MoveClaim(
-            *(new, keys.get(new), made[new][1]),
-            state="accepted"
-            if new == accepted
-            else ("dismissed" if (old, new) in network.dismissed else "open"),
-            accepted_by=tuple(sorted(accepters.get(new, ()))),
-            is_near=is_near(new),
-        )
-        for new in best
-    )
-    signed_count = sum(is_signed for _, is_signed in made.values())
-    return Succession(old, _tie(network, old), claims, len(made), signed_count)
 
 
 def _tie(network: SocialNetwork, old: FeedId) -> Tie:

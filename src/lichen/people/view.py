@@ -31,9 +31,10 @@ ON CONFLICT DO UPDATE SET sequence = excluded.sequence, name = excluded.name
 WHERE excluded.sequence > sequence
 """
 _SET_MOVE = """
-INSERT INTO moves(old, new, sequence, received_no, is_signed) VALUES (?, ?, ?, ?, ?)
+INSERT INTO moves(old, new, sequence, received_no, key, is_signed) VALUES (?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
-SET sequence = excluded.sequence, received_no = excluded.received_no, is_signed = excluded.is_signed
+SET sequence = excluded.sequence, received_no = excluded.received_no, key = excluded.key,
+    is_signed = excluded.is_signed
 WHERE excluded.sequence > sequence
 """
 _SET_ANSWER = """
@@ -124,7 +125,7 @@ class MovesView:
     schema = """
     CREATE TABLE moves(
         old TEXT NOT NULL, new TEXT NOT NULL, sequence INTEGER NOT NULL,
-        received_no INTEGER NOT NULL, is_signed INTEGER NOT NULL,
+        received_no INTEGER NOT NULL, key TEXT NOT NULL, is_signed INTEGER NOT NULL,
         PRIMARY KEY (old, new)) STRICT, WITHOUT ROWID;
     CREATE INDEX moves_by_new ON moves(new);
     CREATE TABLE move_answers(
@@ -136,7 +137,7 @@ class MovesView:
         """Store the claims and answers that are newer than the stored ones."""
         for row in rows:
             if move := parse_move(row.author, row.content):
-                values = move.old, move.new, row.sequence, row.received_no, move.is_signed
+                values = move.old, move.new, row.sequence, row.received_no, row.key, move.is_signed
                 db.execute(_SET_MOVE, values)
             elif (answer := parse_answer(row.content)) and row.author not in answer[:2]:
                 old, new, is_accepted = answer

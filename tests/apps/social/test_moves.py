@@ -1,6 +1,7 @@
 """The friends' side of a move: claims on profiles and in Activity, and answers to them."""
 
 import html
+import json
 import random
 import re
 from collections.abc import Callable
@@ -14,6 +15,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.apps.social.api import ListMoves
+from lichen.feed.boxes.private_box import box1
+from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import MsgId
 from lichen.feed.moves import encode_answer, encode_move
@@ -153,9 +156,15 @@ def test_a_private_follow_moves_without_telling_anybody(visit: Visit, writer: An
 def test_undoing_keeps_what_accepting_did_not_change(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
         await site.call("social.follow", town.new.id)  # as by a friend link
+        readers = [town.old.id, site.own]
+        letter = json.dumps({"type": "post", "text": "For us two.", "recps": readers}).encode()
+        box = box1(letter, readers, nonce=bytes(24), one_time_secret=b"1" * 32, body_key=b"2" * 32)
+        town.old.write(json.loads(encode_boxed(Boxed(BoxKind.BOX1, box))))
+        await site.receive(town.old)
         await town.answer("accept")
         assert "Block the old identity if it was stolen." in await town.profile(town.new.id)
         await site.call("social.block", town.old.id)
+        assert "For us two." in (await site.get(f"/private/{segment_of(town.old.id)}")).text
         assert "The bees have swarmed." in await town.profile(town.old.id)
         await town.answer("undo")
         assert town.relations() == [BLOCKS, FOLLOWS]
