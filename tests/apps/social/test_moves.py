@@ -5,6 +5,7 @@ import json
 import random
 import re
 from collections.abc import Callable
+from contextlib import ExitStack
 from itertools import pairwise
 from typing import Any
 
@@ -351,8 +352,11 @@ def test_a_friend_of_a_friend_learns_of_it_and_accepts_in_the_terminal() -> None
     with peers(3) as (new, bo, cy):
         cy.call("social.unfollow", new.id)
         cy.call("social.follow", old.id)
-        new.publish(encode_move(old, new.id))
-        assert [each.claims[0].is_near for each in cy.call(ListMoves())] == [True]
+        with ExitStack() as apart:
+            with cy.offline():
+                new.publish(encode_move(old, new.id))
+                apart.enter_context(new.offline())
+            assert [each.claims[0].is_near for each in cy.call(ListMoves())] == [True]
         bo.call("social.answerMove", old.id, new.id, "accept")
         listed = cy.run("moves").stdout
         assert new.id in listed
