@@ -36,7 +36,7 @@ from lichen.node.tasks import wait_at_most
 from lichen.people.faces import Face, faces
 from lichen.people.known import known_people
 from lichen.people.network import network_of
-from lichen.people.view import NamesView
+from lichen.people.view import MovesView, NamesView
 from lichen.store.current_log import CurrentLog
 from lichen.store.disk import make_folder
 from lichen.store.drafts import Drafts
@@ -53,9 +53,9 @@ Made = TypeVar("Made")
 
 APPS_FOLDER = "apps"
 BASE_VIEWS = frozenset(
-    view.name for view in [*base_views(), NamesView(), RevisionsView(), CIRCLES.public]
+    view.name for view in [*base_views(), NamesView(), MovesView(), RevisionsView(), CIRCLES.public]
 )
-"""The views that every app may read: types and links of messages, contacts, names and circles."""
+"""The views that every app may read: types and links, contacts, names, moves and circles."""
 CANDIDATES_MAX = 20
 """Ids that are returned for one prefix."""
 _RELEASED_NOTES = {("social", "welcomed"): "welcomed"}

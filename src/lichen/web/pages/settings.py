@@ -31,6 +31,7 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
         {
             "own": service.keyring.id,
             "is_checked": is_checked(local, service.keyring.id),
+            "backups": service.backups.status(),
             "directory": service.home.directory,
             "hops": service.hops_max,
             "steps_offered": sorted({*STEPS_OFFERED, service.hops_max}),

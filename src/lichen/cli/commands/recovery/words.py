@@ -47,7 +47,7 @@ async def words_command(session: Session, reveal: bool) -> None:
     Whoever has the words can read your private messages and write as you. They are the same as in
     Manyverse. Output that is not a terminal may end up in a log, so it needs --reveal.
     """
-    identity, out = await _own_identity(session), session.out
+    identity, out = await own_identity(session), session.out
     if not reveal and not sys.stdout.isatty():
         raise ApiError(
             Exit.REFUSED.slug,
@@ -74,7 +74,7 @@ async def check_command(session: Session, words_file: Path | None) -> None:
 
     On a terminal, it asks for three of them. From a file or a pipe, it checks all 24.
     """
-    own = await _own_identity(session)
+    own = await own_identity(session)
     if words_file is None and session.out.can_ask():
         with hidden_input() as ask:
             words.check_answers(own, {at: ask(_word_prompt(at)) for at in words.draw_places()})
@@ -85,7 +85,8 @@ async def check_command(session: Session, words_file: Path | None) -> None:
     session.out.value({"id": own.id, "isChecked": True}, _("Your words are correct."))
 
 
-async def _own_identity(session: Session) -> "Identity":
+async def own_identity(session: Session) -> "Identity":
+    """Return the identity in the secret file, and create none. Raises ApiError."""
     from lichen.node.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
     from lichen.store.handover import is_staged  # noqa: PLC0415
 
@@ -154,7 +155,7 @@ def _word_prompt(place: int) -> str:
 
 
 def _advice(error: "words.Mistyped") -> str:
-    return "\n".join(map(WORDS.translate, error.suggestions or [error.hint]))
+    return "\n".join(map(WORDS.translate, error.suggestions)) or WORDS.translate(error.hint)
 
 
 COMMANDS: tuple[click.Command, ...] = (words_command, check_command)
