@@ -27,6 +27,7 @@ VIEW_PATHS: tuple[str, ...] = (
     "store/views/statements.py",
 )
 VIEW_PATHS += ("store/views/base.py", "store/current_log.py", "node/private/messages.py")
+VIEW_PATHS += ("node/recovery/shares.py",)
 LOG_PATHS = ("store/log/reader.py",)
 FILLINGS = {
     "_direction(page)": "DESC",

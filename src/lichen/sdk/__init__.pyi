@@ -97,6 +97,7 @@ from lichen.node.private.groups import Groups as Groups
 from lichen.node.private.groups import Invitation as Invitation
 from lichen.node.private.messages import Opened as Opened
 from lichen.node.private.messages import PrivateMessages as PrivateMessages
+from lichen.node.recovery.shares import share_items as share_items
 from lichen.sdk.private_senders import cached as cached
 from lichen.sdk.private_senders import is_request as is_request
 from lichen.sdk.private_senders import is_request_among as is_request_among

@@ -13,5 +13,6 @@ APP = App(
     watches=later("lichen.apps.activity.pages:WATCHES"),
     message_part=later("lichen.apps.activity.menu:message_part"),
     work=running_hook,
+    activity=later("lichen.sdk:share_items"),
     places=(NavItem("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
 )

@@ -49,6 +49,7 @@ COMMANDS = Commands(
                 "identity",
                 _("Keep your identity safe, get it back, or move to a new one."),
             ),
+            "shares": ("recovery.shares", _("Let friends keep shares of your key.")),
             "allow-publishing": (
                 "identity",
                 _("Allow publishing while it waits or is paused."),

@@ -30,6 +30,7 @@ from lichen.store.views.groups import GroupsView
 from lichen.store.views.intervals import Interval
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, View, decode_row, decode_value, delete_rows
+from lichen.store.views.shares import SharesView
 from lichen.text.expressions import plain_expression
 from lichen.words import N_
 
@@ -275,7 +276,7 @@ def _with_original(log: Log, open_message: Open, row: FoldRow) -> FoldRow:
 def private_base_views() -> list[View]:
     """Return the views of private.db that every peer has."""
     changes = PrivateRevisionsView(), PrivateVotesView(), PrivateReadersView()
-    return [PrivateView(), GroupsView(), *changes]
+    return [PrivateView(), GroupsView(), SharesView(), *changes]
 
 
 def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:

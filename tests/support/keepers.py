@@ -1,0 +1,54 @@
+"""Shares without a peer: what a friend's Lichen answers, and messages carried between two logs."""
+
+import asyncio
+from typing import Any
+
+from lichen.api.client import OfflineClient
+from lichen.api.pause import SENTENCES
+from lichen.feed.identity import Identity, generate_identity
+from lichen.feed.message import RawMessage
+from lichen.node.keyring import Keyring
+from lichen.node.recovery.share_messages import make_shares
+from lichen.node.recovery.share_requests import Request
+from lichen.node.recovery.shares import Kept
+
+OWNER, *FRIENDS = (generate_identity(bytes([number]) * 32) for number in range(40, 46))
+
+
+def answers_to(request: str, owner: Identity = OWNER, threshold: int = 3) -> list[str]:
+    """Give a new set to the five friends, and return the answer of each."""
+    contents: list[Any] = make_shares(owner, [each.id for each in FRIENDS], threshold)
+    return [
+        Request.parse(request).answer(
+            Keyring(friend, b""),
+            Kept(owner.id, "Maren", [content["box"]], has_moved=False),
+            f"Friend {number}",
+        )
+        for number, (friend, content) in enumerate(zip(FRIENDS, contents, strict=True))
+    ]
+
+
+async def carry(*services: Any) -> None:
+    """Give each peer the own messages of the others, and wait until they are folded."""
+    for reader in services:
+        for author in services:
+            feed, log = author.keyring.id, author.store.log
+            numbers = range(reader.store.log.received(feed) + 1, log.received(feed) + 1)
+            if batch := [RawMessage(feed, each, log.at(feed, each).data) for each in numbers]:
+                await reader.context.ingest(batch, verifies_all=True)
+        names = [each.name for each in reader.store.views.progress()]
+        await asyncio.wrap_future(reader.store.wait_folded(*names))
+
+
+async def unguard(*services: Any) -> None:
+    """Let peers with an imported key publish."""
+    for service in services:
+        await OfflineClient(service).call("lichen.liftGuard", str(SENTENCES["guard"]))
+
+
+async def befriend(owner: Any, *friends: Any) -> None:
+    """Let a peer and each of some others follow each other."""
+    for friend in friends:
+        for one, other in (owner, friend), (friend, owner):
+            await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True}])
+    await carry(owner, *friends)
