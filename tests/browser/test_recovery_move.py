@@ -1,0 +1,77 @@
+"""From a real fork to a new identity that two friends accept."""
+
+import shutil
+
+import pytest
+from audit import audit_page
+from peers import wait_until
+from playwright.sync_api import expect
+from windows import MakeWebPeer, OpenWindow, WebPeer
+
+from lichen.node.paths import segment_of
+
+
+def fork(mia: WebPeer, friend: WebPeer) -> None:
+    """Publish from a copy of the folder to a friend, and something else from the folder itself."""
+    mia.stop()
+    twin = WebPeer(shutil.copytree(mia.home, mia.home.with_name("twin"))).start()
+    try:
+        twin.call("lichen.confirmOnlyCopy")
+        twin.publish({"type": "post", "text": "From the copy"})
+        twin.connect(friend.address)
+        friend.wait_for({mia.feed: 4})
+    finally:
+        twin.kill()
+    mia.command("post", "From the original")
+    mia.start().connect(friend.address)
+    wait_until(lambda: mia.call("status")["paused"])
+
+
+def follows(peer: WebPeer) -> set[str]:
+    """Return whom a peer follows."""
+    hops = peer.call("friends.hops")
+    return {feed for feed, distance in hops.items() if distance == 1}
+
+
+def test_after_a_fork_friends_accept_the_new_identity(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+    mia, ana, bo = make_web_peer(), make_web_peer(), make_web_peer()
+    old = mia.feed
+    for peer, name in (mia, "Mia"), (ana, "Ana"), (bo, "Bo"):
+        peer.call("social.setProfile", {"name": name})
+        for other in {mia, ana, bo} - {peer}:
+            peer.follow(other.feed)
+    mia.connect(ana.address)
+    bo.connect(ana.address)
+    mia.wait_for({ana.feed: 3, bo.feed: 3})
+    bo.wait_for({old: 3})
+    fork(mia, ana)
+
+    window = open_window(mia)
+    page = window.page
+    page.locator("#pause").get_by_role("link", name="Move to a new identity").click()
+    expect(page.locator("#public")).to_contain_text("Ana")
+    audit_page(page)
+    page.get_by_role("button", name="Move now").click()
+    expect(page.get_by_role("heading", name="You have moved")).to_be_visible()
+    expect(page.locator("#pause")).to_have_count(0)
+    audit_page(page)
+
+    (moved,) = mia.command("identity move")
+    new, place = moved["new"], mia.address.split("~")[0].removeprefix("net:")
+    (invite,) = mia.command("invite friend", "--address", place)
+    ana.call("lichen.join", invite["link"])
+    bo.wait_for({new: 4})  # through Ana, his only connection
+    assert ana.received(old) == 4
+    assert follows(bo) == {old, ana.feed}, "nobody is switched automatically"
+    for friend, other in (ana, bo), (bo, ana):
+        theirs = open_window(friend)
+        theirs.go(f"/people/{segment_of(old)}")
+        if friend is bo:
+            expect(theirs.page.get_by_text("Accepted by Ana")).to_be_visible()
+        theirs.page.get_by_role("button", name="Accept").click()
+        expect(theirs.page.get_by_role("button", name="Undo")).to_be_visible()
+        assert follows(friend) == {new, other.feed}
+        other.wait_for({friend.feed: friend.received(friend.feed)})
