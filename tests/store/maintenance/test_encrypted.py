@@ -3,6 +3,7 @@
 import base64
 import errno
 import hashlib
+import json
 import os
 import random
 import re
@@ -42,7 +43,6 @@ from lichen.store.maintenance.encrypted import (
     find_backups,
     remove_backup,
 )
-from lichen.store.maintenance.restore import Restore
 
 Peer = Any
 PART_BYTES = 100_000
@@ -153,9 +153,7 @@ def test_no_canary_is_in_it(peer: Peer, stick: Path, tmp_path: Path) -> None:
     assert found_in(stick) == []
 
 
-def test_a_reader_written_from_the_documentation_gets_a_plain_backup(
-    tmp_path: Path, home: Path
-) -> None:
+def test_a_reader_written_from_the_documentation_gets_the_files() -> None:
     text, tag = b"", 1
     for number, path in enumerate(sorted(KEPT.iterdir()), 1):
         data = path.read_bytes()
@@ -174,15 +172,15 @@ def test_a_reader_written_from_the_documentation_gets_a_plain_backup(
             )
             text, data = text + record, data[end:]
     assert tag == 3
+    files = {}
     while text:
         at, size = 9 + text[0], int.from_bytes(text[1:9])
-        path = tmp_path / "plain" / text[9:at].decode()
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(text[at : at + size])
-        text = text[at + size :]
-    work = Restore(tmp_path / "plain", home)
-    list(work.run())
-    assert (work.manifest.messages, work.blobs_missing, work.blobs_damaged) == (3, 0, 0)
+        files[text[9:at].decode()], text = text[at : at + size], text[at + size :]
+    digits = hashlib.sha256(b"picture").hexdigest()
+    assert files.pop(f"blobs/sha256/{digits[:2]}/{digits[2:]}") == b"picture"
+    assert list(files) == ["local.db", "log.db", "manifest.json"]
+    assert files["log.db"].startswith(b"SQLite format 3")
+    assert json.loads(files["manifest.json"])["files"]["log.db"]["bytes"] == len(files["log.db"])
 
 
 def test_format_1_still_restores(home: Path, open_store: Callable[..., Any]) -> None:

@@ -117,9 +117,10 @@ class Backup:
 
     def _copy(self) -> Iterator[Progress]:
         manifest = yield from self._copy_databases()
-        files = dict(manifest.files)
-        for name in files:
+        files: dict[str, BackupFile] = {}
+        for name, file in manifest.files.items():
             flush_file(self._to / name)
+            files[name] = hash_file(self._to / name, file.format)
         blobs, blob_bytes = 0, 0
         found = list(find_blobs(self._directory / BLOBS_FOLDER))
         for number, (_, path, size) in enumerate(found):
@@ -139,7 +140,7 @@ class Backup:
         self.manifest = manifest
 
     def _copy_databases(self) -> Generator[Progress, None, Manifest]:
-        """Copy and check the databases, and return a manifest of them alone."""
+        """Copy and check the databases, and return a manifest of them alone, without hashes."""
         files: dict[str, BackupFile] = {}
         for name in COPIED_FILES:
             if (self._directory / name).exists():
@@ -175,7 +176,7 @@ class Backup:
                 N_("Nothing was backed up. Run: lichen fsck --heal"),
             )
         with closing(open_for_inspection(path)) as db:
-            return hash_file(path, db.pragma("user_version"))
+            return BackupFile(path.stat().st_size, "", db.pragma("user_version"))
 
     def _copy_blob(self, path: Path) -> bool:
         to = self._to / blob_name(path)

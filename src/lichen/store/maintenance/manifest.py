@@ -32,6 +32,7 @@ class BackupFile(msgspec.Struct, frozen=True):
 
     bytes: int
     sha256: str
+    """Empty in an encrypted backup, whose parts are authenticated."""
     format: int = 0
     """The data format of a database, 0 for other files."""
 
