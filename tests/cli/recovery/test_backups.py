@@ -1,0 +1,45 @@
+"""``lichen identity backups`` on a data folder without a running peer."""
+
+import json
+import time
+from functools import partial
+from pathlib import Path
+
+from commanding import run_command
+
+from lichen.store.maintenance.encrypted import find_backups
+
+
+def test_backups_are_set_made_and_ended(tmp_path: Path) -> None:
+    run, stick = partial(run_command, tmp_path / "home"), tmp_path / "stick"
+    backups = partial(run, "identity", "backups")
+    stick.mkdir()
+    refused = backups("set", str(stick))
+    assert (refused.returncode, "lichen identity check" in refused.stderr) == (6, True)
+    words = json.loads(run("identity", "words", "--reveal", "--json").stdout)["words"]
+    assert run("identity", "check", stdin=" ".join(words)).returncode == 0
+    assert [backups(*each).returncode for each in (["set"], ["now"])] == [2, 6]
+
+    made = backups("set", str(stick), "--every", "weekly")
+    assert f"Every week: {stick}\nLast automatic backup" in made.stdout
+    assert "same disk" in made.stderr
+    last = json.loads(backups("now", "--json").stdout.splitlines()[-1])
+    assert (last["done"], last["problem"], len(find_backups(stick))) == (True, None, 2)
+    assert time.strftime("%Y", time.localtime(last["lastAt"])) in run("status").stdout
+
+    away = stick.rename(tmp_path / "away")
+    assert backups("now").returncode == 4
+    assert "is not there" in backups().stdout
+    assert backups("set", str(away)).returncode == 0
+    assert "are off" in backups("off").stdout
+
+
+def test_sync_makes_a_backup_that_is_due(tmp_path: Path) -> None:
+    run, stick = partial(run_command, tmp_path / "home"), tmp_path / "stick"
+    stick.mkdir()
+    run("call", "lichen.noteWordsChecked", json.dumps(run("whoami").stdout.strip()))
+    run("call", "lichen.setBackups", json.dumps({"folder": str(stick)}))
+    run("lan", "off")
+    for _ in range(2):
+        assert run("sync", "--timeout", "0.1").returncode == 5
+        assert len(find_backups(stick)) == 1
