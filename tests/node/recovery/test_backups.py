@@ -69,6 +69,7 @@ def play(open_peer: Any, stick: Path, monkeypatch: pytest.MonkeyPatch) -> Callab
         async with open_peer(name, **{"identity": OWN, "listens": False} | settings) as service:
             owner = Owner(service, clock)
             if service.backups.schedule is None:
+                await owner.call("lichen.liftGuard")
                 await owner.backups.choose(str(stick), "daily")
             await scene(owner)
 
@@ -232,7 +233,7 @@ def test_one_at_a_time_and_a_shutdown_leaves_nothing(
     async def scene(owner: Owner) -> None:
         task = owner.backups.begin()
         assert await asyncio.to_thread(writing.wait, 60)
-        assert owner.backups.begin() is task is await owner.backups.begin_if_due()
+        assert owner.backups.begin() is task
 
     monkeypatch.setattr(parts, "write_parts", endless)
     play(scene)

@@ -242,7 +242,8 @@ class Backups:
     def _note_fault(self, error: ApiError) -> None:
         fault = (error.slug, error.words, error.details.decode())
         if (schedule := self.schedule) and schedule.fault != fault:
-            log.warning("backup-failed", reason=str(error.message))
+            if self._timer:  # a command shows the error itself
+                log.warning("backup-failed", reason=str(error.message))
             self._change(fault=fault)
 
     def _change(self, **changes: object) -> None:
