@@ -7,9 +7,7 @@ from playwright.sync_api import expect
 from windows import NARROW, MakeWebPeer, OpenWindow
 
 
-def test_setting_up_and_an_absent_stick(
-    open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
-) -> None:
+def test_setting_up(open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path) -> None:
     own, stick = make_web_peer(), tmp_path / "stick"
     stick.mkdir()
     own.call("lichen.noteWordsChecked", own.feed)
@@ -24,8 +22,5 @@ def test_setting_up_and_an_absent_stick(
     expect(page.get_by_text("Last automatic backup")).to_be_visible()
     expect(page.get_by_role("heading", name="Every week")).to_be_visible()
     expect(page.get_by_role("progressbar")).to_be_hidden()
-    stick.rename(tmp_path / "away")
-    page.get_by_role("button", name="Back up now").press("Enter")
-    expect(page.get_by_text("The disk with your backup folder is not there.")).to_be_visible()
     page.set_viewport_size(NARROW)
     audit_page(page)

@@ -35,13 +35,14 @@ def parse_folder(typed: str) -> Path:
     return path
 
 
-def find_drives() -> list[Path]:
-    """Return where sticks and other added disks are mounted. Blocks."""
+def find_drives(*, is_writable: bool = False) -> list[Path]:
+    """Return where sticks and other added disks are mounted, or only the writable ones. Blocks."""
     import psutil  # noqa: PLC0415 (slow, and rarely needed)
 
     try:
         mounts = psutil.disk_partitions(all=True)
     except OSError:
         return []
-    points = {mount.mountpoint for mount in mounts if mount.fstype != "autofs"}
+    usable = (each for each in mounts if not (is_writable and "ro" in each.opts.split(",")))
+    points = {mount.mountpoint for mount in usable if mount.fstype != "autofs"}
     return sorted(Path(point) for point in points if point.startswith(DRIVE_FOLDERS))

@@ -5,12 +5,15 @@ import time
 from functools import partial
 from pathlib import Path
 
+import pytest
 from commanding import run_command
 
+from lichen.node.recovery import backup_folder
 from lichen.store.maintenance.encrypted import find_backups
 
 
-def test_backups_are_set_made_and_ended(tmp_path: Path) -> None:
+def test_backups_are_set_made_and_ended(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(backup_folder, "find_drives", list)
     run, stick = partial(run_command, tmp_path / "home"), tmp_path / "stick"
     backups = partial(run, "identity", "backups")
     stick.mkdir()

@@ -6,10 +6,11 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
+import psutil
 import pytest
 
 from lichen.feed.identity import generate_identity
-from lichen.node.recovery import backups
+from lichen.node.recovery import backup_folder, backups
 from lichen.node.recovery.handover import hand_over
 from lichen.store.maintenance.encrypted import find_backups
 
@@ -47,6 +48,24 @@ def test_they_are_offered_after_the_check_and_refuse_bad_folders(
     visit(scene)
 
 
+def test_writable_drives_are_suggested(
+    visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        mounts = [
+            SimpleNamespace(mountpoint=point, fstype="vfat", opts=options)
+            for point, options in {"/": "rw", "/media/STICK": "rw", "/media/DVD": "ro"}.items()
+        ]
+        monkeypatch.setattr(psutil, "disk_partitions", lambda **_: mounts)
+        await site.call("lichen.noteWordsChecked", site.own)
+        page = (await site.get(PATH)).text
+        assert (page.count('name="drive"'), 'value="/media/STICK"' in page) == (1, True)
+        await site.post(PATH, {"act": "choose", "folder": "", "drive": str(tmp_path)})
+        assert (await site.call("lichen.backups"))["folder"] == str(tmp_path)
+
+    visit(scene)
+
+
 def test_forms_choose_change_and_end_them(visit: Any, tmp_path: Path) -> None:
     async def scene(site: Any) -> None:
         await set_up(site, tmp_path / "stick")
@@ -74,6 +93,7 @@ def test_the_first_page_reminds_of_an_overdue_one_until_dismissed(
 
         await site.call("publish", {"type": "post", "text": "hello"})
         await set_up(site, tmp_path / "stick")
+        monkeypatch.setattr(backup_folder, "find_drives", list)
         shutil.rmtree(tmp_path / "stick")
         later = SimpleNamespace(time=lambda: time.time() + 5 * 86400, localtime=time.localtime)
         monkeypatch.setattr(backups, "time", later)

@@ -1,6 +1,7 @@
 """Automatic backups: their folder and interval, their state, and a backup on request."""
 
 import asyncio
+from pathlib import Path
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -19,27 +20,30 @@ async def card(visit: OwnVisit) -> Status:
 
 async def show_backups(visit: OwnVisit, error: ApiError | None = None) -> Answer:
     """Show the state and the forms."""
+    status, drives = visit.service.backups.status(), await _drives()
     data = {
-        "status": visit.service.backups.status(),
+        "status": status,
         "is_checked": is_checked(visit.service.store.local, visit.peer.id),
-        "drives": await asyncio.to_thread(find_drives),
-        "version": await _version(visit),
+        "drives": drives,
+        "version": _version(status, drives),
         "fault": error,
         "typed": visit.form,
     }
     return Shown("web/recovery/backups.html", data, 400 if error else 200)
 
 
-async def _version(visit: OwnVisit) -> str:
-    status = visit.service.backups.status()
-    drives = [*map(str, await asyncio.to_thread(find_drives))]
+async def _drives() -> list[Path]:
+    return await asyncio.to_thread(find_drives, is_writable=True)
+
+
+def _version(status: Status, drives: list[Path]) -> str:
     problem = status.problem and status.problem.words
-    return digest_of((status.progress, status.last_s, status.folder, problem, drives))
+    return digest_of((status.progress, status.last_s, status.folder, problem, [*map(str, drives)]))
 
 
 async def watch_backups(visit: OwnVisit) -> JsonValue:
     """Return a version that changes when the page does."""
-    return {"version": await _version(visit)}
+    return {"version": _version(visit.service.backups.status(), await _drives())}
 
 
 async def act_on_backups(visit: OwnVisit) -> Answer:
