@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import os
 import shutil
 import threading
 import time
@@ -159,11 +160,11 @@ def test_nothing_is_written_without_the_marker(
     async def scene(owner: Owner) -> None:
         await owner.tick(0)
         elsewhere = stick.parent.rename(tmp_path / "stick1")
-        stick.mkdir(parents=True)
+        await asyncio.to_thread(stick.mkdir, parents=True)
         assert not await owner.tick(1)
         assert "is not there" in (await owner.backups.begin()).message
         await owner.backups.choose(None, "daily")
-        assert not any(stick.iterdir())
+        assert not await asyncio.to_thread(os.listdir, stick)
         assert (await owner.finding())[0] == "ok"
         assert not owner.backups.needs_reminder()
 

@@ -1,5 +1,6 @@
 """The page of automatic backups, and what other pages say about them."""
 
+import asyncio
 import shutil
 import time
 from pathlib import Path
@@ -18,7 +19,7 @@ PATH = "/recovery/backups"
 
 
 async def set_up(site: Any, stick: Path) -> None:
-    stick.mkdir()
+    await asyncio.to_thread(stick.mkdir)
     await site.call("lichen.noteWordsChecked", site.own)
     chosen = await site.post(PATH, {"act": "choose", "folder": f" 'file://{stick}' "})
     assert chosen.status_code == 303
@@ -43,9 +44,9 @@ def test_they_are_offered_after_the_check_and_refuse_bad_folders(
             assert (refused.status_code, text in refused.text) == (400, True)
         assert (await site.post(PATH, {"act": "now"})).status_code == 400
         assert "backups" not in {each["check"] for each in await site.call("lichen.doctor")}
-        assert not list(tmp_path.rglob("lichen-backups.txt"))
 
     visit(scene)
+    assert not list(tmp_path.rglob(backup_folder.MARKER_FILE))
 
 
 def test_writable_drives_are_suggested(

@@ -80,7 +80,7 @@ async def set_command(session: Session, folder: Path | None, every: str | None) 
     Only your recovery words open them, so check those first: lichen identity check. Later backups
     are made by the running peer, or by lichen sync.
     """
-    chosen: JsonValue = {"folder": folder and absolute_path(folder), "every": every}
+    chosen: JsonValue = {"folder": absolute_path(folder) if folder else None, "every": every}
     async with session.client() as client:
         status = await client.call("lichen.setBackups", chosen)
         if folder:
