@@ -40,7 +40,11 @@ def test_from_welcome_to_checked_words(make_web_peer: MakeWebPeer, open_window: 
     window.go("/welcome")
     expect(page.get_by_role("heading", name="Keep your identity safe (done)")).to_be_visible()
 
-    expect(page.get_by_role("link", name="I already have an identity")).to_be_visible()
+    page.get_by_role("link", name="I already have an identity").click()
+    page.get_by_label("Recovery words").fill(" ".join(words) + "xx")
+    page.get_by_role("button", name="Continue").click()
+    expect(page.get_by_role("alert")).to_contain_text(f"Word 24, “{words[-1]}xx”")
+
     assert peer.call("status")["ownSequence"] == 0, "a running peer publishes nothing by itself"
     stored = page.evaluate("JSON.stringify([localStorage, sessionStorage])")
     for text in (peer.printed, stored, *urls):  # the peer runs with --verbose

@@ -14,7 +14,7 @@ async def show_overview(visit: OwnVisit) -> Answer:
     """Show the cards."""
     service, own = visit.service, visit.peer.id
     data = {
-        "cards": {n: await part.card(visit) for n, part in PARTS.items() if hasattr(part, "card")},
+        "cards": {name: await part.card(visit) for name, part in PARTS.items()},
         "is_checked": is_checked(service.store.local, own),
         "is_unused": not service.store.log.received(own) and not service.shell.is_guarded,
         "is_just_checked": "checked" in visit.query,
