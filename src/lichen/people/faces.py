@@ -184,7 +184,7 @@ def _known_twins(
         for other, spelled in (
             each for s in sorted(shapes_of(text)) for each in bearers.get(s, ())
         ):
-            is_other = network.latest(other) != network.latest(feed)
+            is_other = network.latest(other) != network.latest(FeedId(feed))
             if is_other and (feed not in network.follows or spelled != plain_name(text)):
                 found[feed] = other
                 break
@@ -214,7 +214,7 @@ def _former_bearers(
         f: former[key]
         for f, text in shown.items()
         for key in sorted(shapes_of(text))
-        if key in former and network.latest(former[key]) != network.latest(f)
+        if key in former and network.latest(former[key]) != network.latest(FeedId(f))
     }
 
 
