@@ -35,6 +35,9 @@ def test_a_friend_link_leads_to_the_claim(
     mover.publish(encode_move(OLD, FeedId(mover.feed)))
     expect(profile.get_by_role("button", name="Accept")).to_be_visible()
     profile.close()
+    expect(page.get_by_role("link", name="Check the claim")).to_be_visible()
+    friend.connect(make_web_peer().address)  # the list of connections is fetched again
+    expect(page.get_by_role("heading", name="Connected to 2 computers")).to_be_visible()
     page.get_by_role("link", name="Check the claim").click()
     expect(page.locator("#moves")).to_contain_text("a thief could sign too")
     audit_page(page)

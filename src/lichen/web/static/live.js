@@ -131,7 +131,10 @@ function announce(element, answer) {
   return !("own" in element.dataset);
 }
 
+const answers = new Map();
+
 function hear({ watch, answer }) {
+  answers.set(watch, answer);
   if (watch in unread) count(watch, answer);
   for (const element of watched()) {
     if (element.dataset.watch !== watch || !announce(element, answer)) continue;
@@ -232,6 +235,10 @@ async function refresh(element, version) {
     if (!renewed || renewed.isEqualNode(part)) continue;
     if (isInUse(part)) dataset.version = "";
     else part.replaceWith(document.adoptNode(renewed));
+    // A watch sends only changes, so a notice that one has revealed would be hidden again.
+    for (const notice of renewed.querySelectorAll(".notice[data-watch][hidden]")) {
+      if (answers.get(notice.dataset.watch)) say(notice, answers.get(notice.dataset.watch));
+    }
   }
   if (newest.get(id) !== version) refresh(document.getElementById(id), newest.get(id));
 }
