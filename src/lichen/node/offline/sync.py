@@ -24,6 +24,7 @@ from lichen.gossip.status import NodeStatus
 from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net.connect import parse_peer_address, refuse_blocked
+from lichen.node.recovery.shares import answer_drills
 from lichen.node.service import Service
 from lichen.node.values import pause_json
 from lichen.store.errors import OwnFeedForked
@@ -148,6 +149,7 @@ class SyncRun:
                 for app in service.apps:
                     if app.on_sync is not None:
                         self._app_answers.append(await app.on_sync(service.peer_for(app.name)))
+                await answer_drills(service.context, service.peer_for(""))
         has_published = own_count() > count_before and not service.shell.is_guarded
         if has_published:
             self._sequence = own_count()
