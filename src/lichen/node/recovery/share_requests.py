@@ -167,7 +167,7 @@ class OwnRequest:
     @property
     def request(self) -> Request | None:
         """The request, if one is open."""
-        return self._saved and Request(bytes(PrivateKey(self._saved.secret).public_key))
+        return Request(bytes(PrivateKey(self._saved.secret).public_key)) if self._saved else None
 
     def open(self) -> Request:
         """Make a request unless one is open, and return it. Raises ApiError."""

@@ -198,10 +198,10 @@ def _given(peer: Peer, feeds: list[FeedId], blocked: set[FeedId]) -> Given | Non
 
 
 def _keeper(peer: Peer, feed: FeedId, share: _Letter[Share], gone: State | None) -> Keeper:
-    key, state = share.stored.key, "unchecked"
+    state: State = "unchecked"
     proof = next(iter(_newest(peer, Proof, feed, peer.id)), None)
     answered_at = proof.at_s if proof and proof.content.fits(share.content) else None
-    is_due = True
+    key, is_due = share.stored.key, True
     for drill in _newest(peer, Drill, peer.id, feed):
         if drill.content.share != key:
             continue

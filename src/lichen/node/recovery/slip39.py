@@ -4,9 +4,16 @@ A set is one group without a passphrase, so any program for SLIP-39 can combine 
 """
 
 from collections.abc import Collection
+from functools import cache
 from itertools import combinations
 
-from shamir_mnemonic import MnemonicError, Share, combine_mnemonics, generate_mnemonics
+from shamir_mnemonic import (  # type: ignore[import-untyped]
+    MnemonicError,
+    Share,
+    decode_mnemonics,
+    generate_mnemonics,
+    recover_ems,
+)
 
 from lichen.feed.identity import Identity, generate_identity
 
@@ -17,7 +24,7 @@ _EXPONENT = 0
 def split(identity: Identity, threshold: int, count: int) -> list[str]:
     """Return the shares of a new set."""
     group = threshold, count
-    return generate_mnemonics(1, [group], identity.seed, iteration_exponent=_EXPONENT)[0]
+    return [*generate_mnemonics(1, [group], identity.seed, iteration_exponent=_EXPONENT)[0]]
 
 
 def set_of(share: str) -> tuple[int, int] | None:
@@ -33,16 +40,18 @@ def set_of(share: str) -> tuple[int, int] | None:
 
 def combine(shares: Collection[str], threshold: int, feed: str) -> tuple[Identity, set[str]] | None:
     """Try every subset of one set; return the key of ``feed`` and the shares that do not fit it."""
+    # Decrypting is the slow step, and all subsets that fit together give the same ciphertext.
+    decrypt = cache(lambda encrypted: generate_identity(encrypted.decrypt(b"")))
+
+    def key_of(subset: Collection[str]) -> Identity | None:
+        try:
+            identity = decrypt(recover_ems(decode_mnemonics(subset)))
+        except MnemonicError:
+            return None
+        return identity if identity.id == feed else None
+
     for subset in combinations(shares, threshold):
-        if identity := _identity(subset, feed):
+        if identity := key_of(subset):
             rest = set(shares).difference(subset)
-            return identity, {each for each in rest if not _identity([*subset[1:], each], feed)}
+            return identity, {each for each in rest if not key_of([*subset[1:], each])}
     return None
-
-
-def _identity(shares: Collection[str], feed: str) -> Identity | None:
-    try:
-        identity = generate_identity(combine_mnemonics(shares))
-    except MnemonicError:
-        return None
-    return identity if identity.id == feed else None

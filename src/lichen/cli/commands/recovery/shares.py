@@ -61,8 +61,8 @@ async def status_command(session: Session) -> None:
             )
     if found.kept:
         lines += [_("Shares that you keep"), *(f"  {names.name(k.owner)}" for k in found.kept)]
-    kept = [{"owner": each.owner, "hasMoved": each.has_moved} for each in found.kept]
-    session.out.value({"given": member(answer, "given"), "kept": [*kept]}, "\n".join(lines))
+    kept: JsonValue = [{"owner": each.owner, "hasMoved": each.has_moved} for each in found.kept]
+    session.out.value({"given": member(answer, "given"), "kept": kept}, "\n".join(lines))
 
 
 @command("give", examples=("lichen shares give ada ben cem dora eli --threshold 3",), exits=_EXITS)
@@ -234,8 +234,8 @@ def _read_text(session: Session, file: Path | None) -> str:
     if not sys.stdin.isatty():
         return sys.stdin.buffer.read(TEXT_BYTES_MAX).decode(errors="replace")
     with hidden_input() as ask:
-        text = line = ask(_("Paste the text, and press Enter. It stays hidden:"))
-        while line.strip() and "END-1" not in text:  # its last line arrives only with Enter
+        text = line = ask(_("Paste the text; it stays hidden. An empty line ends:"))
+        while line.strip():
             text += (line := ask("…"))
     return text
 
