@@ -391,6 +391,7 @@ _ROWS = {
     "store.keeping.judge": "store.maintenance.validator",
     "store.log.values": "store.log.reader",
     "store.looking": "store.schema",
+    "store.release": "store.handover",
     "store.revisions": "store.views.base",
     "store.revisions.current": "store.current_log",
     "store.revisions.view": "store.views.base",

@@ -27,7 +27,6 @@ from lichen.node.home import (
 from lichen.store.errors import StoreReadFailed
 from lichen.store.local import Local
 from lichen.store.lock import DirectoryLock
-from lichen.store.release import release_feed
 from lichen.store.store import Store
 
 OpenPeer = Callable[..., Any]
@@ -265,19 +264,6 @@ def test_secret_that_is_gone_is_not_replaced(open_peer: OpenPeer, tmp_path: Path
         secret.chmod(0o400)
         async with open_peer() as peer:
             assert peer.keyring.id == own
-
-    asyncio.run(run())
-
-
-def test_feed_that_was_released_and_bound_again_may_publish(open_peer: OpenPeer) -> None:
-    async def run() -> None:
-        async with open_peer() as peer:
-            directory, own = peer.home.directory, peer.keyring.id
-        assert release_feed(directory, own, NEW_IDENTITY)
-        async with open_peer() as peer:
-            assert peer.keyring.id == own
-            await peer.publish([{"type": "post", "text": "a sudden end changed nothing"}])
-        assert not release_feed(directory, own, NEW_IDENTITY), "it has published"
 
     asyncio.run(run())
 

@@ -1,11 +1,13 @@
 """Python names, module paths, commands and flags of the release are still there."""
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 import surface
+from corrections import CORRECTIONS
 from replay import Machine, load
 from saved_answers import differences
 
@@ -25,7 +27,8 @@ def test_every_module_path_can_be_imported(tmp_path: Path) -> None:
 
 
 def test_commands_have_their_flags_and_arguments(tmp_path: Path) -> None:
-    assert list(differences(SAVED["commands"], run_surface(tmp_path, "commands"))) == []
+    lines = differences(SAVED["commands"], run_surface(tmp_path, "commands"))
+    assert [line for line in lines if not any(re.search(each, line) for each in CORRECTIONS)] == []
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import asyncio
 import re
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, closing, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Self
 
 import apsw
@@ -12,6 +13,7 @@ import msgspec
 from lichen.node.app import App, Method, Work, private_views_of, views_of
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
+from lichen.node.recovery.shares import answering
 from lichen.store.errors import StoreError
 from lichen.words import N_, N_many
 
@@ -150,24 +152,23 @@ def _clash(name: Name, first: str, second: str) -> ApiError:
 
 @asynccontextmanager
 async def run_app_work(service: "Service") -> AsyncIterator[None]:
-    """Run each app's background work during the block. A failure affects only that app."""
+    """Run each app's background work, and answer drills. A failure affects only that work."""
     is_over = asyncio.Event()
+    works = {app.name: app.work for app in service.apps if app.work is not None}
+    works[""] = partial(answering, service.context)
     tasks = {
-        asyncio.create_task(_work(app.name, app.work, service, is_over))
-        for app in service.apps
-        if app.work is not None
+        asyncio.create_task(_work(name, work, service, is_over)) for name, work in works.items()
     }
     try:
         yield
     finally:
         is_over.set()
-        if tasks:
-            _, late = await asyncio.wait(tasks, timeout=END_S_MAX)
-            for task in late:
-                task.cancel()
-            if late:
-                log.warning("app-work-cancelled", count=len(late))
-                await asyncio.wait(late, timeout=END_S_MAX)
+        _, late = await asyncio.wait(tasks, timeout=END_S_MAX)
+        for task in late:
+            task.cancel()
+        if late:
+            log.warning("app-work-cancelled", count=len(late))
+            await asyncio.wait(late, timeout=END_S_MAX)
 
 
 async def _work(name: str, work: Work, service: "Service", is_over: asyncio.Event) -> None:
@@ -176,4 +177,4 @@ async def _work(name: str, work: Work, service: "Service", is_over: asyncio.Even
         async with work(service.peer_for(name)):
             await is_over.wait()
     except Exception:
-        log.exception("app-work-failed", app=name)
+        log.exception("app-work-failed", app=name or LICHEN)

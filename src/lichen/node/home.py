@@ -22,12 +22,9 @@ from lichen.feed.identity import (
     generate_identity,
     parse_secret_file,
 )
-from lichen.feed.message import FeedId
-from lichen.feed.refs import feed_key_bytes
 from lichen.node.errors import ApiError, store_errors
 from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, reason_of
-from lichen.store.lock import DirectoryLock
 from lichen.words import N_, phrase_of
 
 if TYPE_CHECKING:
@@ -255,22 +252,6 @@ def write_secret(home: Home, identity: Identity) -> None:
     finally:
         temporary.unlink(missing_ok=True)
     flush_folder(home.directory)
-
-
-def set_identity_aside(home: Home, own: FeedId) -> Path:
-    """Rename the secret so that another identity can be used, and return its new path.
-
-    Only for an identity that has published nothing. Raises ApiError.
-    """
-    from lichen.store.release import release_feed  # noqa: PLC0415 (imports most of the store)
-
-    with store_errors(), DirectoryLock(home.directory):
-        if not release_feed(home.directory, own, NEW_IDENTITY):
-            raise identity_exists(home)
-        kept = home.secret.with_name(f"secret.unused-{feed_key_bytes(own).hex()[:8]}")
-        home.secret.replace(kept)
-        flush_folder(home.directory)
-    return kept
 
 
 def remove_temporary(home: Home) -> None:

@@ -89,20 +89,21 @@ class Keyring:
     def derive_keys(self, purpose: bytes) -> list[bytes]:
         """Derive a 32-byte key for a purpose from the secret of each of ``own_ids``."""
         seeds = (self._identity.seed, *(each.seed for each in self._earlier))
-        return [hmac.digest(seed, purpose, "sha256") for seed in seeds]
+        return [_derive(seed, purpose) for seed in seeds]
 
     def seal_keys(self, new: Identity, last_sequence: int) -> str:
         """Encrypt the own key and the earlier ones for ``add_earlier`` of a new identity."""
         earlier = ((each.seed, each.last_sequence) for each in self._earlier)
         records = (_RECORD.pack(*each) for each in [(self._identity.seed, last_sequence), *earlier])
-        return b2a_base64(_box_of(new).encrypt(b"".join(records)), newline=False).decode()
+        box = box_for(new, _EARLIER).encrypt(b"".join(records))
+        return b2a_base64(box, newline=False).decode()
 
     def add_earlier(self, sealed: JsonValue) -> bool:
         """Take the keys from ``seal_keys``; return False if they are for others, or damaged."""
         if not isinstance(sealed, str):
             return False
         try:
-            plain = _box_of(self._identity).decrypt(a2b_base64(sealed))
+            plain = box_for(self._identity, _EARLIER).decrypt(a2b_base64(sealed))
         except (ValueError, CryptoError):
             return False
         found = [(generate_identity(seed), last) for seed, last in _RECORD.iter_unpack(plain)]
@@ -149,5 +150,10 @@ class Keyring:
         return parse_signed(data, self._network_key)
 
 
-def _box_of(identity: Identity) -> SecretBox:
-    return SecretBox(hmac.digest(identity.seed, _EARLIER, "sha256"))
+def box_for(identity: Identity, purpose: bytes) -> SecretBox:
+    """Return a secret box whose key is derived from an identity for one purpose."""
+    return SecretBox(_derive(identity.seed, purpose))
+
+
+def _derive(seed: bytes, purpose: bytes) -> bytes:
+    return hmac.digest(seed, purpose, "sha256")

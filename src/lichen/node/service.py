@@ -66,7 +66,6 @@ from lichen.node.progress import Backlog, RateMeter
 from lichen.node.reach.reach import Reach
 from lichen.node.recovery.backups import Backups
 from lichen.node.recovery.move_state import finish_move, seek_lost_feed
-from lichen.node.recovery.shares import keep_answering
 from lichen.node.shell import Shell
 from lichen.node.store_events import StoreEvents
 from lichen.node.values import finish
@@ -132,7 +131,6 @@ class Service:
         """The directory is about to get another identity, so this one must publish no more."""
         self._api = api
         self._clocks = read_clocks()
-        self._drills: asyncio.Task[None] | None = None
         self._lan: Lan | None = None
         self._monitor: NetworkMonitor | None = None
         self._blob_sharing: BlobSharing | None = None
@@ -225,7 +223,6 @@ class Service:
             await self._lan.set_mode(chosen_mode(self.context))
         if not is_brief:
             self.backups.start()
-            self._drills = asyncio.create_task(keep_answering(self.context, self.peer_for("")))
         if self.has_radio and not is_brief:
             await self.radios.apply()
 
@@ -233,9 +230,6 @@ class Service:
         """Close listeners and connections, finish pending writes, and record a clean shutdown."""
         self._store_events.close()
         await self.backups.close()
-        if self._drills is not None:
-            self._drills.cancel()
-            await asyncio.wait([self._drills])
         if "radios" in vars(self):
             await self.radios.close()
         await self.candidates.close()

@@ -25,7 +25,8 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedState, Message, RawMessage
 from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, Settings, set_identity_aside, write_secret
+from lichen.node.home import Home, Settings
+from lichen.node.recovery.handover import hand_over
 from lichen.node.service import Service
 from lichen.people.network import SocialNetwork, network_of
 from lichen.store.errors import ForeignTable
@@ -221,19 +222,14 @@ async def test_public_pages_do_not_wait_for_private_rows(open_letters: OpenLette
 
 
 @in_loop
-async def test_another_identity_opens_what_is_for_it(
-    open_letters: OpenLetters, tmp_path: Path
-) -> None:
+async def test_another_identity_opens_what_is_for_it(open_letters: OpenLetters) -> None:
     friend, late = Writer(), generate_identity(b"\4" * 32)
     async with open_letters() as service:
         service.store.ingest([friend.box1([late.id], type="post", text=TEXT)]).result(10)
         private = service.peer_for("mail").private
         await private.folded()
         assert private.views.read("SELECT text FROM letters") == []
-        own = service.keyring.id
-    home = Home(tmp_path / "peer")
-    set_identity_aside(home, own)
-    write_secret(home, late)
+        await hand_over(service, late)
     async with open_letters() as service:
         private = service.peer_for("mail").private
         await private.folded()

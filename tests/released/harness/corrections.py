@@ -19,4 +19,6 @@ CORRECTIONS = (
     r'^/network\.json .* -> \.data\.ways\[3\]\[1\]: was "announced pub", is "public server"$',
     # A digest for live updates, with one part for each view. There are more views.
     r"^/status\.json .* -> \.data\.views_version: ",
+    # Without a file, the recovery words are asked for.
+    r"^\.lichen identity import\.arguments\.0\.required: was true, is false$",
 )

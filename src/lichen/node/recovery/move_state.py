@@ -6,14 +6,12 @@ So an empty feed means that they are due, and a copy of the plan would sign the 
 """
 
 import asyncio
-import hmac
 from base64 import b64decode, b64encode
 from contextlib import suppress
 from typing import Any
 
 import msgspec
 from nacl.exceptions import CryptoError
-from nacl.secret import SecretBox
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity
@@ -21,6 +19,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.context import Context
 from lichen.node.feed_limit import BYTES_DEFAULT
+from lichen.node.keyring import box_for
 from lichen.node.reach.onion import KEY_FILE
 from lichen.node.replication import Replication
 from lichen.store.errors import writing
@@ -28,6 +27,7 @@ from lichen.store.errors import writing
 PLAN = "move-plan"
 RESULT = "move"
 LOST = "move-lost-feed"
+_PURPOSE = b"lichen key for the last move"
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -61,20 +61,16 @@ class Move(msgspec.Struct, frozen=True, rename="camel"):
 
 def seal_move(move: Move, new: Identity) -> JsonValue:
     """Return the value of ``RESULT``. It is encrypted, since tasks name private groups."""
-    return b64encode(_box(new).encrypt(msgspec.json.encode(move))).decode()
+    return b64encode(box_for(new, _PURPOSE).encrypt(msgspec.json.encode(move))).decode()
 
 
 def saved_move(context: Context) -> Move | None:
     """Return the move that led to this identity, if any, as it was saved then."""
     saved = context.store.local.setting(RESULT)
     with suppress(CryptoError, ValueError):  # none, or of another identity
-        plain = _box(context.keyring.identity).decrypt(b64decode(str(saved)))
+        plain = box_for(context.keyring.identity, _PURPOSE).decrypt(b64decode(str(saved)))
         return msgspec.json.decode(plain, type=Move)
     return None
-
-
-def _box(identity: Identity) -> SecretBox:
-    return SecretBox(hmac.digest(identity.secret[:32], b"lichen key for the last move", "sha256"))
 
 
 async def finish_move(context: Context) -> None:

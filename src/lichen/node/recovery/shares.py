@@ -6,8 +6,8 @@ newest few messages of people whom the owner follows or followed are ever decryp
 
 import asyncio
 import time
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager, suppress
 from typing import Final, Generic, Literal, TypeVar
 
 import msgspec
@@ -259,8 +259,16 @@ def _due_proofs(keys: Keyring, peer: Peer, follows: list[FeedId]) -> tuple[list[
     return proofs, is_all
 
 
-async def keep_answering(context: Context, peer: Peer) -> None:
-    """Answer drills whenever the log has grown, at most once a second, until cancelled."""
+@asynccontextmanager
+async def answering(context: Context, peer: Peer) -> AsyncIterator[None]:
+    """During the block, answer drills whenever the log has grown, at most once a second."""
+    async with asyncio.TaskGroup() as tasks:
+        task = tasks.create_task(_keep_answering(context, peer))
+        yield
+        task.cancel()
+
+
+async def _keep_answering(context: Context, peer: Peer) -> None:
     while True:
         await asyncio.sleep(1)
         growth = peer.growth()

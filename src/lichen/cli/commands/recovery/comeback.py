@@ -64,7 +64,7 @@ async def import_command(
     if arrival.backup is not None:
         time = WORDS.moment(arrival.created_ms / 1000)
         session.out.info(f"{_('Backup of {time}').format(time=time)}: {arrival.backup}")
-    if arrival.has_words or arrival.backup or session.out.can_ask():  # scripts need no --yes
+    if arrival.has_words or arrival.backup:  # released scripts import a secret file unasked
         await confirm_identity(
             session, feed, is_confirmed=is_confirmed, has_words=arrival.has_words
         )
