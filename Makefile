@@ -188,6 +188,10 @@ bench-market: setup ## measure the market: folding and statement of 100,000 even
 bench-together: setup ## measure circles: a pledge among 1,000 people, bytes per member, the page of a question
 	$(BIN)/python bench/together.py $(PARTS)
 
+.PHONY: bench-backup
+bench-backup: setup ## measure encrypted backups beside plain ones
+	$(BIN)/python bench/backup.py
+
 .PHONY: bench-radio
 bench-radio: setup ## measure radio: packed sizes, then simulated stations beside flooding and connections
 	$(BIN)/python bench/packing.py

@@ -50,7 +50,11 @@ nav:
       - guides/reach.md
       - guides/offline.md
       - guides/radio.md
+      - guides/recovery.md
       - guides/backup.md
+      - guides/shares.md
+      - guides/coming-back.md
+      - guides/moving.md
       - guides/troubleshooting.md
       - guides/migration.md
       - guides/servers.md
