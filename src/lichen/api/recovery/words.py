@@ -15,7 +15,7 @@ async def note_checked(call: OwnCall) -> JsonValue:
     """
     own = call.service.keyring.id
     if call.arg() != own:
-        raise ApiError("wrong-key", N_("The own id is {id}.", id=own))
+        raise ApiError("wrong-key", N_("Your id is {id}.", id=own))
     call.service.store.local.set_setting(CHECKED, own)
     return {"id": own, "isChecked": True}
 

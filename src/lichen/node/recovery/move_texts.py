@@ -15,7 +15,7 @@ SECTIONS = {
 """The title for the entries of each kind, in the order of a preview."""
 PUBLIC, PRIVATE = N_("This becomes public"), N_("This stays private")
 TASKS = N_("This does not move with you")
-TASKS_HINT = N_("Ask the people there to add your new identity, or set it up again.")
+TASKS_HINT = N_("Ask the people there to add your new identity, or set these up again.")
 FINAL = N_(
     "This cannot be undone. Your old messages stay readable, but this computer never writes as "
     "your old identity again. Your friend links stop working."
@@ -24,7 +24,7 @@ CLAIM = N_("Say in public which identity was mine before")
 IGNORED = N_("Later messages are ignored, and the private ones among them cannot be read any more.")
 GUARDED = N_("Your newest messages may not be here yet. What they changed is not taken over.")
 NOT_HERE = N_("No message of your old identity is here yet.")
-HOW_TO_FETCH = N_("Connect to a friend who has them, for example with a friend link.")
+HOW_TO_FETCH = N_("Connect to a friend who has your messages, for example with a friend link.")
 THIEF = N_(
     "A thief could claim the same, so nobody follows you automatically. Send a friend link by a "
     "way on which your friend knows that it is you. Your friend then accepts the move by hand."

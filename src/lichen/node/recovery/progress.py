@@ -124,5 +124,8 @@ def _pubs(peer: Peer) -> dict[FeedId, str]:
 
 
 def _count_private(peer: Peer) -> int:
-    rows = peer.private.views.read("SELECT count(*) FROM private_messages WHERE received_no > 0")
+    rows = peer.private.views.read(
+        "SELECT count(*) FROM private_messages WHERE received_no > 0"
+        " AND received_no NOT IN (SELECT received_no FROM private_shares)"
+    )
     return int(str(rows[0][0]))
