@@ -95,7 +95,8 @@ async def _format_preview(client: "Client", preview: JsonValue, *, has_claim: bo
     await names.learn(filter(is_feed_id, (text_member(each, "subject") for each in entries)))
     lines = []
     for heading, is_private in (texts.PUBLIC, False), (texts.PRIVATE, True):
-        lines.append(WORDS.translate(heading))
+        if not is_private or any(member(each, "isPrivate") for each in entries):
+            lines.append(WORDS.translate(heading))
         if has_claim and not is_private and not member(preview, "isClaimed"):
             lines.append(f"  {WORDS.translate(texts.CLAIM)}: {text_member(preview, 'old')}")
         for kind, title in texts.SECTIONS.items():
