@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
@@ -25,7 +24,6 @@ def help_friend(window: Window, request: str, words: list[str]) -> str:
     return page.get_by_label("Text to send").input_value()
 
 
-@pytest.mark.campaign
 def test_three_friends_of_five_bring_a_person_back(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, tmp_path: Path
 ) -> None:

@@ -18,7 +18,7 @@ TITLES = {
         "Repositories", "Private repositories", "Issues and pull requests",
         "Private issues and pull requests",
         "Offers and needs", "Public deals", "Private deals", "Accounts", "Copies for others",
-        "Circles", "Questions", "Delivery of private messages",
+        "Circles", "Questions", "Delivery of private messages", "Moves to new identities",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
@@ -29,6 +29,7 @@ TITLES = {
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
         "Angebote und Gesuche", "Öffentliche Abmachungen", "Private Abmachungen", "Konten",
         "Kopien für andere", "Kreise", "Fragen", "Zustellung privater Nachrichten",
+        "Umzüge zu neuen Identitäten",
     },
 }  # fmt: skip
 

@@ -42,7 +42,10 @@ SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
 _NO_PERMISSIONS = {errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EROFS}
 _NO_LINKS = {errno.EPERM, *_NO_PERMISSIONS}
+ONION_KEY_FILE = "onion.key"
 SESSIONS_SETTING = "web_sessions"
+COOKIE_SETTING = "web_cookie_id"
+"""The id that names the session cookie, if that is an earlier identity of this directory."""
 NEW_IDENTITY = "identity-being-made"
 """The setting that names a new identity until the log is bound to it.
 

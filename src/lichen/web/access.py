@@ -17,14 +17,14 @@ import html
 import os
 import secrets
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
 from urllib.parse import unquote
 
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.node.home import SESSIONS_SETTING
+from lichen.node.home import COOKIE_SETTING, SESSIONS_SETTING
 from lichen.store.local import Local
 from lichen.web import limits
 from lichen.words.words import DAY_S
@@ -45,7 +45,8 @@ class Access:
     def __init__(
         self, own: FeedId, local: Local, directory: Path, clock_s: Callable[[], float] = time.time
     ) -> None:
-        self.cookie = f"lichen-{own[1:9].replace('+', '-').replace('/', '_')}"
+        named = str(local.setting(COOKIE_SETTING) or own)
+        self.cookie = f"lichen-{named[1:9].replace('+', '-').replace('/', '_')}"
         self._local = local
         self._directory = directory
         self._clock_s = clock_s
@@ -78,11 +79,6 @@ class Access:
         self._sessions[_digest(value).hex()] = self._today()
         self._save()
         return value
-
-    def session_in(self, cookies: Mapping[str, str]) -> str | None:
-        """Return the cookie of a session. After a change of identity, it has the old name."""
-        values = (value for name, value in cookies.items() if name.startswith("lichen-"))
-        return next((value for value in values if _digest(value).hex() in self._sessions), None)
 
     def is_session(self, value: str | None) -> bool:
         """Return whether a cookie belongs to a session, and mark it as used today."""

@@ -268,15 +268,14 @@ class Application(PageServer):
         )
 
     def _renew_cookie(self, request: Request, response: Response) -> None:
-        if value := self._access.session_in(request.cookies):
-            self._set_cookie(response, value)
+        self._set_cookie(response, request.cookies[self._access.cookie])
 
     async def _leave(self, request: Request) -> Response:
         """End a session: this browser's, or with ``others`` all but this one's."""
         if not self._is_signed_in(request):
             return await self._signed_out(request)
         fields, _ = await read_form(request)
-        cookie = self._access.session_in(request.cookies)
+        cookie = request.cookies.get(self._access.cookie)
         if fields.get("others"):
             try:
                 with track_writes() as writes:
@@ -292,7 +291,7 @@ class Application(PageServer):
         return response
 
     def _is_signed_in(self, request: Request) -> bool:
-        return self._access.is_session(self._access.session_in(request.cookies))
+        return self._access.is_session(request.cookies.get(self._access.cookie))
 
     async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
         shown = Shown("web/closed.html", {"is_stale": False}, status)

@@ -21,6 +21,7 @@ from running_peers import WAIT_S_MAX
 from lichen.api.client import OfflineClient
 from lichen.node import limits
 from lichen.node.errors import ApiError
+from lichen.node.home import ONION_KEY_FILE
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import Proxy
 from lichen.node.reach import onion, tor_control
@@ -338,7 +339,7 @@ def test_no_address_is_given_out_without_its_key_on_disk(
 
     async def run() -> None:
         async with MockTor().running() as tor, open_peer(listens=False) as ada:
-            key = ada.home.directory / onion.KEY_FILE
+            key = ada.home.directory / ONION_KEY_FILE
             async with kept(ada, tor.control) as states:
                 with monkeypatch.context() as patch:
                     patch.setattr(onion, "new_file", refuse)
@@ -367,7 +368,7 @@ def test_a_copy_waits_for_its_owner_and_a_backup_has_no_key(open_peer: Any, tmp_
     asyncio.run(run())
     backup = Backup(tmp_path / "peer", tmp_path / "backup", has_secret=True, program="", now_ms=0)
     list(backup.run())
-    key = (tmp_path / "peer" / onion.KEY_FILE).read_bytes().strip()
+    key = (tmp_path / "peer" / ONION_KEY_FILE).read_bytes().strip()
     files = [each for each in (tmp_path / "backup").rglob("*") if each.is_file()]
     assert files
     assert not any(key in each.read_bytes() for each in files)

@@ -77,7 +77,8 @@ def test_everything_is_taken_over_and_private_things_stay_private(visit: Any) ->
         order = peer.private.facts.all("bookmark")
         assert order[posts[0].key] < order[posts[1].key]
         assert site.service.store.log.received(old) == last
-        tasks = (await site.call("lichen.lastMove"))["tasks"]
+        assert (await site.call("lichen.lastMove"))["tasks"] == []
+        tasks = (await site.call("lichen.lastMove", {"private": True}))["tasks"]
         assert sorted(each["name"] for each in tasks) == ["Choir", "Secret group"]
         stored = staged + b"".join(each.read_bytes() for each in directory.glob("local.db*"))
         assert [each for each in CANARIES if each.encode() in stored] == []
@@ -150,7 +151,7 @@ def test_a_forked_and_guarded_feed_moves_and_its_settings_are_left_behind(visit:
         await site.reopen()
         assert site.service.store.pause.reason == "fork"
 
-        assert [each["kind"] for each in (await move(site.call))["tasks"]] == ["room"]
+        assert [each["kind"] for each in (await move(site.call, private=True))["tasks"]] == ["room"]
         await site.reopen()
         service = site.service
         await site.call("publish", {"type": "post", "text": "Here again"})

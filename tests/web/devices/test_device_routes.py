@@ -13,6 +13,7 @@ from lichen.web.pages import recovery
 NAME = "Zephyrine"
 CLOSED = {
     *(f"{page.method} {page.path}" for page in recovery.PAGES),
+    "POST /people/{feed}/move",
     *(f"GET /{kind}/people/{{feed}}" for kind in ("atom", "subscribe")),
     *(f"GET /{kind}/channel/{{channel:path}}" for kind in ("atom", "subscribe")),
     *(f"GET /{kind}/thread/{{message}}" for kind in ("atom", "subscribe")),

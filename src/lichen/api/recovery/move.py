@@ -1,4 +1,9 @@
-"""The methods for moving to a new identity."""
+"""The methods for moving to a new identity.
+
+Private entries, and the tasks, which can name private circles, need the option ``private``.
+"""
+
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -8,7 +13,11 @@ from lichen.node.app import Method, answer
 from lichen.node.later import later
 from lichen.node.values import to_json
 
-_moves = later("lichen.node.recovery.move")
+if TYPE_CHECKING:
+    from lichen.node.recovery import move as _moves
+    from lichen.node.recovery.move_state import Move
+else:
+    _moves = later("lichen.node.recovery.move")
 
 
 async def preview(call: OwnCall) -> JsonValue:
@@ -18,10 +27,15 @@ async def preview(call: OwnCall) -> JsonValue:
     ``{old, isLost, isGuarded, isClaimed, sequence, atMs, ignored, digest, entries, tasks}``.
     ``entries`` are ``{id, kind, subject, text, isPrivate, atMs, content}``, and ``without`` lists
     ids or subjects. ``tasks`` are not taken over: ``{kind, label, name, path, people}``.
+    Tasks and private entries are returned only with ``private: true``.
     """
     choices = call.options_as(_moves.Choices)
     found = await _moves.preview_move(call.service, choices)
-    return to_json(replace(found, entries=found.without(choices.without)))
+    entries = found.without(choices.without)
+    if _asks_private(call):
+        return to_json(replace(found, entries=entries))
+    public = [each for each in entries if not each.is_private]
+    return to_json(replace(found, entries=public, tasks=[]))
 
 
 async def move(call: OwnCall) -> JsonValue:
@@ -30,20 +44,28 @@ async def move(call: OwnCall) -> JsonValue:
     Takes the options of the preview, its ``sequence`` and ``digest``, and ``claim: false`` to leave
     the old identity unnamed. Without ``lost``, the peer then restarts with a new key.
     """
-    return to_json(await _moves.move(call.service, call.options_as(_moves.Choices)))
+    return _result(call, await _moves.move(call.service, call.options_as(_moves.Choices)))
 
 
 async def last(call: OwnCall) -> JsonValue:
     """Return the move that led to this identity: ``{old, new, atMs, isClaimed, claim, tasks}``.
 
-    Returns null if there was none.
+    Returns null if there was none. ``tasks`` is empty without ``private: true``.
     """
-    return to_json(await _moves.last_move(call.service))
+    return _result(call, await _moves.last_move(call.service))
 
 
 async def claim(call: OwnCall) -> JsonValue:
     """Publish the claim of the last move unless that is done, and return the move."""
-    return to_json(await _moves.publish_claim(call.service))
+    return _result(call, await _moves.publish_claim(call.service))
+
+
+def _asks_private(call: OwnCall) -> bool:
+    return call.options().get("private") is True
+
+
+def _result(call: OwnCall, move: "Move | None") -> JsonValue:
+    return to_json(move if move is None or _asks_private(call) else replace(move, tasks=[]))
 
 
 METHODS: dict[str, Method] = {

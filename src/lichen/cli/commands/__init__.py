@@ -47,7 +47,7 @@ COMMANDS = Commands(
             "whoami": ("peer.status", _("Print your feed id.")),
             "identity": (
                 "identity",
-                _("Keep your identity safe, get it back, or move to a new one."),
+                _("Protect or recover your identity, or move."),
             ),
             "shares": ("recovery.shares", _("Let friends keep shares of your key.")),
             "allow-publishing": (

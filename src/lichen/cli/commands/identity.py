@@ -22,7 +22,7 @@ OVERRIDE_WORDS = _("this key publishes only here and I have its newest message")
 
 identity_command = command_group(
     "identity",
-    _("Keep your identity safe, get it back, or move to a new one."),
+    _("Protect or recover your identity, or move."),
     *recovery_words.COMMANDS,
     *comeback.COMMANDS,
     *backups.COMMANDS,

@@ -16,6 +16,7 @@ from lichen.gossip import events
 from lichen.node import limits
 from lichen.node.context import Context
 from lichen.node.errors import ApiError
+from lichen.node.home import ONION_KEY_FILE
 from lichen.node.neighbours.public import is_loopback
 from lichen.node.net.links import Link
 from lichen.node.net.transports.route import FROM_ONION
@@ -30,7 +31,6 @@ CONTROL = "onion-control"
 """The setting with the address of the control port; without it, ``USUAL_CONTROLS`` are tried."""
 PASSWORD_FILE = "onion-password-file"  # noqa: S105 (the name of a setting)
 """The setting with the path of the password. The password itself is never stored."""
-KEY_FILE = "onion.key"
 USUAL_CONTROLS = ("/run/tor/control", "127.0.0.1:9051", "127.0.0.1:9151")
 """Debian's socket, the usual port, and that of Tor Browser."""
 
@@ -128,7 +128,7 @@ async def _serve(context: Context, listener: _OnionListener) -> AsyncGenerator[W
     with closing(await _find_tor(context)) as control:
         try:
             await control.ask("SETEVENTS HS_DESC")
-            name = await _add_service(control, context.home.directory / KEY_FILE, listener)
+            name = await _add_service(control, context.home.directory / ONION_KEY_FILE, listener)
             place = NetAddress(f"{name}.onion", PORT_DEFAULT, context.keyring.id, None, "onion")
             addresses = (encode_address(place),)
             await _use_socks(context, control)

@@ -12,7 +12,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, encode_secret_file
 from lichen.feed.refs import feed_key_bytes
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.home import NEW_IDENTITY, SESSIONS_SETTING, Home, identity_exists
+from lichen.node.home import COOKIE_SETTING, NEW_IDENTITY, SESSIONS_SETTING, Home, identity_exists
 from lichen.node.values import finish
 from lichen.store import origin
 from lichen.store.binding import read_binding, refuse_other
@@ -67,7 +67,12 @@ async def hand_over(
         raise ApiError("refused", N_("A backup is being restored."))
     local, own = service.store.local, service.keyring.id
     # A browser stays signed in, even if a backup replaces local.db.
-    changed = {SESSIONS_SETTING: local.setting(SESSIONS_SETTING), NEW_IDENTITY: None, **settings}
+    changed = {
+        SESSIONS_SETTING: local.setting(SESSIONS_SETTING),
+        COOKIE_SETTING: local.setting(COOKIE_SETTING) or own,
+        NEW_IDENTITY: None,
+        **settings,
+    }
     unused = f"secret.unused-{feed_key_bytes(own).hex()[:8]}"
     handover = Handover(
         identity.id,

@@ -19,8 +19,8 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.context import Context
 from lichen.node.feed_limit import BYTES_DEFAULT
+from lichen.node.home import ONION_KEY_FILE
 from lichen.node.keyring import box_for
-from lichen.node.reach.onion import KEY_FILE
 from lichen.node.replication import Replication
 from lichen.store.errors import writing
 
@@ -87,7 +87,7 @@ async def finish_move(context: Context) -> None:
             contents = [text.encode() for text in plan.contents]
             await asyncio.wrap_future(store.publish(contents, keyring.identity, plan.now_ms))
         with writing():  # a thief may have this key too
-            (context.home.directory / KEY_FILE).unlink(missing_ok=True)
+            (context.home.directory / ONION_KEY_FILE).unlink(missing_ok=True)
     await asyncio.wrap_future(store.local.set_setting(PLAN, None, is_durable=True))
 
 

@@ -30,6 +30,7 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
         "web/settings.html",
         {
             "own": service.keyring.id,
+            "secret": service.home.secret,
             "is_checked": is_checked(local, service.keyring.id),
             "backups": service.backups.status(),
             "directory": service.home.directory,

@@ -25,7 +25,7 @@ from lichen.sdk.cli import (
 
 @command(
     "list",
-    examples=("lichen moves", "lichen moves list @anna --json"),
+    examples=("lichen moves list", "lichen moves list @anna --json"),
     exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("who", metavar="[ID]", required=False)

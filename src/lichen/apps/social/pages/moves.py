@@ -4,7 +4,8 @@ import asyncio
 
 from lichen.apps.social.api import AnswerMove, ListMoves
 from lichen.apps.social.moves import answer_move, list_moves
-from lichen.sdk import FeedId, JsonValue, network_of
+from lichen.feed.refs import is_feed_id
+from lichen.sdk import FeedId, JsonValue, Succession, network_of
 from lichen.sdk.web import Answer, Moved, Visit, digest_of, feed_at, segment_of
 
 ACCEPTERS_MAX = 3
@@ -40,14 +41,17 @@ async def send_answer(visit: Visit) -> Answer:
 
 async def watch_moves(visit: Visit) -> JsonValue:
     """Return the version of the claims around the feed ``of``."""
-    found = await list_moves(visit.peer, ListMoves(visit.query.get("of", "")))
-    return {"version": digest_of(found)}
+    return {"version": digest_of(await _watched(visit))}
 
 
 async def watch_moved(visit: Visit) -> JsonValue:
     """Return a sentence if the feed ``of`` has made a claim that is not answered; else null."""
-    feed = visit.query.get("of", "")
-    found = await list_moves(visit.peer, ListMoves(feed))
+    feed, found = visit.query.get("of"), await _watched(visit)
     if any(claim.new == feed and claim.state == "open" for each in found for claim in each.claims):
         return {"text": visit.words.gettext("They say that they had another identity before.")}
     return None
+
+
+async def _watched(visit: Visit) -> list[Succession]:
+    feed = visit.query.get("of", "")
+    return await list_moves(visit.peer, ListMoves(feed)) if is_feed_id(feed) else []

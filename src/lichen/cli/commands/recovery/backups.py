@@ -57,7 +57,8 @@ def _show(out: Output, status: JsonValue) -> None:
 
 
 @command(
-    "show", examples=("lichen identity backups", "lichen identity backups --json | jq .lastAt")
+    "show",
+    examples=("lichen identity backups show", "lichen identity backups show --json | jq .lastAt"),
 )
 async def show_command(session: Session) -> None:
     """Show where automatic backups go, and when the last one succeeded."""

@@ -62,11 +62,13 @@ async def move_command(
         "asOfMs": None if as_of is None else parse_since(as_of, time.time()),
         "without": [*without],
         "claim": claim is not False,
+        "private": True,
     }
     async with session.client() as client:
-        if not (again or lost) and (last := await client.call("lichen.lastMove")):
+        if not (again or lost) and (last := await client.call("lichen.lastMove", choices)):
             _show_result(
-                out, await client.call("lichen.claimMove") if claim and not dry_run else last
+                out,
+                await client.call("lichen.claimMove", choices) if claim and not dry_run else last,
             )
             out.info(_("To move once more, add --again."))
             return Exit.DONE

@@ -43,7 +43,7 @@ _FILE = click.argument("file", required=False, type=click.Path(path_type=Path))
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.WRONG_KEY)
 
 
-@command("status", examples=("lichen shares", "lichen shares status --json"))
+@command("status", examples=("lichen shares status", "lichen shares status --json"))
 async def status_command(session: Session) -> None:
     """Show which friends have confirmed your shares, and whose shares you keep."""
     async with session.client() as client:
@@ -187,7 +187,11 @@ async def collect_command(
     """
     own, out = share_requests.OwnRequest(session.home), session.out
     if own.request is None:
-        raise ApiError(Exit.NOT_FOUND.slug, _("No request is open."), "lichen shares ask")
+        raise ApiError(
+            Exit.NOT_FOUND.slug,
+            _("No request is open."),
+            _("Make a request") + ": lichen shares ask",
+        )
     try:
         if (text := _read_text(session, file)).strip():
             own.add(text)
