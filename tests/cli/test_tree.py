@@ -83,7 +83,6 @@ def test_all_promised_commands_are_there() -> None:
         *(("bundle", name) for name in ("clock", "make", "read")),
         *(("config", name) for name in ("get", "list", "set", "unset")),
         *(("identity", name) for name in ("check", "import", "move", "status", "words")),
-        *(("identity", "backups", name) for name in ("now", "off", "set", "show")),
         *(("shares", name) for name in ("answer", "ask", "collect", "drill", "give", "status")),
         *(("moves", name) for name in ("accept", "dismiss", "list", "undo")),
         ("lab", "corpus"),
@@ -92,6 +91,7 @@ def test_all_promised_commands_are_there() -> None:
         ("lab", "reproduce"),
         ("lab", "failures"),
     }
+    assert {("identity", "backups", name) for name in ("now", "off", "set", "show")} <= set(PATHS)
     experiments = ["broadcast", "degree", "election", "flood", "gossip", "joining", "topology"]
     account = "agree charge confirm correct dispute leave list new pay show"
     tracking = "assign close comment edit label list new react reopen show"
