@@ -91,12 +91,12 @@ def test_all_promised_commands_are_there() -> None:
         ("lab", "reproduce"),
         ("lab", "failures"),
     }
-    assert {("identity", "backups", name) for name in ("now", "off", "set", "show")} <= set(PATHS)
     experiments = ["broadcast", "degree", "election", "flood", "gossip", "joining", "topology"]
     account = "agree charge confirm correct dispute leave list new pay show"
     tracking = "assign close comment edit label list new react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {
         *(("lab", way, name) for way in ("run", "sweep") for name in experiments),
+        *(("identity", "backups", name) for name in ("now", "off", "set", "show")),
         *(("market", "account", name) for name in account.split()),
         *(("git", kind, name) for kind in ("issue", "pr") for name in tracking.split()),
         *(("git", "pr", name) for name in ("checkout", "diff", "merge", "ready", "review")),
