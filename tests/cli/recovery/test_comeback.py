@@ -36,6 +36,14 @@ def stick(at_home: Any, tmp_path: Path) -> Path:
     return folder
 
 
+def test_a_path_is_read_like_the_option_for_words(at_home: Any, tmp_path: Path) -> None:
+    first, file = words_of(ME)[0], tmp_path / "words"
+    file.write_bytes(WORDS.replace(first.encode(), f"{first}x".encode(), 1))
+    assert f"perhaps {first}" in at_home("identity", "import", file).err
+    given = at_home("identity", "import", WORDS.decode())
+    assert (given.code, WORDS.decode() in given.err) == (Exit.USAGE, False)
+
+
 def test_words_need_a_yes_and_can_be_given_up(at_home: Any, tmp_path: Path) -> None:
     file, secret = tmp_path / "words", tmp_path / "secret"
     file.write_text("\n".join(f"{n}. {word}" for n, word in enumerate(words_of(WALLET), 1)))

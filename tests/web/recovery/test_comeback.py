@@ -86,6 +86,15 @@ def test_words_are_used_only_after_the_owner_has_seen_whose_they_are(
     visit(scene)
 
 
+def test_a_typo_in_an_uploaded_file_gets_suggestions(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        first = words_of(ME)[0]
+        file = ("words.txt", WORDS.replace(first, f"{first}x", 1).encode())
+        assert f"perhaps {first}" in (await site.post(RETURN, {}, files={"secret": file})).text
+
+    visit(scene)
+
+
 def test_the_words_of_a_wallet_can_be_given_up_for_a_secret_file(visit: Any) -> None:
     async def scene(site: Any) -> None:
         await take(site, WALLET.id, words=WALLET_WORDS)

@@ -9,7 +9,7 @@ import click
 
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.commands.recovery.handover import wait_for_identity
-from lichen.cli.commands.recovery.words import ask_identity, words_option
+from lichen.cli.commands.recovery.words import ask_identity, reading_words, words_option
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.notices import warn_if_paused
@@ -87,7 +87,8 @@ def _read_arrival(session: Session, path: Path | None, file: Path | None) -> "co
         return comeback.add_backup(ask(), path.absolute())
     if file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
         raise usage_error(_("With --words, PATH must be the folder of a backup."))
-    return comeback.read_key_file(path)
+    with reading_words(session, path):
+        return comeback.read_key_file(path)
 
 
 async def confirm_identity(

@@ -4,7 +4,10 @@ Words come from a file, a pipe or a hidden prompt. They are never an argument, w
 the shell's history would see, and never pass through the local API.
 """
 
+import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -100,12 +103,25 @@ async def own_identity(session: Session) -> "Identity":
 
 def ask_identity(session: Session, file: Path | None) -> "Identity":
     """Return the identity of the words in a file, or else on standard input. Raises ApiError."""
-    try:
+    with reading_words(session, file):
         if file is not None and file != Path("-"):
             return words.read_words(_read_file(file))
         if not sys.stdin.isatty():
             return words.read_words(sys.stdin.buffer.read(words.TYPED_MAX))
         return _prompt(session)
+
+
+@contextmanager
+def reading_words(session: Session, file: Path | None) -> Iterator[None]:
+    """Refuse words in place of a file name, and add suggestions to an error about a typo."""
+    is_phrase = file and len(words.split_words(file.name)) >= min(words.WALLET_COUNTS)
+    if is_phrase and not os.path.exists(str(file)):  # noqa: PTH110 (never raises)
+        raise usage_error(
+            _("Do not give the words as an argument: other programs can read it."),
+            _("Remove the command from your shell's history, and run it without the words."),
+        )
+    try:
+        yield
     except words.Mistyped as error:
         if session.out.is_json:  # scripts log their errors
             raise
@@ -117,12 +133,7 @@ def _read_file(file: Path) -> bytes:
         with file.open("rb") as opened:
             return opened.read(words.TYPED_MAX)
     except OSError as error:
-        if len(words.split_words(file.name)) < min(words.WALLET_COUNTS):
-            raise cannot_read(file, error) from error
-    raise usage_error(
-        _("Do not give the words as an argument: other programs can read it."),
-        _("Remove the command from your shell's history, and run it without the words."),
-    )
+        raise cannot_read(file, error) from error
 
 
 def _prompt(session: Session) -> "Identity":
