@@ -166,7 +166,8 @@ def test_half_a_surrogate_pair_is_kept() -> None:
         b'{"name":["a"],"args":[]',
         b'{"name":["a"],"args":[],"type":7}',
         b'{"name":["\xff"],"args":[]}',
-        b'{"name":["a"],"args":' + b"[" * 100_000 + b"]" * 100_000 + b"}",
+        # Since Python 3.14 only the size of the stack limits the depth.
+        pytest.param(b'{"name":["a"],"args":' + b"[" * 500_000 + b"]" * 500_000 + b"}", id="deep"),
         compact({"name": ["a"] * (NAME_PARTS_MAX + 1), "args": []}),
         compact({"name": ["a" * (NAME_CHARS_MAX + 1)], "args": []}),
         compact({"name": ["a"], "args": ["x" * ARGS_BYTES_MAX]}),

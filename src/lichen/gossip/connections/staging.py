@@ -139,5 +139,7 @@ def local_address(text: str, peer: FeedId) -> str | None:
 def _is_local(host: IPv4Address | IPv6Address) -> bool:
     if host.is_loopback or host.is_multicast or host.is_unspecified or host.is_reserved:
         return False
+    if isinstance(host, IPv6Address) and host.ipv4_mapped:  # reserved only in older Pythons
+        return False
     # An IPv6 address with a zone names an interface of this machine, which a stranger cannot know.
     return host.is_private and "%" not in str(host)
