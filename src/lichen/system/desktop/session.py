@@ -1,0 +1,55 @@
+"""The user's login session: its screen, and programs that run in it without a terminal."""
+
+import os
+import subprocess
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+import platformdirs
+
+Program = tuple[str, ...]
+
+OPEN_FILES = 4096
+"""The limit to ask for on macOS, which allows 256. A peer needs one for each connection."""
+
+
+def has_screen() -> bool:
+    """Return whether there is a display. A text browser would take over the terminal."""
+    if sys.platform in {"darwin", "win32"}:
+        return True
+    return bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
+
+
+def python_module(module: str) -> Program:
+    """Return the command that runs a module with this Python, and opens no console window.
+
+    The path of an environment's Python stays the same when uv or pipx update it.
+    """
+    python = sys.executable
+    if sys.platform == "win32" and (windowless := Path(python).with_name("pythonw.exe")).exists():
+        python = str(windowless)
+    return python, "-P", "-m", module  # -P: nothing is imported from the working directory
+
+
+def log_path(name: str) -> Path:
+    """Return the log file of a program without a terminal. It is outside every data directory."""
+    if sys.platform == "darwin":
+        return Path.home() / "Library" / "Logs" / f"{name}.log"
+    return platformdirs.user_state_path("lichen-desktop", appauthor=False) / f"{name}.log"
+
+
+def start_detached(command: Sequence[str]) -> "subprocess.Popen[bytes]":
+    """Start a program that outlives this process and its terminal."""
+    flags = 0
+    if sys.platform == "win32":
+        flags = subprocess.CREATE_NO_WINDOW | subprocess.CREATE_NEW_PROCESS_GROUP
+    return subprocess.Popen(  # noqa: S603
+        command,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        cwd=Path(command[0]).anchor,  # a working directory cannot be deleted on Windows
+        start_new_session=True,
+        creationflags=flags,
+    )
