@@ -90,6 +90,8 @@ PLACES = {
     "recovery-move": "/recovery/move",
     "recovery-lost": "/recovery/move/lost",
     "recovery-return": "/recovery/return",
+    "link-file": "/link?uri=ssb:blob/classic/" + "A" * 43,
+    "link-unknown": "/link?uri=ssb:unknown",
     "status": "/status",
     "publishing": "/publishing",
     "fault": "/people/cut-short",

@@ -3,9 +3,10 @@
 import plistlib
 from pathlib import Path
 
-from lichen.node import autostart
+from lichen.system.desktop import services
 
 DEPLOY = Path(__file__).parent.parent.parent / "deploy"
+JOB = services.Job("lichen", ("python",), ("python",), {}, ())
 
 
 def lines_of(text: str) -> set[str]:
@@ -15,9 +16,9 @@ def lines_of(text: str) -> set[str]:
 def test_no_service_dumps_core() -> None:
     shipped = [path.read_text() for path in DEPLOY.glob("*.service")]
     assert shipped
-    for unit in (*shipped, autostart.systemd("lichen", ("python",), {}).text):
+    for unit in (*shipped, services.systemd(JOB).text):
         assert "LimitCORE=0" in lines_of(unit)
-    agent = plistlib.loads(autostart.launchd("lichen", ("python",), {}).text.encode())
+    agent = plistlib.loads(services.launchd(JOB, 501).text.encode())
     assert agent["HardResourceLimits"]["Core"] == 0
 
 

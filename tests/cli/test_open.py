@@ -1,5 +1,6 @@
 """``open``, and showing a file in the browser."""
 
+import sys
 import webbrowser
 from collections.abc import Callable
 from pathlib import Path
@@ -98,7 +99,7 @@ def test_where_there_is_a_screen(
         monkeypatch.delenv(name, raising=False)
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
-    monkeypatch.setattr(browser.sys, "platform", platform)
+    monkeypatch.setattr(sys, "platform", platform)
     assert browser.has_screen() is has
 
 

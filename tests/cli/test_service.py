@@ -14,6 +14,7 @@ import pytest
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.node import autostart
+from lichen.system.desktop import services
 
 SYSTEMCTL = """#!/bin/sh
 case $2 in
@@ -31,7 +32,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, str]:
         (tmp_path / name).chmod(0o700)
     for name in ("PATH", "HOME", "XDG_CONFIG_HOME"):
         monkeypatch.setenv(name, str(tmp_path))
-    monkeypatch.setattr(autostart, "launchd", autostart.systemd)
+    monkeypatch.setattr(autostart, "unit_of", services.systemd)
     return "--home", str(tmp_path / "my peer")
 
 
@@ -95,8 +96,9 @@ def test_the_command_of_the_unit_reports_to_systemd(
 def test_paths_stay_text_in_both_files() -> None:
     command = ("/bin/python", '/a "b" 5%h $HOME\nUser=<root>')
     line = r'ExecStart="/bin/python" "/a \"b\" 5%%h $$HOME\nUser=<root>"'
-    assert line in autostart.systemd("lichen", command, {}).text.splitlines()
-    agent = plistlib.loads(autostart.launchd("lichen", command, {}).text.encode())
+    job = services.Job("lichen", command, command, {}, ())
+    assert line in services.systemd(job).text.splitlines()
+    agent = plistlib.loads(services.launchd(job, 501).text.encode())
     assert agent["ProgramArguments"] == [*command]
 
 

@@ -47,13 +47,14 @@ def test_all_promised_commands_are_there() -> None:
         forget fsck help hops import lan log name nearby open peers people post private publish
         rebuild restore search start status thread trust unfollow whoami join proxy sync
         activity requests notify demo names edit delete history home channels mute unmute unblock
-        hidden blocklist metered paths completion man health storage compact react"""
+        hidden blocklist metered paths completion man health storage compact react stop"""
     market = "accept deal export have history mine nearby need offer pay renew withdraw"
     serving = "add admin ban bans invite invites members notice remove set start status unban"
     assert {path[0] for path in PATHS if len(path) == 1} == set(promised.split())
     assert {path for path in PATHS if len(path) == 2} == {
         *(("blob", name) for name in ("add", "get", "has", "pin", "room", "want")),
         *(("service", name) for name in ("install", "logs", "status", "uninstall")),
+        *(("desktop", name) for name in ("install", "open", "status", "uninstall")),
         *(("radio", name) for name in ("add", "remove", "allow", "status")),
         *(("reach", name) for name in ("status", "on", "off", "onion", "introduce")),
         *(("token", name) for name in ("create", "list", "revoke")),

@@ -67,7 +67,7 @@ ENDLESS |= {"blobs.createWants", "friends.stream", "createSequenceStream"}
 FOR_PEERS = {"whoami", "manifest", "createHistoryStream"}
 """The names that another key may call as well."""
 FOR_PEERS |= {"blobs.has", "blobs.size", "blobs.get", "blobs.getSlice"}
-NO_DATA = {"service", "demo", "start", "open", "lab"}
+NO_DATA = {"service", "desktop", "demo", "start", "open", "lab"}
 """Commands that serve until they are stopped, change the system, or have no data directory."""
 
 

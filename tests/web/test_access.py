@@ -254,7 +254,7 @@ def test_whoever_comes_back_every_day_stays_signed_in(visit: Visit) -> None:
 def test_leaving_and_letting_no_other_in(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         name = site.server.access.cookie
-        mine = site.browser.cookies[name]
+        mine = site.browser.cookies.pop(name)
         await site.browser.get(site.server.access.make_link(site.server.origin).url)
         other = site.browser.cookies[name]
         assert mine != other

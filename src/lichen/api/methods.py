@@ -207,7 +207,7 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     A table is imported when a name is looked up that no earlier table has.
     """
     before_apps = ("status", "connections", "ssb_server.methods", "blobs", "maintenance", "pause")
-    after_apps = ("invites", "offline", "tokens", "devices", "reach", "radio", *RECOVERY)
+    after_apps = ("invites", "offline", "tokens", "devices", "reach", "radio", *RECOVERY, "stop")
     return ChainMap(
         dict(METHODS),
         *(later(f"lichen.api.{module}:METHODS") for module in before_apps),

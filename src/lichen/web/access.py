@@ -50,29 +50,40 @@ class Access:
         self._local = local
         self._directory = directory
         self._clock_s = clock_s
-        self._links: dict[bytes, tuple[float, Path]] = {}
+        self._links: dict[bytes, tuple[float, Path, str]] = {}
         saved = local.setting(SESSIONS_SETTING)
         days = saved.items() if isinstance(saved, dict) else ()
         self._sessions = {session: day for session, day in days if isinstance(day, int)}
         self._remove_files()
 
-    def make_link(self, origin: str) -> Link:
-        """Create a one-time link to this peer's origin."""
+    def make_link(self, origin: str, path: str = "/") -> Link:
+        """Create a one-time link that leads to a page of this peer."""
         self.drop_old_links()
         while len(self._links) >= limits.LINKS_MAX:
             self._drop_link(next(iter(self._links)))
         token = secrets.token_urlsafe(32)
         url = f"{origin}/enter/{token}"
         file = self._directory / f"{self.cookie}-open-{secrets.token_hex(8)}.html"
-        self._links[_digest(token)] = (self._clock_s() + limits.LINK_S_MAX, file)
+        self._links[_digest(token)] = (self._clock_s() + limits.LINK_S_MAX, file, path)
         _write_private(file, _redirect_page(url))
         return Link(url, file)
 
-    def use_link(self, token: str) -> str | None:
-        """Consume a link and return a session cookie, or None if the link is not valid."""
+    def path_of(self, token: str) -> str | None:
+        """Return the page that a link leads to, or None if the link is not valid."""
+        self.drop_old_links()
+        link = self._links.get(_digest(token))
+        return None if link is None else link[2]
+
+    def use_link(self, token: str, cookie: str | None = None) -> str | None:
+        """Consume a link and return a session cookie, or None if the link is not valid.
+
+        A browser that has a session keeps it, so that opening Lichen often signs out no other.
+        """
         self.drop_old_links()
         if not self._drop_link(_digest(token)):
             return None
+        if self.is_session(cookie):
+            return cookie
         value = secrets.token_urlsafe(32)
         while len(self._sessions) >= limits.SESSIONS_MAX:
             del self._sessions[min(self._sessions, key=lambda each: self._sessions[each])]
@@ -116,7 +127,7 @@ class Access:
     def drop_old_links(self) -> None:
         """Delete the expired links and their files."""
         now = self._clock_s()
-        for digest in [each for each, (until, _) in self._links.items() if until <= now]:
+        for digest in [each for each, (until, *_) in self._links.items() if until <= now]:
             self._drop_link(digest)
 
     def _today(self) -> int:

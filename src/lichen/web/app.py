@@ -10,6 +10,7 @@ from lichen.web.frame import FRAME_WATCHES, watch_copies
 from lichen.web.navigation import switch_place
 from lichen.web.pages import (
     data,
+    desktop,
     devices,
     files,
     invites,
@@ -51,6 +52,7 @@ _EVERYDAY_PAGES = everyday(
 )
 PAGES = (
     *_EVERYDAY_PAGES,
+    *desktop.PAGES,
     *invites.PAGES,
     *reach.PAGES,
     *radio.PAGES,

@@ -251,14 +251,19 @@ class Application(PageServer):
         visit = self._visit(request)
         if request.method == "HEAD":
             return Response(media_type="text/html")  # a prefetch must not use up the link
-        value = self._access.use_link(request.path_params["token"])
+        token = request.path_params["token"]
+        path = self._access.path_of(token)
+        if path and request.headers.get("sec-fetch-site") == "cross-site":
+            # The browser has withheld its cookie. It sends it if it comes from this page.
+            return await self._show(Shown("web/enter.html", {"path": _path_of(request)}), visit)
+        value = self._access.use_link(token, request.cookies.get(self._access.cookie))
         if value is None and self._is_signed_in(request):
             return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
         if value is None:
             return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
         # Not a redirect: the browser would treat it as coming from the page that held the link, and
         # withhold the SameSite cookie.
-        response = await self._show(Shown("web/enter.html"), visit)
+        response = await self._show(Shown("web/enter.html", {"path": path}), visit)
         self._set_cookie(response, value)
         return response
 

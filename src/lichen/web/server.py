@@ -30,6 +30,7 @@ from lichen.web.frame import FrameBuilder
 from lichen.web.guard import HTTP_PORT
 from lichen.web.live import Live
 from lichen.web.navigation import Places
+from lichen.web.pages.desktop import path_for_link
 from lichen.web.rendering import Renderer
 from lichen.web.socket_owner import is_own
 from lichen.words import N_
@@ -74,10 +75,10 @@ class WebServer:
             )
         )
 
-    def open_link(self) -> Link:
-        """Return a one-time login link."""
+    def open_link(self, path: str = "/") -> Link:
+        """Return a one-time login link that leads to a page."""
         asyncio.get_running_loop().call_later(limits.LINK_S_MAX + 1, self.access.drop_old_links)
-        return self.access.make_link(self.origin)
+        return self.access.make_link(self.origin, path)
 
     async def serve(self) -> None:
         """Answer requests until ``aclose``."""
@@ -162,10 +163,14 @@ async def open_web(
         await task
 
 
-async def _open_link(server: WebServer, _call: OwnCall) -> Item:
-    """Return a one-time login link: ``{url, file, seconds}``."""
+async def _open_link(server: WebServer, call: OwnCall) -> Item:
+    """Return a one-time login link: ``{url, file, seconds}``.
+
+    With ``{link}``, it leads to the page that shows this ``ssb:`` link.
+    """
+    shown = call.options().get("link")
     try:
-        link = server.open_link()
+        link = server.open_link(path_for_link(shown) if isinstance(shown, str) and shown else "/")
     except OSError as error:
         raise ApiError(
             "failed",

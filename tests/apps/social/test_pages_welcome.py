@@ -9,6 +9,7 @@ import pytest
 
 from lichen.node import autostart
 from lichen.node.net.transports.proxy import set_proxy
+from lichen.system.desktop import services
 
 Visit = Callable[[Any], None]
 
@@ -64,14 +65,14 @@ def test_starting_at_login_says_why_it_cannot_be_set_up(
 ) -> None:
     for name in ("PATH", "HOME", "XDG_CONFIG_HOME"):
         monkeypatch.setenv(name, str(tmp_path))
-    monkeypatch.setattr(autostart, "launchd", autostart.systemd)
+    monkeypatch.setattr(autostart, "unit_of", services.systemd)
 
     async def scene(site: Any) -> None:
         assert "step-start" not in (await site.get("/welcome")).text, "not run by lichen start"
         site.service.autostart = autostart.Autostart(tmp_path, False, lambda: None)
         page = (await site.get("/welcome")).text
         assert "no service manager" in page
-        assert "/welcome/start" not in page
+        assert 'name="start"' not in page
         for script, reason in (
             ("exit 1", "no service manager"),
             ('[ "$2" != enable ] || { echo "<Masked>"; exit 1; }', "failed: &lt;Masked&gt;"),

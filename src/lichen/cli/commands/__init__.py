@@ -8,6 +8,8 @@ COMMANDS = Commands(
         _("Peer and connections"): {
             "start": ("peer.start", _("Run the peer and show what happens.")),
             "open": ("peer.browser", _("Open the web app in the browser.")),
+            "stop": ("peer.stop", _("Stop the running peer.")),
+            "desktop": ("desktop", _("Start Lichen from the applications menu.")),
             "devices": ("devices", _("Use the web app from a phone.")),
             "status": ("peer.status", _("Show the status of the peer.")),
             "peers": ("peer.connections", _("List the connected peers.")),

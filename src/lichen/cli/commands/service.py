@@ -1,4 +1,4 @@
-"""``service``: let systemd or launchd start the peer, and restart it after a failure."""
+"""``service``: start the peer at login; systemd and launchd also restart it after a failure."""
 
 import asyncio
 import shlex
@@ -9,12 +9,16 @@ import click
 from lichen.cli import settings
 from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.commands.health import is_peer_reachable
+from lichen.cli.commands.peer.detached import save_given, start_peer
+from lichen.cli.commands.peer.stop import stop_peer
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_block
 from lichen.cli.words import _
-from lichen.node.autostart import Unit, installable, lines_of, run, succeeds, unit_for
+from lichen.node.autostart import lines_of, run, succeeds, unit_for, writing
 from lichen.node.errors import ApiError
+from lichen.system.desktop.services import Unit
+from lichen.system.desktop.session import log_path
 
 
 @command(
@@ -34,17 +38,18 @@ from lichen.node.errors import ApiError
 )
 @click.option("--dry-run", is_flag=True, help=_("Print the service file and change nothing."))
 def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> None:
-    """Start the peer now and at every login, with systemd or launchd.
+    """Start the peer now and at every login, with systemd, launchd or the Startup folder.
 
     Settings from flags and variables are saved in the config file. Run this command again to
     restart the service.
     """
-    from lichen.cli.config import change_config  # noqa: PLC0415 (slow, and not for --help)
-
-    unit = installable(session.home.directory, as_ssb_server=as_ssb_server)
+    unit = unit_for(session.home.directory, as_ssb_server=as_ssb_server)
     if dry_run:
         record = {"name": unit.name, "path": str(unit.path), "text": unit.text}
         session.out.value({**record}, unit.text.rstrip())
+        return
+    if unit.shortcut:
+        _install_shortcut(session, unit)
         return
     if not succeeds(unit.probe):
         raise ApiError(
@@ -58,15 +63,26 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
             _("A peer already runs on this data directory."),
             _("Stop it, then install the service."),
         )
-    given = {name: settings.plain(each) for name, each in session.given().items() if name != "home"}
-    change_config(session.home.directory, given)
-    unit.write()
+    save_given(session)
+    with writing(unit.path):
+        unit.write()
     succeeds(unit.stop)
     for program in (*unit.enable, unit.start):
         run(program, shlex.join(["lichen", "service", "logs", *session.named_home]))
     _show(session, unit)
     if unit.path.suffix == ".service":
         session.out.info(_("To keep it running after you log out: loginctl enable-linger"))
+
+
+def _install_shortcut(session: Session, unit: Unit) -> None:
+    """Install a service that no manager runs, and restart the peer."""
+    save_given(session)
+    with writing(unit.path):
+        unit.write()
+    asyncio.run(stop_peer(session))
+    asyncio.run(start_peer(session))
+    _show(session, unit)
+    session.out.info(_("Windows does not restart the peer after a failure."))
 
 
 @command("status", examples=("lichen service status",), exits=(Exit.NOT_FOUND, Exit.UNREACHABLE))
@@ -76,7 +92,9 @@ def status_command(session: Session) -> int:
 
 
 def _show(session: Session, unit: Unit) -> bool:
-    is_running = succeeds(unit.is_loaded)
+    is_running = (
+        asyncio.run(is_peer_reachable(session)) if unit.shortcut else succeeds(unit.is_loaded)
+    )
     words = (
         _("The service is running: {path}") if is_running else _("The service is stopped: {path}")
     )
@@ -93,7 +111,11 @@ def _show(session: Session, unit: Unit) -> bool:
 @click.option("--follow", "-f", is_flag=True, help=_("Keep printing new lines."))
 def logs_command(session: Session, follow: bool) -> None:
     """Print the last 200 lines of the service's log."""
-    reader, *rest = _installed(session).logs
+    unit = _installed(session)
+    if not unit.logs:
+        words = _("This command does not work on Windows; open the log in an editor: {path}")
+        raise ApiError(Exit.NOT_INSTALLED.slug, words.format(path=log_path(unit.name)))
+    reader, *rest = unit.logs
     with closing(lines_of((reader, "-n", "200", *(["-f"] if follow else []), *rest))) as lines:
         for line in map(safe_block, lines):
             session.out.value({"line": line}, line)
@@ -106,9 +128,12 @@ def uninstall_command(session: Session) -> None:
     unit = unit_for(session.home.directory)
     was_installed = unit.path.exists()
     if was_installed:
-        if not succeeds(unit.stop) and asyncio.run(is_peer_reachable(session)):
+        if unit.shortcut:
+            asyncio.run(stop_peer(session))
+        elif not succeeds(unit.stop) and asyncio.run(is_peer_reachable(session)):
             run(unit.stop)  # to report why it cannot be stopped
-        unit.remove()
+        with writing(unit.path):
+            unit.path.unlink(missing_ok=True)
     session.out.value(
         {"name": unit.name, "wasInstalled": was_installed},
         _("The service is removed.") if was_installed else _("No service is installed."),

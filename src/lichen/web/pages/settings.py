@@ -49,6 +49,7 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
             "room": usage,
             "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service.context)}),
             "session_count": len(sessions) if isinstance(sessions, dict) else 0,
+            "can_quit": service.autostart is not None,
             "is_saved": "saved" in visit.query,
         },
         status=400 if proxy_error else 200,

@@ -78,6 +78,7 @@ async def show_welcome(
             "faces": seen | await visit.peer.faces([joined.peer] if joined else []),
             "reachable": visit.peer.status().addresses,
             "autostart": autostart and await asyncio.to_thread(autostart.state),
+            "is_in_menu": autostart and await asyncio.to_thread(autostart.is_in_menu),
             "start_fault": start_error,
         },
         400 if error or start_error else 200,
@@ -139,14 +140,16 @@ async def save_own_name(visit: Visit) -> Answer:
 
 
 async def set_autostart(visit: Visit) -> Answer:
-    """Install or remove the service that starts the peer at login."""
+    """Install or remove the service that starts the peer at login, or the menu entry."""
+    step = "menu" if "menu" in visit.form else "start"
     if autostart := visit.peer.autostart:
+        turn = autostart.turn_menu if step == "menu" else autostart.turn
         try:
             async with visit.peer.lock("autostart"):
-                await asyncio.to_thread(autostart.turn, visit.form.get("start") == "on")
+                await asyncio.to_thread(turn, visit.form.get(step) == "on")
         except ApiError as error:
             return await show_welcome(visit, start_error=error)
-    return Moved("/welcome#start-step")
+    return Moved(f"/welcome#{step}-step")
 
 
 async def leave_welcome(visit: Visit) -> Answer:

@@ -1,8 +1,6 @@
 """``open``: sign a browser in to the web app of the running peer."""
 
 import asyncio
-import os
-import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -15,16 +13,10 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session, text_member
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
+from lichen.system.desktop.session import has_screen
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-
-
-def has_screen() -> bool:
-    """Return whether there is a display. A text browser would take over the terminal."""
-    if sys.platform in {"darwin", "win32"}:
-        return True
-    return bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
 
 
 def open_file(file: Path) -> bool:
@@ -73,8 +65,13 @@ async def open_command(session: Session, is_printed: bool) -> None:
     The link works once, within a minute; the browser then stays signed in. Do not share the link:
     whoever uses it first is signed in as you.
     """
+    await open_web_app(session, is_printed=is_printed)
+
+
+async def open_web_app(session: Session, link: str = "", *, is_printed: bool = False) -> None:
+    """Sign the browser in, and lead it to Home or to an ``ssb:`` link. Raises ApiError."""
     async with web_client(session) as client:
-        answer = await client.call("web.open")
+        answer = await client.call("web.open", {"link": link})
         url = text_member(answer, "url")
         if is_printed or session.out.is_json:
             session.out.value(answer, url)

@@ -1,0 +1,63 @@
+"""``stop``: stop the running peer, and wait until its process has ended."""
+
+import asyncio
+
+from lichen.cli.command import command
+from lichen.cli.exits import Exit
+from lichen.cli.session import Session, member, number_member
+from lichen.cli.words import _
+from lichen.node.errors import ApiError
+
+STOP_S_MAX = 60
+"""A peer usually ends within a second, but finishes what it is writing first."""
+POLL_S = 0.05
+
+
+@command(
+    "stop",
+    examples=("lichen stop", "lichen stop && uv tool upgrade lichen"),
+    exits=(Exit.UNREACHABLE, Exit.REFUSED),
+)
+async def stop_command(session: Session) -> None:
+    """Stop the running peer, and wait until it has ended.
+
+    It is no error if none is running. A peer that starts at login does so again at the next login.
+    """
+    was_running = await stop_peer(session)
+    words = _("The peer has stopped.") if was_running else _("No peer is running here.")
+    session.out.value({"wasRunning": was_running}, words)
+
+
+async def stop_peer(session: Session) -> bool:
+    """Stop the peer and wait for its end; return whether one was running. Raises ApiError."""
+    from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.store.lock import is_locked  # noqa: PLC0415
+
+    try:
+        async with asyncio.timeout(STOP_S_MAX):
+            async with running_peer(session.home) as peer:
+                if peer is None:
+                    return False
+                if not member(await peer.call("manifest"), "lichen", "stop"):
+                    raise ApiError(
+                        Exit.REFUSED.slug,
+                        _("The running peer is of an older version, which lacks this command."),
+                        _("Press Ctrl-C in its terminal, or restart the computer."),
+                    )
+                pid = int(number_member(await peer.call("lichen.stop"), "pid"))
+            while _is_alive(pid) or is_locked(session.home.directory):  # noqa: ASYNC110
+                await asyncio.sleep(POLL_S)
+    except TimeoutError:
+        words = _("The peer has not stopped within {seconds} seconds.").format(seconds=STOP_S_MAX)
+        hint = _("Try again. If it does not respond, end its process; no message is lost.")
+        raise ApiError(Exit.UNREACHABLE.slug, words, hint) from None
+    return True
+
+
+def _is_alive(pid: int) -> bool:
+    import psutil  # noqa: PLC0415 (slow, and not for --help)
+
+    try:
+        return bool(psutil.Process(pid).status() != psutil.STATUS_ZOMBIE)
+    except psutil.Error:
+        return False

@@ -1,0 +1,55 @@
+"""Pages for the desktop: an ``ssb:`` link that the system has passed in, and quitting.
+
+Any website can offer such a link, so opening one only shows a page. Invites are confirmed there,
+and a file is not requested from anybody before the user asks for it.
+"""
+
+import asyncio
+import shlex
+from urllib.parse import urlencode
+
+from lichen.api.client import OfflineClient
+from lichen.feed.pasted import PASTED_CHARACTERS_MAX
+from lichen.feed.refs import RefError
+from lichen.feed.uris import KeyUri, from_uri, parse_uri
+from lichen.node.autostart import name_for
+from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown
+from lichen.node.paths import segment_of
+
+_PLACES = {"@": "people", "%": "thread"}
+
+
+def path_for_link(link: str) -> str:
+    """Return the path of the page that shows a link, whatever its text is."""
+    text = link.encode("utf-8", "replace")[:PASTED_CHARACTERS_MAX]
+    return f"/link?{urlencode({'uri': text})}"
+
+
+async def show_link(visit: OwnVisit) -> Answer:
+    """Lead to the page of what a link names, or say that there is none."""
+    typed = visit.query.get("uri", "").strip()
+    scheme, colon, rest = typed.partition(":")
+    link = scheme.lower() + colon + rest.removesuffix("/")  # Windows may append a slash
+    try:
+        if not isinstance(parse_uri(link), KeyUri):
+            return Moved(f"/network/connect?{urlencode({'address': link})}")
+        ref = from_uri(link)
+    except RefError:
+        return Shown("web/link.html", {"link": typed, "blob": None}, 400)
+    if place := _PLACES.get(ref[0]):
+        return Moved(f"/{place}/{segment_of(ref)}")
+    return Shown("web/link.html", {"link": typed, "blob": ref})
+
+
+async def quit_lichen(visit: OwnVisit) -> Answer:
+    """Stop the peer, and say how to start it again."""
+    autostart = visit.service.autostart
+    is_in_menu = autostart is not None and await asyncio.to_thread(autostart.is_in_menu)
+    await OfflineClient(visit.service).call("lichen.stop")
+    directory = visit.service.home.directory
+    home = [] if name_for(directory) == "lichen" else ["--home", str(directory)]
+    command = shlex.join(["lichen", "start", "--open", *home])
+    return Shown("web/stopped.html", {"is_in_menu": is_in_menu, "command": command})
+
+
+PAGES = (Page("/link", show_link), Page("/quit", quit_lichen, "POST"))

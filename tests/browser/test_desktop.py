@@ -1,0 +1,45 @@
+"""From the welcome page to the applications menu, through an ``ssb:`` link, to quitting."""
+
+from pathlib import Path
+
+import pytest
+from audit import audit_page
+from playwright.sync_api import expect
+from windows import MakeWebPeer, OpenWindow
+
+from lichen.feed.uris import to_uri
+from lichen.node.autostart import entry_for
+from lichen.node.paths import segment_of
+
+
+def test_the_menu_a_link_and_quitting(
+    make_web_peer: MakeWebPeer,
+    open_window: OpenWindow,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name in ("HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME"):
+        monkeypatch.setenv(name, str(tmp_path))
+    peer = make_web_peer()
+    window = open_window(peer)
+    page, entry = window.page, entry_for(peer.home)
+    window.go("/welcome")
+    for button in ("Add Lichen to the menu", "Remove from the menu", "Add Lichen to the menu"):
+        assert entry.path.exists() == button.startswith("Remove")
+        with page.expect_navigation():
+            page.get_by_role("button", name=button).click()
+    expect(page.get_by_role("heading", name="applications menu (done)")).to_be_in_viewport()
+
+    file = Path(peer.call("web.open", {"link": to_uri(peer.feed)})["file"])
+    page.goto(file.as_uri())
+    page.wait_for_url(f"{peer.origin}/people/{segment_of(peer.feed)}")
+    window.faults.remove(next(each for each in window.faults if file.name in each))
+    window.go("/settings")
+    expect(page.get_by_text("1 browser is signed in.")).to_be_visible()
+
+    page.get_by_role("button", name="Quit Lichen").click()
+    expect(page.get_by_text("Choose Lichen in the applications menu.")).to_be_visible()
+    audit_page(page)
+    assert peer._process.popen.wait(60) == 0, (
+        "a service manager restarts it after any other exit code"
+    )
