@@ -261,7 +261,7 @@ def _member_doc(struct: type, field: FieldInfo) -> str:
 @cache
 def _attribute_docs(cls: type) -> dict[str, str]:
     """Return the docstring that follows each annotated attribute in the source of a class."""
-    if not vars(cls).get("__annotations__"):
+    if not inspect.get_annotations(cls):
         return {}
     body = ast.parse(textwrap.dedent(inspect.getsource(cls))).body[0].body
     return {

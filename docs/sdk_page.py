@@ -83,7 +83,8 @@ INTERNAL = {
     "Peer": "apps introductions_version key_guard known_facts own",
     "PeerBlobs": "beginning close earlier is_opened mark on_received perform report set_mark"
     " set_opened",
-    "Session": "configured given maintenance_client reconfigure save_to_config settings_in",
+    "Session": "checking configured given maintenance_client reconfigure save_to_config"
+    " settings_in",
     "Views": "if_shown set_aside shows",
     "Words": "add for_pages",
 }
@@ -225,7 +226,7 @@ def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
                     attribute = name.removeprefix("self.")
                     given = {arg.arg: arg.annotation for arg in parameters.args}
                     annotation = getattr(each, "annotation", given.get(attribute))
-                    names.setdefault(attribute, (ast.AnnAssign(None, annotation, None), text))
+                    names.setdefault(attribute, (ast.AnnAssign(None, annotation, None, 0), text))
         for name, (each, text) in names.items():
             is_hidden = f"{owner}.{name}" in RELEASED or name in INTERNAL.get(owner, "").split()
             if name.startswith("_") or not name.isidentifier() or is_hidden:

@@ -17,7 +17,7 @@ from lichen.store.errors import OwnFeedUnaudited, StoreWriteFailed
 from lichen.store.log import LOG_SCHEMA, LogWriter
 from lichen.store.schema import Schema, open_for_writing
 from lichen.store.store import Store
-from lichen.store.views.base import IndexView, base_views
+from lichen.store.views.base import ContactsView, IndexView
 
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
@@ -410,11 +410,11 @@ def fail_with(fault: type[Exception]) -> Callable[..., None]:
 
 
 @pytest.mark.usefixtures("paused")
-def test_views_that_cannot_unfold_are_rebuilt(
-    open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delattr(IndexView, "unfold")
-    store = open_store(views=base_views())
+def test_views_that_cannot_unfold_are_rebuilt(open_store: OpenStore, author: MakeAuthor) -> None:
+    class PlainIndexView(IndexView):
+        unfold = None
+
+    store = open_store(views=[ContactsView(), PlainIndexView()])
     chain_first(store, liars_feed(author, 5, 9))
     assert len(folded(store)[0]) == 9
     audit(store)

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from lichen.node.limits import UNSENT_BYTES_MAX
+from lichen.system.tcp import tcp_option
 
 
 def test_both_ends_of_a_link_limit_what_the_kernel_queues(
@@ -17,7 +18,7 @@ def test_both_ends_of_a_link_limit_what_the_kernel_queues(
             for peer in (one, other):
                 (exchange,) = peer.shell.core.exchanges()
                 end = peer.shell.link_of(exchange.connection).transport.get_extra_info("socket")
-                limit = end.getsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT)
+                limit = end.getsockopt(socket.IPPROTO_TCP, tcp_option("TCP_NOTSENT_LOWAT"))
                 assert limit == UNSENT_BYTES_MAX
 
     asyncio.run(run())

@@ -11,6 +11,7 @@ from typing import Protocol, cast
 
 from lichen.feed.message import FeedId
 from lichen.node import limits
+from lichen.system.tcp import tcp_option
 from lichen.wire.connection import Connection
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
 from lichen.wire.events import (
@@ -220,7 +221,7 @@ class Link(asyncio.Protocol):
     def _set_tcp_option(self, name: str, value: int) -> None:
         with suppress(AttributeError, OSError):  # a tunnel, a Unix socket, a system without it
             own = self.transport.get_extra_info("socket")
-            own.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+            own.setsockopt(socket.IPPROTO_TCP, tcp_option(name), value)
 
     def _cut_off_later(self) -> None:
         """Abort after a short time, since the peer may never read the remaining bytes."""
