@@ -123,7 +123,7 @@ def test_without_its_libraries_the_lab_says_what_to_install(
     assert ended.code == 13
     assert ended.err.splitlines() == [
         "Error: The lab needs numpy, scipy, which this installation does not have.",
-        'Install them with: pip install "lichen[lab]"',
+        "Install Lichen again, and add [lab] to the file or folder in the install command.",
     ]
     assert ended.out == ""
 

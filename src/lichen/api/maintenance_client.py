@@ -67,14 +67,14 @@ class RepairClient:
     is_live = True
 
     def __init__(self, home: Home, settings: Settings, peer: SocketClient) -> None:
-        self._home, self._peer, self._offline = home, peer, OfflineMaintenance(home, settings)
+        self._home, self.peer, self._offline = home, peer, OfflineMaintenance(home, settings)
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Run a task and yield its records. Raises ApiError."""
         options = args[0] if args and isinstance(args[0], dict) else {}
         if not await self._is_known_to_be_damaged():
             check_only: JsonValue = {**options, "depth": "full", "heal": False}
-            async for record in self._peer.source(name, check_only):
+            async for record in self.peer.source(name, check_only):
                 if found_damage(record):
                     break
                 yield record
@@ -82,7 +82,7 @@ class RepairClient:
                 return
         with store_errors(), DirectoryLock(self._home.directory, REPAIR_LOCK_FILE):
             yield {"stage": "aside"}
-            await self._peer.call("lichen.stepAside")
+            await self.peer.call("lichen.stepAside")
             await self._wait_unlocked()
             async for record in self._offline.source(name, options):
                 if isinstance(record, dict) and record.get("done"):
@@ -93,7 +93,7 @@ class RepairClient:
 
     async def _is_known_to_be_damaged(self) -> bool:
         try:
-            status = await self._peer.call("status")
+            status = await self.peer.call("status")
         except ApiError as error:
             if error.slug != "damaged":
                 raise

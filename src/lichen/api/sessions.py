@@ -16,6 +16,7 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_json
 from lichen.node.app import Binary, Encoded, Item, Method
 from lichen.node.errors import ApiError, ServerError, from_store_error
+from lichen.node.installation import is_replaced, replaced_error
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.net.links import Link, LinkOwner
@@ -92,7 +93,13 @@ class LocalSession(LinkOwner):
                     self._tasks[event.call].cancel()
 
     def _start(self, link: Link, event: CallReceived) -> None:
-        method = self._methods.get(".".join(event.name))
+        try:
+            method = self._methods.get(".".join(event.name))
+        except Exception:  # from importing a table of methods
+            if not is_replaced():
+                raise
+            link.perform(_end_with(event.call, replaced_error()))
+            return
         kind = CallKind.ASYNC if method is None or method.kind == "async" else CallKind(method.kind)
         if method is None or kind is not event.kind:
             link.perform(EndCall(event.call, missing_method(event.name), error_details=b"{}"))
@@ -168,6 +175,7 @@ class LocalSession(LinkOwner):
         except Exception as error:  # noqa: BLE001 (logged below, once the caller has its answer)
             bug = error
             failure = ApiError("failed", N_("Internal error in the peer; see its log."))
+            failure = replaced_error() if is_replaced() else failure
             end = EndCall(event.call, failure.words, error_details=failure.details)
         outbound.send()
         if event.kind is not CallKind.ASYNC or end.error is not None:

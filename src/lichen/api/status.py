@@ -13,6 +13,7 @@ from lichen.api.recovery.backups import backups_json
 from lichen.api.ssb_server.server import status_members
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Item, Method, answer, source
+from lichen.node.installation import is_replaced
 from lichen.node.values import pause_json, phrase_json, to_json
 from lichen.store.store import Store
 from lichen.version import __version__
@@ -115,11 +116,18 @@ async def doctor(call: OwnCall) -> JsonValue:
 async def health(call: OwnCall) -> JsonValue:
     """Return ``{status}``: ``ok``, ``failing``, or ``paused`` with the member ``paused``.
 
-    With ``{ready: true}`` the status is ``indexing`` while the views lag behind.
+    With ``{ready: true}`` the status is ``indexing`` while the views lag behind. With
+    ``{version: true}`` the result also has ``version``, and ``isReplaced``, which is true if Lichen
+    was updated since the peer started.
     """
-    store = call.service.store
-    status = health_of(store, needs_views=bool(call.options().get("ready")))
-    return {"status": status} | ({"paused": pause_json(store.pause)} if status == "paused" else {})
+    store, options = call.service.store, call.options()
+    status = health_of(store, needs_views=bool(options.get("ready")))
+    found: dict[str, JsonValue] = {"status": status}
+    if status == "paused":
+        found["paused"] = pause_json(store.pause)
+    if options.get("version"):
+        found |= {"version": __version__, "isReplaced": is_replaced()}
+    return found
 
 
 METHODS: dict[str, Method] = {

@@ -6,7 +6,7 @@ offline. The same methods are available in both cases.
 
 import os
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from contextlib import asynccontextmanager
 from string import Formatter
 from typing import TYPE_CHECKING
 
@@ -28,12 +28,13 @@ if TYPE_CHECKING:
 class Session:
     """The first argument of every command. ``out`` is its ``Output``."""
 
-    __slots__ = ("_files", "_values", "out")
+    __slots__ = ("_files", "_outdated", "_values", "out")
 
     def __init__(self, out: Output, values: Mapping[str, object]) -> None:
         self.out = out
         self._values = values
         self._files: dict[Home, dict[str, object]] = {}
+        self._outdated: ApiError | None = None
 
     @property
     def home(self) -> "Home":
@@ -103,7 +104,7 @@ class Session:
         """Yield a client of the running peer, or else of the opened data directory."""
         from lichen.api.client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
 
-        async with connect(self.home, self.settings) as client:
+        async with connect(self.home, self.settings) as client, self.checking(client):
             if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
                 client.on_wait = lambda phrase: self.out.info(WORDS.translate(phrase))
             yield client
@@ -113,14 +114,39 @@ class Session:
         async with self.client() as client:
             return await client.call(method, *args)
 
-    def maintenance_client(
+    @asynccontextmanager
+    async def maintenance_client(
         self, *, repairs: bool = False
-    ) -> AbstractAsyncContextManager["MaintenanceClient"]:
-        """Return a client for maintenance methods, which work without opening the stores."""
-        from lichen.api.maintenance_client import open_maintenance  # noqa: PLC0415 (not for --help)
+    ) -> AsyncIterator["MaintenanceClient"]:
+        """Yield a client for maintenance methods, which work without opening the stores."""
+        from lichen.api.maintenance_client import (  # noqa: PLC0415 (not for --help)
+            RepairClient,
+            open_maintenance,
+        )
 
         log_to_stderr("warning")
-        return open_maintenance(self.home, self.settings, repairs=repairs)
+        async with (
+            open_maintenance(self.home, self.settings, repairs=repairs) as client,
+            self.checking(client.peer if isinstance(client, RepairClient) else client),
+        ):
+            yield client
+
+    @asynccontextmanager
+    async def checking(self, client: object) -> AsyncIterator[None]:
+        """Warn once if a client's peer needs a restart, and add that hint to the block's errors."""
+        from lichen.api.socket_client import SocketClient  # noqa: PLC0415 (not for --help)
+        from lichen.cli.outdated import explain, find_outdated  # noqa: PLC0415
+
+        if self._outdated is None and isinstance(client, SocketClient):
+            self._outdated = await find_outdated(client)
+            if self._outdated is not None:
+                self.out.alert(" ".join(self._outdated.translate(WORDS)))
+        try:
+            yield
+        except ApiError as error:
+            if self._outdated is not None:
+                explain(error, self._outdated)
+            raise
 
 
 @asynccontextmanager

@@ -25,6 +25,7 @@ from starlette.types import ASGIApp
 from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.app import App
 from lichen.node.errors import ApiError, from_store_error
+from lichen.node.installation import is_replaced, replaced_error
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
@@ -181,6 +182,8 @@ class PageServer(ABC):
         if not self._is_signed_in(request):
             return await self._closed(request, HTTPStatus.INTERNAL_SERVER_ERROR)
         visit = self._visit(request)
+        if is_replaced():  # so were the templates
+            return PlainTextResponse("\n".join(replaced_error().translate(visit.words)), 503)
         data = {
             "message": visit.words.gettext("This is a bug in Lichen."),
             "hint": visit.words.gettext("Go back and try again; the terminal shows details."),

@@ -178,9 +178,9 @@ def test_only_serial_ports_need_pyserial(monkeypatch: pytest.MonkeyPatch, fault_
     subprocess.run([sys.executable, "-c", code], check=True)
     monkeypatch.setitem(sys.modules, "serial", None)
     assert parse_device("localhost:8001")
-    with pytest.raises(ApiError, match=r"lichen\[radio\]"):
+    with pytest.raises(ApiError, match=r"add \[radio\]"):
         parse_device("COM3")
-    assert "lichen[radio]" in asyncio.run(fault_of("COM3"))
+    assert "add [radio]" in asyncio.run(fault_of("COM3"))
 
 
 def test_frames_pass_both_ways_with_and_without_call_signs(far: Any, until: Any) -> None:

@@ -28,7 +28,7 @@ async def health_command(session: Session, ready: bool) -> int:
     The exit code is 0 only for ok. Paused: the data folder is a copy, or your feed is forked. For
     causes and remedies, run lichen doctor.
     """
-    answer = await _ask(session, ready=ready)
+    answer = await _ask(session, ready=ready, warns=True)
     status = text_member(answer, "status")
     session.out.value(answer, status)
     warn_if_paused(session.out, answer)
@@ -40,11 +40,15 @@ async def is_peer_reachable(session: Session) -> bool:
     return text_member(await _ask(session, ready=False), "status") != "unreachable"
 
 
-async def _ask(session: Session, *, ready: bool) -> JsonValue:
+async def _ask(session: Session, *, ready: bool, warns: bool = False) -> JsonValue:
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     try:
-        async with asyncio.timeout(ANSWER_S_MAX), running_peer(session.home) as peer:
+        async with (
+            asyncio.timeout(ANSWER_S_MAX),
+            running_peer(session.home) as peer,
+            session.checking(peer if warns else None),
+        ):
             answer = await peer.call("lichen.health", {"ready": ready}) if peer else None
     except TimeoutError:
         answer = None

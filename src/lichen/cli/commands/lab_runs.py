@@ -13,6 +13,7 @@ from lichen.cli.output import Output
 from lichen.cli.session import with_counts
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
+from lichen.node.installation import extra_hint
 from lichen.research.experiments.experiment import ParameterError
 from lichen.research.extras import missing, one_thread_each
 
@@ -33,8 +34,7 @@ def require_libraries() -> None:
     """Raise ApiError if the lab's optional libraries are not installed."""
     if names := ", ".join(missing()):
         words = _("The lab needs {names}, which this installation does not have.")
-        hint = _('Install them with: pip install "lichen[lab]"')
-        raise ApiError(Exit.NOT_INSTALLED.slug, words.format(names=names), hint)
+        raise ApiError(Exit.NOT_INSTALLED.slug, words.format(names=names), extra_hint("lab"))
     one_thread_each()
 
 

@@ -95,7 +95,10 @@ async def sync_command(
     log_to_stderr("warning")
     out, deadline = session.out, time.monotonic() + timeout_s
     report: JsonValue = None
-    async with online_client(session.home, session.settings, all_apps(), timeout_s) as client:
+    async with (
+        online_client(session.home, session.settings, all_apps(), timeout_s) as client,
+        session.checking(client),
+    ):
         named: list[JsonValue] = [await _peer(client, text) for text in peers]
         left_s = max(deadline - time.monotonic(), 0)
         goal: JsonValue = {"timeout": left_s, "replicas": replicas, "peers": named}

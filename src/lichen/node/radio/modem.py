@@ -22,6 +22,7 @@ from typing import TypeVar
 
 from lichen.feed.addresses import is_host, is_ip, is_onion_host, join_host
 from lichen.node.errors import ApiError
+from lichen.node.installation import extra_hint
 from lichen.node.net.transports.route import Route, open_any
 from lichen.wire import kiss
 from lichen.words import N_, Phrase
@@ -71,7 +72,7 @@ def _split_address(text: str) -> tuple[str, int] | None:
 
 
 def _needs_pyserial() -> Phrase:
-    return N_("A serial port needs one more package: {how}", how='pip install "lichen[radio]"')
+    return N_("A serial port needs one more package. {how}", how=extra_hint("radio"))
 
 
 class _NotLocalError(OSError):

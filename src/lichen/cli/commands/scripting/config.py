@@ -141,7 +141,7 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
         is_saved = name in SAVED and read_binding(directory) is not None
     change_config(directory, {name: value}, adds=not is_saved)
     if is_saved:
-        async with connect(session.home, Settings()) as client:
+        async with connect(session.home, Settings()) as client, session.checking(client):
             saved = LAN_MODES.get(str(value)) if name == "lan" else value
             await client.call("lichen.saveSetting", name, saved)
         session.out.info(_("Saved."))

@@ -1,0 +1,50 @@
+"""The check that the running peer is the installed version of Lichen."""
+
+from lichen.api.socket_client import SocketClient
+from lichen.node.errors import ApiError
+from lichen.node.installation import RESTART, replaced_error
+from lichen.version import __version__
+from lichen.words import N_
+
+_UNREPORTED = "0.1.0"
+"""The version of a peer that does not report one. It has no ``lichen stop``, either."""
+_RESTART_UNREPORTED = N_(
+    "Restart it: press Ctrl-C in its terminal, and start Lichen again. For a service: lichen "
+    "service install"
+)
+
+
+async def find_outdated(peer: SocketClient) -> ApiError | None:
+    """Return why a peer needs a restart, or None if it does not.
+
+    Every peer has loaded ``lichen.health``. Looking up another method could make an old peer
+    import the files that have replaced its own.
+    """
+    try:
+        answer = await peer.call("lichen.health", {"version": True})
+    except ApiError as error:
+        if not _is_missing_method(error):
+            return None  # the command's own call reports it
+        answer = None
+    found = answer if isinstance(answer, dict) else {}
+    running = found.get("version", _UNREPORTED)
+    if running == __version__:
+        return replaced_error() if found.get("isReplaced") else None
+    words = N_(
+        "Lichen {running} is running, but Lichen {installed} is installed.",
+        running=running,
+        installed=__version__,
+    )
+    return ApiError("failed", words, _RESTART_UNREPORTED if running == _UNREPORTED else RESTART)
+
+
+def explain(error: ApiError, outdated: ApiError) -> None:
+    """Make the restart the remedy of an error that an outdated peer may have caused."""
+    if _is_missing_method(error):
+        error.message = N_("The running Lichen does not have this feature yet.")
+    if error.slug == "failed" and not error.hint:
+        error.hint = outdated.hint
+
+
+def _is_missing_method(error: ApiError) -> bool:
+    return error.message.endswith("is not in list of allowed methods")

@@ -1,0 +1,43 @@
+"""The installed program: whether an update has replaced it, and how to add an extra.
+
+A peer imports pages and methods on first use. After an update it would mix two versions, so it
+must be restarted.
+"""
+
+from pathlib import Path
+
+from lichen import version
+from lichen.node.errors import ApiError
+from lichen.words import N_, Phrase
+
+RESTART = N_(
+    "Restart it: run lichen stop, and start Lichen again. For a service: lichen service install"
+)
+
+
+def _installed_at() -> int | None:
+    try:
+        return Path(version.__file__).stat().st_mtime_ns
+    except OSError:  # uninstalled, or installed for another Python
+        return None
+
+
+_LOADED_AT = _installed_at()
+
+
+def is_replaced() -> bool:
+    """Return whether Lichen was updated or removed since this process started."""
+    return _installed_at() != _LOADED_AT
+
+
+def replaced_error() -> ApiError:
+    """Return the error for a peer that was updated while it ran."""
+    return ApiError("failed", N_("Lichen was updated while it was running."), RESTART)
+
+
+def extra_hint(extra: str) -> Phrase:
+    """Say how to get an extra. It names no package: ``lichen`` on PyPI is another project."""
+    return N_(
+        "Install Lichen again, and add {extra} to the file or folder in the install command.",
+        extra=f"[{extra}]",
+    )

@@ -1,0 +1,98 @@
+"""Commands beside a peer that needs a restart. ``tests/install`` does this with real releases."""
+
+import asyncio
+import json
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+from commanding import run_command
+from running_peers import OpenPeer, open_peer, umask  # noqa: F401 (fixtures)
+
+from lichen import __version__
+from lichen.api import status
+from lichen.node import installation
+from lichen.node.app import answer
+
+
+@pytest.fixture
+def beside(open_peer: OpenPeer, tmp_path: Path) -> Any:  # noqa: F811
+    """Return a function that runs a command beside a peer."""
+
+    async def play(arguments: tuple[str, ...]) -> Any:
+        async with open_peer():
+            return await asyncio.to_thread(run_command, tmp_path / "peer", *arguments)
+
+    return lambda *arguments: asyncio.run(play(arguments))
+
+
+@pytest.fixture
+def unreported(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def health(call: object) -> Any:
+        return {"status": "ok"}
+
+    monkeypatch.setitem(status.METHODS, "lichen.health", answer(health))
+
+
+@pytest.fixture
+def replaced(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(installation, "_LOADED_AT", 0)
+
+
+def test_the_installed_version_needs_no_restart(beside: Any) -> None:
+    ended = beside("health", "--json")
+    assert (json.loads(ended.stdout), ended.stderr) == ({"status": "ok"}, "")
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["post Hello", "health", "fsck", "fsck --heal", "config set hops 1", "sync --once --timeout 1"],
+)
+def test_a_command_warns_once(beside: Any, unreported: None, command: str) -> None:
+    told = beside(*command.split(), "--quiet").stderr
+    assert told.count(f"Lichen 0.1.0 is running, but Lichen {__version__} is installed") == 1
+    assert "Ctrl-C" in told
+
+
+def test_a_script_is_warned_and_gets_its_answer(
+    beside: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(status, "__version__", "0.1.9")
+    ended = beside("whoami", "--json")
+    assert (ended.returncode, json.loads(ended.stdout)["id"][0]) == (0, "@")
+    assert "0.1.9" in json.loads(ended.stderr)["warning"]
+    assert "lichen stop" in ended.stderr
+
+
+def test_the_remedy_for_a_missing_method_is_the_restart(
+    beside: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delitem(status.METHODS, "lichen.health")  # as in the first release
+    ended = beside("health", "--json")
+    warning, error = map(json.loads, ended.stderr.splitlines())
+    assert (ended.returncode, error["error"]) == (1, "failed")
+    assert "does not have this feature" in error["message"]
+    assert warning["warning"].endswith(error["hint"])
+    assert error["hint"].startswith("Restart it")
+
+
+def test_a_replaced_peer_that_cannot_import_says_why(
+    beside: Any, replaced: None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "lichen.api.recovery.backups", None)
+    warning, error = map(json.loads, beside("identity", "backups", "--json").stderr.splitlines())
+    assert error["message"] == "Lichen was updated while it was running."
+    assert warning["warning"] == f"{error['message']} {error['hint']}"
+
+
+def test_a_page_that_fails_after_an_update_says_why(
+    visit: Any, replaced: None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        monkeypatch.setattr("lichen.web.rendering.Renderer.render", None)
+        page = await site.get("/settings")
+        assert page.status_code == 503
+        assert page.text.startswith("Lichen was updated while it was running.\nRestart it")
+
+    visit(scene)
