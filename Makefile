@@ -210,7 +210,7 @@ campaign-full: ## all of `make test`, with the large tests at their full size
 	LICHEN_FULL_SIZE=1 $(MAKE) test
 
 .PHONY: campaign-marked
-campaign-marked: setup js chromium ## every test that is marked `campaign`
+campaign-marked: setup js chromium archives ## every test that is marked `campaign`
 	$(BIN)/pytest -m campaign --timeout 0
 
 .PHONY: bench-git
@@ -250,6 +250,38 @@ campaign-fuzz: setup ## the fuzz targets for long: every parser, any bytes
 campaign-wired: setup ## 50 peers with real crypto on every link leave the trace of the sealed run
 	LICHEN_WIRED_PEERS=50 $(BIN)/pytest --timeout 0 tests/lab/conformance/test_wired.py
 
+INSTALLERS := $(BUILD)/installers
+
+$(INSTALLERS)/ready: tests/install/tools.lock
+	$(PYTHON) -m venv --clear $(INSTALLERS)
+	$(INSTALLERS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
+	touch $@
+
+# uv builds the source archive, and then the wheel from that archive.
+.PHONY: archives dist
+archives: $(INSTALLERS)/ready
+	rm -rf dist
+	$(INSTALLERS)/bin/uv build --quiet --python $(INSTALLERS)/bin/python --build-constraints requirements-build.lock --require-hashes --no-create-gitignore
+
+dist: setup archives ## build wheel and source archive into dist/; check, install and update them with uv and pipx
+	$(BIN)/pytest -m campaign --timeout 900 tests/install
+	@ls -l dist
+
+NEWEST := $(BUILD)/newest
+NEWEST_VERSION := 3.15
+NEWEST_CONDA := $(BUILD)/python$(NEWEST_VERSION)/bin/python
+NEWEST_PYTHON ?= $(or $(shell python$(NEWEST_VERSION) -c 'import sys; print(sys.executable)' 2>/dev/null),$(NEWEST_CONDA))
+
+$(NEWEST_CONDA):
+	@command -v micromamba >/dev/null || { echo "Install Python $(NEWEST_VERSION) or micromamba, or set NEWEST_PYTHON=..."; exit 1; }
+	micromamba create --quiet --yes --prefix $(abspath $(@D)/..) --override-channels --channel conda-forge python=$(NEWEST_VERSION)
+
+# With glibc before 2.39, pip compiles orjson for this Python, which needs Rust.
+.PHONY: campaign-newest
+campaign-newest: ## unit tests with the newest Python: NEWEST_PYTHON=..., else on PATH, else from conda-forge
+	$(if $(filter $(NEWEST_CONDA),$(NEWEST_PYTHON)),$(MAKE) $(NEWEST_CONDA))
+	$(MAKE) unit PYTHON=$(NEWEST_PYTHON) VENV=$(NEWEST) READY=$(NEWEST)/tools-ready
+
 lock: setup ## renew the lock files from pyproject.toml
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv
 	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
@@ -258,9 +290,10 @@ lock: setup ## renew the lock files from pyproject.toml
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header tests/install/tools.in -o tests/install/tools.lock
 
 words: setup ## find new texts in the source and put them into the catalogues
 	$(BIN)/python tests/words/collect.py
 
 clean: ## remove what setup and tests made; never a peer's data
-	rm -rf $(VENV) $(BUILD) .mypy_cache .ruff_cache .pytest_cache .hypothesis .cache
+	rm -rf $(VENV) $(BUILD) dist .mypy_cache .ruff_cache .pytest_cache .hypothesis .cache
