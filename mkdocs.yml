@@ -36,6 +36,7 @@ nav:
       - tutorials/first-hour.md
       - tutorials/first-app.md
   - Guides:
+      - guides/install.md
       - guides/posts.md
       - guides/reading.md
       - guides/people.md
