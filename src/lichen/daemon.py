@@ -1,4 +1,4 @@
-"""Runs a peer until SIGINT, SIGTERM or SIGHUP.
+"""Runs a peer until it is asked to stop.
 
 For a repair of its data directory or a change of identity, the peer is closed completely and a new
 one is opened afterwards. That one reads the directory as at any start, including the guard.
@@ -6,7 +6,6 @@ one is opened afterwards. That one reads the directory as at any start, includin
 
 import asyncio
 import os
-import signal
 import socket
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
@@ -26,6 +25,8 @@ from lichen.node.migration.folder import is_ssb_folder
 from lichen.node.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, is_locked
+from lichen.system.signals import on_stop_request
+from lichen.system.sockets import unix_socket
 from lichen.version import __version__
 
 LOCK_POLL_S = 0.1
@@ -73,8 +74,9 @@ class Run(msgspec.Struct):
         opening = partial(service.open, is_online=True)
         await when_free(opening, HOLDER_S_MAX, self.on_wait, self._is_peer_there)
         try:
+            if self._service is None:
+                self._on_signals()
             self._service = service
-            self._on_signals()
             if self._ended.is_set():
                 return service
             async with _listening(service):
@@ -103,11 +105,7 @@ class Run(msgspec.Struct):
 
     def _on_signals(self) -> None:
         """Install the signal handlers. They stay active between one peer and the next."""
-        loop = asyncio.get_running_loop()
-        for number in (signal.SIGINT, signal.SIGTERM):
-            loop.add_signal_handler(number, self._end)
-        if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # ignored under nohup
-            loop.add_signal_handler(signal.SIGHUP, self._end)
+        on_stop_request(self._end)
 
     def _end(self) -> None:
         self._ended.set()
@@ -165,5 +163,6 @@ def _serve_watchdog(address: str, interval_s: float) -> None:
 
 def _send(address: str, state: bytes) -> None:
     path = f"\0{address[1:]}" if address.startswith("@") else address
-    with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
-        sender.sendto(state, socket.MSG_DONTWAIT, path)
+    with suppress(OSError), unix_socket(socket.SOCK_DGRAM) as sender:
+        sender.setblocking(False)
+        sender.sendto(state, path)

@@ -10,6 +10,7 @@ from pathlib import Path
 import axe_playwright_python
 from playwright.sync_api import Page
 from sizes import IS_FULL, sized
+
 from windows import NARROW, WIDE
 
 AXE = (Path(axe_playwright_python.__file__).parent / "axe.min.js").read_text("utf-8")

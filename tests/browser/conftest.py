@@ -14,6 +14,7 @@ TESTS = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "browser"), str(TESTS / "js")]
 
 from village import Village, settle_village  # noqa: E402 (found by the line above)
+
 from windows import PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer, Window, open_browser  # noqa: E402
 
 

@@ -11,10 +11,10 @@ from lichen_peer import LichenPeer
 from peers import JsPeer, wait_until
 from playwright.sync_api import expect
 from scenes import befriend
-from windows import OpenWindow, WebPeer, Window
 
 from lichen.node.home import Home, load_identity
 from lichen.node.recovery.words import words_of
+from windows import OpenWindow, WebPeer, Window
 
 LAST_POST = "The bees have swarmed."
 PICTURE = b"\x89PNG\r\n\x1a\n" + bytes(range(256)) * 8

@@ -19,6 +19,7 @@ sys.path[:0] = [str(HERE.parent / "js")]
 
 from places import CLOSED_PLACES, PLACES, path_of  # noqa: E402 (found by the line above)
 from village import Village, add_chat, settle_village  # noqa: E402
+
 from windows import WebPeer, Window, open_browser  # noqa: E402
 
 TARGET = ROOT / "build" / "screenshots"

@@ -7,9 +7,9 @@ from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
 from village import Person, bring
-from windows import NARROW, MakeWebPeer, OpenWindow
 
 from lichen.node.paths import segment_of
+from windows import NARROW, MakeWebPeer, OpenWindow
 
 HOSTILE = "<img src=x onerror=alert(1)>{detail}" + "W" * 20
 DESKTOP = """window.told = [];

@@ -10,9 +10,9 @@ from audit import audit_page
 from PIL import Image
 from playwright.sync_api import FilePayload, Page, Route, expect
 from recordings import PLACE, mp4
-from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 TO_DROP = """([name, type, data]) => {
   const bytes = Uint8Array.from(atob(data), (sign) => sign.charCodeAt(0));

@@ -2,6 +2,7 @@
 
 import pytest
 from audit import audit_page
+
 from windows import MakeWebPeer, OpenWindow
 
 FAULTS = (

@@ -6,6 +6,7 @@ import signal
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
+
 from windows import NARROW, MakeWebPeer, OpenWindow
 
 

@@ -7,6 +7,7 @@ from audit import audit_page
 from peers import CALL_S_MAX
 from playwright.sync_api import Locator, Page, expect
 from scenes import befriend
+
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60

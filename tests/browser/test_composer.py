@@ -5,9 +5,9 @@ import json
 from audit import audit_page
 from playwright.sync_api import Page, expect
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>'
 

@@ -2,9 +2,9 @@
 
 from playwright.sync_api import expect
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.apps.private.pages.paths import path_of
+from windows import MakeWebPeer, OpenWindow
 
 
 def test_the_count_grows_on_an_open_page(

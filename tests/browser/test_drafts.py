@@ -6,9 +6,9 @@ import pytest
 from audit import audit_page
 from playwright.sync_api import Page, expect
 from village import Person, bring
-from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 STRIP = "[data-peer]"
 SLOW_LOCKS = """{

@@ -2,6 +2,7 @@
 
 from audit import audit_page
 from playwright.sync_api import expect
+
 from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>'

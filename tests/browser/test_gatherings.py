@@ -7,9 +7,9 @@ from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.sdk.web import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 

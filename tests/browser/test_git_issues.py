@@ -5,10 +5,10 @@ from pathlib import Path
 from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow
 from working import Work, lichen_environment
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 

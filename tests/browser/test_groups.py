@@ -6,6 +6,7 @@ import pytest
 from audit import audit_page
 from playwright.sync_api import Page, expect
 from village import Person, bring
+
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"

@@ -8,9 +8,9 @@ from audit import audit_page
 from lichen_room import LichenRoom
 from peers import wait_until
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 NOTE = "<script>alert(1)</script> {name} see you"
 

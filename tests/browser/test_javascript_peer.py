@@ -8,9 +8,9 @@ import pytest
 from peers import JsPeer, wait_until
 from playwright.sync_api import Page, expect
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow, WebPeer
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow, WebPeer
 
 
 @pytest.fixture

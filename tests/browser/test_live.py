@@ -15,10 +15,10 @@ from peers import wait_until
 from playwright.sync_api import Route, expect
 from sizes import sized
 from village import Person, Village, bring
-from windows import MakeWebPeer, OpenWindow, WebPeer
 
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.wire.discovery import encode_plain
+from windows import MakeWebPeer, OpenWindow, WebPeer
 
 IMPORTED = 2000
 ENTRY = "A long diary, of which every day says the same. " * 120

@@ -5,6 +5,7 @@ import json
 from audit import audit_page
 from playwright.sync_api import Page, expect
 from scenes import befriend
+
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
 NOTE = '"><img src=x onerror=alert(1)>' + "W" * 60

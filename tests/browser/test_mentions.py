@@ -3,9 +3,9 @@
 import pytest
 from audit import audit_page
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow, WebPeer
 
 from lichen.feed.identity import generate_identity
+from windows import MakeWebPeer, OpenWindow, WebPeer
 
 ANNA, OTHER = (generate_identity(bytes([number]) * 32).id for number in (1, 2))
 

@@ -2,6 +2,7 @@
 
 from playwright.sync_api import Page, expect
 from village import Village
+
 from windows import NARROW, OpenWindow
 
 FAULTS = """() => {

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 from audit import audit_page
 from playwright.sync_api import expect
+
 from windows import MakeWebPeer, OpenWindow
 
 

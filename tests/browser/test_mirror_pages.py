@@ -3,9 +3,9 @@
 from audit import audit_page
 from playwright.sync_api import expect
 from sizes import sized
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.lab.world.peers import lab_feed_id
+from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>{name}' + "W" * 24
 

@@ -2,10 +2,10 @@
 
 from audit import audit_page
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.lab.world.peers import lab_feed_id
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>{people}' + "W" * 24
 

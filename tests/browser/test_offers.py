@@ -6,6 +6,7 @@ from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 from scenes import befriend
+
 from windows import MakeWebPeer, OpenWindow
 
 ODD = '"><b>x](y)' + "W" * 60

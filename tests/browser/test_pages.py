@@ -9,6 +9,7 @@ from places import CLOSED_PLACES, PLACES, path_of
 from playwright.sync_api import Browser, expect
 from sizes import sized
 from village import Person, Village, bring, now_ms
+
 from windows import MakeWebPeer, OpenWindow, Window
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle" * 2

@@ -5,6 +5,7 @@ from io import BytesIO
 from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
+
 from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60

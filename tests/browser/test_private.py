@@ -7,10 +7,10 @@ from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import Locator, Page, Route, expect
 from village import Person, bring
-from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window
 
 from lichen.node.paths import segment_of
 from lichen.sdk.chat import PAGE_SIZE
+from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"
 SET_HIDDEN = """(value) => {

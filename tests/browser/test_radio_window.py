@@ -5,9 +5,9 @@ from contextlib import closing
 from audit import audit_page
 from mock_air import Air
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.feed.identity import generate_identity
+from windows import MakeWebPeer, OpenWindow
 
 FAR = generate_identity(bytes(32)).id
 

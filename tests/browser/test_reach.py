@@ -5,6 +5,7 @@ The peers listen only on loopback, so no router is asked.
 
 from audit import audit_page
 from playwright.sync_api import expect
+
 from windows import MakeWebPeer, OpenWindow
 
 

@@ -6,6 +6,7 @@ import pytest
 from audit import ZOOMED, audit_page
 from peers import wait_until
 from playwright.sync_api import Locator, expect
+
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
 Pair = tuple[WebPeer, WebPeer]

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from audit import audit_page
 from playwright.sync_api import expect
+
 from windows import NARROW, MakeWebPeer, OpenWindow
 
 

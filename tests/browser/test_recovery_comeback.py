@@ -9,10 +9,10 @@ from peers import wait_until
 from playwright.sync_api import expect
 from recovery import LAST_POST, allow_publishing, confirm, living, lose, reach, write_again
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.node.recovery.words import read_words
 from lichen.store.maintenance.encrypted import EncryptedBackup
+from windows import MakeWebPeer, OpenWindow
 
 
 def test_words_and_two_friends_bring_everything_back(

@@ -6,9 +6,9 @@ import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow, WebPeer
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow, WebPeer
 
 
 def fork(mia: WebPeer, friend: WebPeer) -> None:

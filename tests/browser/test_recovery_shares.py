@@ -7,6 +7,7 @@ from peers import wait_until
 from playwright.sync_api import expect
 from recovery import allow_publishing, confirm, living, lose, reach, write_again
 from scenes import befriend
+
 from windows import MakeWebPeer, OpenWindow, Window
 
 

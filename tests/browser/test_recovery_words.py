@@ -4,9 +4,9 @@ import re
 
 from audit import audit_page
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.node.recovery.words import read_words
+from windows import MakeWebPeer, OpenWindow
 
 
 def test_from_welcome_to_checked_words(make_web_peer: MakeWebPeer, open_window: OpenWindow) -> None:

@@ -5,8 +5,9 @@ from pathlib import Path
 from audit import audit_page
 from playwright.sync_api import expect
 from sizes import sized
-from windows import MakeWebPeer, OpenWindow
 from working import Work, lichen_environment
+
+from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 FILES = {

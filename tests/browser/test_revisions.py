@@ -5,10 +5,10 @@ import hashlib
 from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 

@@ -17,9 +17,9 @@ import pytest
 from playwright.sync_api import Browser, Page
 from sizes import sliced
 from village import Person, bring
-from windows import MakeWebPeer, Window
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, Window
 
 ALL_PAYLOADS = [
     re.sub(r"\\u\{([0-9A-F]+)\}", lambda code: chr(int(code.group(1), 16)), line)

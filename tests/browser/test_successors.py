@@ -3,12 +3,12 @@
 import pytest
 from audit import audit_page
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
 from lichen.feed.moves import encode_move
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 OLD = generate_identity(bytes(32))
 

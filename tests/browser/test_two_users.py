@@ -8,9 +8,9 @@ import re
 
 import pytest
 from playwright.sync_api import Page, expect
-from windows import MakeWebPeer, OpenWindow, Window
 
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow, Window
 
 
 def settle(window: Window, name: str) -> None:

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from audit import audit_page
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.node.autostart import unit_for
+from windows import MakeWebPeer, OpenWindow
 
 SYSTEMCTL = """#!/bin/sh
 echo "$2" >> "$0.calls"

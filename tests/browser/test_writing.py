@@ -5,6 +5,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Page, expect
 from village import Village
+
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
 

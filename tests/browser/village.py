@@ -13,12 +13,12 @@ from typing import Any
 import msgspec
 import orjson
 from peers import wait_until
-from windows import WebPeer
 
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus.feed import SignedFeed
+from windows import WebPeer
 
 MINUTE_MS = 60_000
 HOUR_MS = 60 * MINUTE_MS

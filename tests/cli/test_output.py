@@ -13,9 +13,9 @@ import pytest
 from lichen import __version__, daemon
 from lichen.cli import settings
 from lichen.cli.exits import Exit
-from lichen.cli.files import raise_file_limit
 from lichen.cli.output import Output, wants_colour
 from lichen.cli.tree import built_in_tree
+from lichen.system.processes import raise_file_limit
 
 KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="
 

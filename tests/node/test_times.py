@@ -163,7 +163,7 @@ def test_a_copied_zone_file_counts(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     copy = tmp_path / "localtime"
     copy.write_bytes(files("tzdata").joinpath("zoneinfo/Europe/Berlin").read_bytes())
     monkeypatch.delenv("TZ", raising=False)
-    monkeypatch.setattr(zones, "LOCALTIME", copy)
+    monkeypatch.setattr("lichen.system.clocks.LOCALTIME", copy)
     assert winter_and_summer() == "17:00 16:00"
 
 

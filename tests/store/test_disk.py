@@ -10,9 +10,9 @@ from typing import Any
 import apsw
 import pytest
 
-from lichen.store.disk import copy_file, flush_file, flush_folder, link_or_copy, make_folder
 from lichen.store.errors import NO_LOCKS, NotWritable, opening_error
 from lichen.store.store import Store
+from lichen.system.files import copy_file, flush_file, flush_folder, link_or_copy, make_folder
 
 F_FULLFSYNC = 51
 """Its number on macOS."""
@@ -87,7 +87,7 @@ def test_new_folders_have_their_names_flushed_from_above(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     flushed: list[Path] = []
-    monkeypatch.setattr("lichen.store.disk.flush_folder", flushed.append)
+    monkeypatch.setattr("lichen.system.files.flush_folder", flushed.append)
     make_folder(tmp_path / "a" / "b")
     assert flushed == [tmp_path, tmp_path / "a"]
     assert (tmp_path / "a" / "b").stat().st_mode & 0o777 == 0o700

@@ -99,10 +99,10 @@ def test_unstable_inodes_prove_nothing(
     expected: str | None,
 ) -> None:
     home = tmp_path / "home"
-    monkeypatch.setattr(origin, "_file_system", lambda _directory: before)
+    monkeypatch.setattr(origin, "file_system", lambda _directory: before)
     reason(home)
     (home / "origin").open("a").close()
-    monkeypatch.setattr(origin, "_file_system", lambda _directory: after)
+    monkeypatch.setattr(origin, "file_system", lambda _directory: after)
     assert reason(copy_of(home)) == expected
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from lichen.web import socket_owner
-from lichen.web.socket_owner import find_owner, is_own
+from lichen.system import socket_owner
+from lichen.system.socket_owner import find_owner, is_own
 
 PYTHON = shutil.which("python3", path="/usr/bin:/bin") or ""
 CLIENT, SERVER = ("127.0.0.1", 40_000), ("127.0.0.1", 8990)

@@ -4,9 +4,7 @@ Findings contain nothing private, so that a whole report can be shared to get he
 """
 
 import asyncio
-import shlex
 import shutil
-import stat
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -16,7 +14,6 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.node.apps import failed_folds, left_out_of
-from lichen.node.home import supports_permissions
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
@@ -31,6 +28,8 @@ from lichen.store.errors import (
     StoreReadFailed,
 )
 from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
+from lichen.system import shell
+from lichen.system.permissions import is_exposed, restricting_command, supports_permissions
 from lichen.version import __version__
 from lichen.words import N_, N_many, Phrase, phrase_of
 
@@ -57,7 +56,7 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
     With ``is_thorough`` it reads the whole log, which takes seconds per million messages.
     """
     findings: list[Finding] = []
-    for check in (_versions, _apps, _secret, _clock, _disk, _feed_limit):
+    for check in (_versions, _apps, _secret, _folder, _clock, _disk, _feed_limit):
         findings += check(service)
     findings += await asyncio.to_thread(list, _log(service, is_thorough=is_thorough))
     for check in (_signatures, _trust, _views, _blobs, _backups, _guard, _network, _lan):
@@ -95,14 +94,17 @@ def _secret(service: Service) -> Iterator[Finding]:
         )
         yield Finding("secret", "fail", gone, N_("Restore it from a copy."))
         return
-    quoted, mode = shlex.quote(str(path)), stat.S_IMODE(path.stat().st_mode)
-    if mode & 0o077 and supports_permissions(path):
-        yield Finding(
-            "secret", "fail", N_("Other users can read your secret file."), f"chmod 600 {quoted}"
-        )
+    if is_exposed(path) and supports_permissions(path):
+        remedy = shell.join(restricting_command(path))
+        yield Finding("secret", "fail", N_("Other users can read your secret file."), remedy)
     else:
         words = N_("You are {id}; only you can read your secret key.", id=service.keyring.id)
         yield Finding("secret", "ok", words)
+
+
+def _folder(service: Service) -> Iterator[Finding]:
+    if service.sharing_warning:
+        yield Finding("folder", "warn", *service.sharing_warning)
 
 
 def _clock(service: Service) -> Iterator[Finding]:

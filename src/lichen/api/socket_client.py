@@ -1,7 +1,6 @@
 """The client of a running peer's local socket. It imports neither store nor apps."""
 
 import asyncio
-import os
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing, asynccontextmanager, suppress
 from pathlib import Path
@@ -9,10 +8,13 @@ from pathlib import Path
 import orjson
 
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
+from lichen.feed.message import FeedId
 from lichen.node import limits
 from lichen.node.errors import parse_error, stopped_error
 from lichen.node.home import Home
 from lichen.node.net.links import Link, LinkOwner
+from lichen.node.net.local import find_dial
+from lichen.system.permissions import is_own
 from lichen.wire.connection import Connection
 from lichen.wire.events import (
     AnswerReceived,
@@ -31,14 +33,25 @@ class SocketClient(LinkOwner):
 
     is_live = True
 
-    def __init__(self) -> None:
-        self.link = Link(self, Connection.plain(), is_client=True)
+    def __init__(self, connection: Connection | None = None) -> None:
+        self.link = Link(self, connection or Connection.plain(), is_client=True)
+        self.settled = asyncio.Event()
+        """Set when the link is ready for calls, or lost."""
         self._call_last = 0
         self._async_calls = 0
         self._waiting: dict[int, asyncio.Queue[MuxrpcEvent]] = {}
 
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        """Accept the peer: the handshake has proved the owner's key."""
+        return True
+
+    def ready(self, link: Link) -> None:
+        """Note that calls can be made."""
+        self.settled.set()
+
     def lost(self, link: Link, reason: str) -> None:
         """Fail every open call."""
+        self.settled.set()
         error = stopped_error()
         for call, queue in self._waiting.items():
             queue.put_nowait(CallEnded(call, error.words, error.slug, error.details))
@@ -154,8 +167,14 @@ async def is_running(home: Home) -> bool:
 async def connect_socket(path: Path) -> SocketClient | None:
     """Connect to the socket of a peer of this user; None if nobody listens."""
     with suppress(OSError):
-        if path.parent.stat().st_uid == os.getuid():
-            client = SocketClient()
-            await asyncio.get_running_loop().create_unix_connection(lambda: client.link, str(path))
-            return client
+        if is_own(path.parent):
+            connection, dial = find_dial(path)
+            client = SocketClient(connection)
+            await dial(lambda: client.link)
+            try:
+                await client.settled.wait()
+            except asyncio.CancelledError:
+                client.link.abort("given-up")
+                raise
+            return client if client.link.is_open else None
     return None

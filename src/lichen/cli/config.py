@@ -3,12 +3,10 @@
 A change touches only its own line, so comments are preserved. The file is replaced atomically.
 """
 
-import fcntl
 import json
 import os
 import re
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import click
@@ -19,8 +17,10 @@ from lichen.cli.settings import Plain, Setting
 from lichen.cli.words import WORDS, _
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError, store_errors
-from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, reason_of
+from lichen.system.drives import data_folder
+from lichen.system.files import make_folder, write_file
+from lichen.system.locks import take_turn
 from lichen.words import phrase_of
 
 CONFIG_FILE = "config.toml"
@@ -35,8 +35,8 @@ _match_line = re.compile(
 
 def config_path(directory: Path) -> Path:
     """Return a data directory's config file: inside it, except for the default directory."""
-    is_usual = os.path.realpath(directory) == os.path.realpath(platformdirs.user_data_dir("lichen"))
-    return (platformdirs.user_config_path("lichen") if is_usual else directory) / CONFIG_FILE
+    is_usual = os.path.realpath(directory) == os.path.realpath(data_folder())
+    return (platformdirs.user_config_path("lichen", False) if is_usual else directory) / CONFIG_FILE
 
 
 def name_of(key: str) -> str:
@@ -88,17 +88,12 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
             return
         _refuse_other_network(directory, changes)
         make_folder(path.parent)
-        with _locked(path.parent):
+        with take_turn(path.parent):
             text = _read(path)
             for name, value in changes.items():
                 text = _with_value(text, name, value)
             _parse(path, text)
-            scratch = path.with_name(f"{path.name}.new")
-            scratch.unlink(missing_ok=True)
-            with new_file(scratch) as file:
-                file.write(text.encode(errors="replace"))
-            scratch.replace(path)
-            flush_folder(path.parent)
+            write_file(path, text.encode(errors="replace"))
     except OSError as error:
         raise _disk_error(path, error) from error
 
@@ -178,15 +173,3 @@ def _disk_error(path: Path, error: OSError) -> ApiError:
     reason = reason_of(error)
     slug = "limit" if reason == DISK_FULL else "refused"
     return _unusable(path, WORDS.translate(phrase_of(reason)), slug=slug)
-
-
-@contextmanager
-def _locked(folder: Path) -> Iterator[None]:
-    """Serialize concurrent changes."""
-    descriptor = os.open(folder, os.O_RDONLY)
-    try:
-        with suppress(OSError):  # network file systems may not lock folders
-            fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(descriptor)

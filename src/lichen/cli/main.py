@@ -67,6 +67,10 @@ def run(arguments: Sequence[str]) -> int:
 def main() -> None:
     """Run the command line and exit with its code."""
     gc.set_threshold(OBJECTS_NEW_MAX)
+    if sys.argv[1:] != ["--version"]:
+        from lichen.system.streams import prepare_streams  # noqa: PLC0415 (not for --version)
+
+        prepare_streams()
     code = run(sys.argv[1:])
     gc.freeze()  # all is closed; collecting at exit would take a fifth of a command's time
     sys.exit(code)

@@ -4,7 +4,6 @@ If a name is ambiguous, the user is asked on a terminal. Without one, nothing is
 error lists the possible ``--mention`` options.
 """
 
-import shlex
 import sys
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
@@ -23,6 +22,7 @@ from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
+from lichen.system import shell
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -138,8 +138,8 @@ def _ambiguous_mentions(asked: Sequence[JsonValue], names: Names) -> AmbiguousId
         name = safe_line(text_member(each, "name"))
         for one in list_member(each, "candidates"):
             refs.append(text_member(one, "id"))
-            lines.append(f"--mention {shlex.quote(f'{name}={refs[-1]}')}  {_known(one, names)}")
-        lines.append(f"--mention {shlex.quote(f'{name}=')}  {_('nobody')}")
+            lines.append(f"--mention {shell.quote(f'{name}={refs[-1]}')}  {_known(one, names)}")
+        lines.append(f"--mention {shell.quote(f'{name}=')}  {_('nobody')}")
     called = ", ".join(f"@{safe_line(text_member(each, 'name'))}" for each in asked)
     error = AmbiguousId(called, refs, lines)
     error.hint = _("Nothing was published. Add the --mention option for the person you mean.")

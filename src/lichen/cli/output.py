@@ -27,10 +27,9 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import ApiError
 from lichen.store.errors import DISK_FULL, reason_of
+from lichen.system import streams
 from lichen.words import phrase_of
 
-PIECE_BYTES = 4096
-"""The size of one write to a slow reader. It fits into any writable pipe."""
 PROGRESS_S_TERMINAL = 0.2
 PROGRESS_S_PLAIN = 5.0
 SUPPRESSED_MAX = 50
@@ -45,7 +44,7 @@ class OutputClosed(Exception):  # noqa: N818 (a closed pipe is not an error)
     def __init__(self, error: OSError) -> None:
         super().__init__()
         self.error: ApiError | None = None
-        if not isinstance(error, BrokenPipeError):
+        if not streams.is_closed_pipe(error):
             reason = reason_of(error)
             words = _("Cannot write to standard output: {words}.")
             self.error = ApiError(
@@ -182,10 +181,11 @@ class Output:
     async def write_async(self, line: bytes) -> None:
         """Write a line without blocking the event loop if the reader is slow."""
         async with self._write_lock:
-            for start in range(0, len(line), PIECE_BYTES):
-                await _wait_writable()
-                self._write(line[start : start + PIECE_BYTES])
-                self.flush()
+            try:
+                await streams.write_async(sys.stdout, line)
+            except OSError as error:
+                _close_stdout()
+                raise OutputClosed(error) from error
 
     def flush(self) -> None:
         """Flush standard output."""
@@ -223,20 +223,6 @@ def text_line(text: str) -> bytes:
 
 def _encoded(text: str) -> bytes:
     return text.encode(sys.stdout.encoding or "utf-8", "replace")
-
-
-async def _wait_writable() -> None:
-    """Wait until standard output is writable. A regular file always is."""
-    loop, is_writable = asyncio.get_running_loop(), asyncio.Event()
-    try:
-        number = sys.stdout.fileno()
-        loop.add_writer(number, is_writable.set)
-    except (OSError, ValueError):  # not something that can be polled
-        return
-    try:
-        await is_writable.wait()
-    finally:
-        loop.remove_writer(number)
 
 
 def print_error(error: ApiError, *, is_json: bool, code: int | None = None) -> None:

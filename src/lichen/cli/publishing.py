@@ -1,6 +1,5 @@
 """Options, standard input, attachments and output of the commands that publish."""
 
-import os
 import sys
 from collections.abc import Sequence
 from itertools import zip_longest
@@ -19,6 +18,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
+from lichen.system.terminal import terminal_path
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -199,7 +199,7 @@ def _is_declined(out: Output) -> bool:
         return False
     yes = _("yes").casefold()
     try:
-        with Path(os.ctermid()).open(encoding="utf-8", errors="replace") as terminal:
+        with terminal_path().open(encoding="utf-8", errors="replace") as terminal:
             click.echo(_("Publish it with the location? [y/N]") + " ", nl=False, err=True)
             return terminal.readline().strip().casefold() not in {"y", "yes", yes[0], yes}
     except OSError:

@@ -5,7 +5,6 @@ standard error, quoted for a shell. Control characters and direction marks must 
 terminal, and are written with the escapes of bash and zsh.
 """
 
-import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -18,13 +17,12 @@ from lichen.cli.session import Session
 from lichen.cli.terminal import safe_block
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
+from lichen.system import shell
 
 BATCH_BYTES_MAX = 1_000_000
 """The size limit of one call over the local socket. A batch is sent in one call."""
 TYPED, PIPED = "lichen.typed", "lichen.piped"
 """Keys of Click's ``Context.meta``: the command's arguments, and the input that it has read."""
-WORD = "TEXT"
-"""The delimiter of a here-document. It is extended if the text contains it."""
 _REPEATABLE_ERRORS = frozenset({Exit.USAGE.slug, Exit.NOT_FOUND.slug, Exit.INVALID.slug})
 """Errors that the same command would raise again."""
 
@@ -45,9 +43,10 @@ def offer_retry(
         if is_dry_run or (piped is None and error.slug in _REPEATABLE_ERRORS):
             raise
         line = " ".join(map(_quoted, ["lichen", *session.named_home, *words]))
-        again = line if piped is None else _with_input(line, piped)
+        if piped is not None:
+            line = shell.with_input(line, piped, is_printable=_is_printable(piped))
         is_certain = error.slug != Exit.UNREACHABLE.slug
-        raise Unpublished(error, again, is_certain=is_certain) from error
+        raise Unpublished(error, line, is_certain=is_certain) from error
 
 
 @contextmanager
@@ -93,26 +92,8 @@ def _typed_words(context: click.Context) -> list[str]:
     return words
 
 
-def _with_input(line: str, text: str) -> str:
-    if not _is_printable(text):
-        return f"printf %s {_quoted(text)} | {line}"
-    word = WORD
-    while word in text.split("\n"):
-        word += "_"
-    return f"{line} <<'{word}'\n{text}\n{word}"
-
-
 def _quoted(word: str) -> str:
-    if _is_printable(word):
-        return shlex.quote(word)
-    return f"$'{''.join(map(_escaped, word))}'"
-
-
-def _escaped(char: str) -> str:
-    if char.isascii() and char.isprintable() and char not in "\\'":
-        return char
-    is_undecoded_byte = "\udc80" <= char <= "\udcff"
-    return f"\\x{ord(char) & 0xFF:02x}" if is_undecoded_byte else f"\\U{ord(char):08x}"
+    return shell.quote(word) if _is_printable(word) else shell.quote_escaped(word)
 
 
 def _is_printable(text: str) -> bool:

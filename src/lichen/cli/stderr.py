@@ -6,13 +6,11 @@ dropped, and their number is reported when the stream is writable again.
 """
 
 import io
-import select
 import threading
-from contextlib import suppress
 from typing import TextIO
 
-from lichen.cli.output import PIECE_BYTES
 from lichen.cli.words import ngettext
+from lichen.system.streams import PIECE_BYTES, writer_if_ready
 
 
 class NonBlockingStderr(io.TextIOBase):
@@ -22,11 +20,7 @@ class NonBlockingStderr(io.TextIOBase):
         self._stream = stream
         self._lock = threading.RLock()
         self._dropped = 0
-        self._poll: select.poll | None = None
-        with suppress(OSError, ValueError):  # no file descriptor, as in a test
-            number = stream.fileno()
-            self._poll = select.poll()
-            self._poll.register(number, select.POLLOUT)
+        self._put = writer_if_ready(stream)
 
     @property
     def encoding(self) -> str:  # type: ignore[override]
@@ -48,14 +42,14 @@ class NonBlockingStderr(io.TextIOBase):
     def write(self, text: str, /) -> int:
         """Write as much of a text as fits without blocking."""
         with self._lock:
-            if self._dropped and self._is_writable():
+            if self._dropped:
                 words = ngettext(
                     "{count} line was dropped because the output was not being read.",
                     "{count} lines were dropped because the output was not being read.",
                     self._dropped,
                 )
-                self._put("\n" + words.format(count=self._dropped) + "\n")
-                self._dropped = 0
+                if self._put("\n" + words.format(count=self._dropped) + "\n"):
+                    self._dropped = 0
             # At four bytes per character, a piece still fits into any writable pipe.
             pieces = range(0, len(text), PIECE_BYTES // 4)
             is_whole = all(self._put(text[at : at + PIECE_BYTES // 4]) for at in pieces)
@@ -65,15 +59,3 @@ class NonBlockingStderr(io.TextIOBase):
 
     def flush(self) -> None:
         """Do nothing, since writes are not buffered."""
-
-    def _is_writable(self) -> bool:
-        return self._poll is None or bool(self._poll.poll(0))
-
-    def _put(self, piece: str) -> bool:
-        """Write a piece unless it would block. A closed stream counts as written."""
-        if not self._is_writable():
-            return False
-        with suppress(OSError):
-            self._stream.write(piece)
-            self._stream.flush()
-        return True

@@ -3,9 +3,8 @@
 import asyncio
 import os
 import re
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
-from functools import partial
 from pathlib import Path
 
 from lichen.feed.addresses import NetAddress, encode_address, join_host, parse_net_address
@@ -25,9 +24,10 @@ from lichen.node.errors import ApiError
 from lichen.node.home import PORT_DEFAULT, find_home, network_key_default
 from lichen.node.keyring import Keyring
 from lichen.node.net.endpoints import dial_reason, find_parts, transports_over
-from lichen.node.net.links import Link
+from lichen.node.net.local import Dial, find_dial
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import parse_proxy
+from lichen.system.permissions import is_own
 from lichen.wire.connection import Connection
 
 Location = str | os.PathLike[str]
@@ -89,10 +89,9 @@ def parse_key(key: str | bytes | None, name: str) -> bytes | None:
 
 
 async def open_socket(path: Path) -> Channel:
-    """Connect to a Unix socket that needs no handshake. Raises ConnectError."""
-    dial = partial(asyncio.get_running_loop().create_unix_connection, path=str(path))
+    """Connect to a local socket. Raises ConnectError."""
     try:
-        return await _open(Connection.plain(), dial)
+        return await _open(*find_dial(path))
     except OSError as error:
         raise _failed(str(path), error) from error
 
@@ -104,7 +103,7 @@ async def _open_path(where: Location | None, key: bytes | None) -> Channel:
         return await open_socket(folder)
     for path in (home.socket, folder / "socket"):
         with suppress(OSError):
-            if path.stat().st_uid == os.getuid():  # it may be in /tmp
+            if is_own(path):  # it may be in /tmp
                 return await open_socket(path)
     return await _open_configured(folder, key)
 
@@ -155,9 +154,7 @@ async def _open_address(
     raise _failed(join_host(first.host, first.port), failure) from failure
 
 
-async def _open(
-    connection: Connection, dial: Callable[[Callable[[], Link]], Awaitable[object]]
-) -> Channel:
+async def _open(connection: Connection, dial: Dial) -> Channel:
     channel = Channel(connection)
     try:
         await dial(lambda: channel.link)

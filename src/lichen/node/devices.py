@@ -14,7 +14,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.node.errors import ApiError, cannot_write
-from lichen.store.disk import flush_folder, make_folder, new_file
+from lichen.system.files import flush_folder, make_folder, remove_file, write_file
 from lichen.words import N_
 
 SUFFIX = ".device"
@@ -70,7 +70,7 @@ class Devices:
         """Revoke a device, durably. Raises ApiError."""
         try:
             for file in self.folder.glob(f"{device.id}*{SUFFIX}"):
-                file.unlink(missing_ok=True)
+                remove_file(file)
             flush_folder(self.folder)
         except OSError as error:
             raise cannot_write(self.folder, error) from error
@@ -91,14 +91,9 @@ class Devices:
 
     def save(self, file: Path, data: bytes) -> None:
         """Replace a file of the folder in one step. Only its owner can read it. Raises ApiError."""
-        scratch = file.with_suffix(".new")
         try:
             make_folder(self.folder)
-            scratch.unlink(missing_ok=True)
-            with new_file(scratch) as opened:
-                opened.write(data)
-            scratch.replace(file)
-            flush_folder(self.folder)
+            write_file(file, data)
         except OSError as error:
             raise cannot_write(self.folder, error) from error
 

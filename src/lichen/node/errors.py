@@ -34,6 +34,8 @@ from lichen.store.errors import (
     WrongIdentity,
     WrongNetwork,
 )
+from lichen.system import features
+from lichen.text.file_names import portable_name
 from lichen.words import N_, Phrase, Words, parse_phrase
 
 EXIT_CODES: dict[str, int] = {
@@ -170,6 +172,14 @@ def cannot_read(path: Path, error: OSError, hint: str = "") -> ApiError:
     """Return the error for a file that cannot be read."""
     words = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
     return ApiError("not-found" if isinstance(error, FileNotFoundError) else "failed", words, hint)
+
+
+def refuse_reserved_name(path: Path) -> None:
+    """Raise ApiError for a new file that would be a device, or a hidden part of another file."""
+    allowed = portable_name(path.name)
+    if features.RESERVES_NAMES and allowed != path.name:
+        words = N_("Windows does not allow the file name {name}.", name=path.name)
+        raise ApiError("usage", words, N_("Choose another, such as {name}.", name=allowed))
 
 
 def cannot_write(path: Path, error: OSError, slug: str = "failed") -> ApiError:

@@ -4,16 +4,13 @@ One directory holds everything: the secret, the log and its views, the lock and 
 """
 
 import base64
-import errno
 import hashlib
 import os
-import shlex
 import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 import msgspec
-import platformdirs
 
 from lichen.feed.identity import (
     Identity,
@@ -23,8 +20,17 @@ from lichen.feed.identity import (
     parse_secret_file,
 )
 from lichen.node.errors import ApiError, store_errors
-from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, reason_of
+from lichen.system import drives, shell, sockets
+from lichen.system.files import flush_folder, make_folder, new_file, place_file, remove_file
+from lichen.system.permissions import (
+    is_exposed,
+    is_own,
+    restrict,
+    restricting_command,
+    supports_permissions,
+    user_id,
+)
 from lichen.words import N_, phrase_of
 
 if TYPE_CHECKING:
@@ -40,8 +46,6 @@ BLOB_LIMIT_MAX = 128
 # The path of a Unix socket can have 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
-_NO_PERMISSIONS = {errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EROFS}
-_NO_LINKS = {errno.EPERM, *_NO_PERMISSIONS}
 ONION_KEY_FILE = "onion.key"
 SESSIONS_SETTING = "web_sessions"
 COOKIE_SETTING = "web_cookie_id"
@@ -106,19 +110,20 @@ class Home(msgspec.Struct, frozen=True):
 
         It is in /tmp if that path is too long, or on a file system without permissions (FAT), which
         cannot hold sockets. No environment variable is used, since cron or su may not set it.
+        Without Unix sockets, it is a file that names a port (``node/net/local.py``).
         """
         inside = self.directory / "run" / "lichen.socket"
         is_short = len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX
-        if is_short and supports_permissions(self.directory):
+        if not sockets.HAS_UNIX_SOCKETS or (is_short and supports_permissions(self.directory)):
             return inside
         digest = hashlib.sha256(os.fsencode(self.directory)).hexdigest()[:16]
-        return Path("/tmp") / f"lichen-{os.getuid()}" / f"{digest}.socket"  # noqa: S108 (0700, owner checked)
+        return Path("/tmp") / f"lichen-{user_id()}" / f"{digest}.socket"  # noqa: S108 (0700, owner checked)
 
 
 def find_home(flag: str | None = None) -> Home:
     """Return the data directory: the flag, else ``LICHEN_HOME``, else the platform's default."""
     chosen = flag or os.environ.get("LICHEN_HOME")
-    path = Path(chosen).expanduser() if chosen else platformdirs.user_data_path("lichen")
+    path = Path(chosen).expanduser() if chosen else drives.data_folder()
     return Home(path.absolute())
 
 
@@ -126,10 +131,9 @@ def make_private_directory(path: Path) -> None:
     """Create or restrict a directory for its owner. Raises ApiError if that is another user."""
     try:
         make_folder(path)
-        status = path.lstat()
-        is_own = stat.S_ISDIR(status.st_mode) and status.st_uid == os.getuid()
-        if is_own and status.st_mode & 0o077:
-            path.chmod(0o700)
+        is_ours = stat.S_ISDIR(path.lstat().st_mode) and is_own(path)
+        if is_ours and is_exposed(path):
+            restrict(path)
     except OSError as error:
         reason = reason_of(error)
         raise ApiError(
@@ -137,7 +141,7 @@ def make_private_directory(path: Path) -> None:
             N_("The folder {path} cannot be used: {words}.", path=path, words=phrase_of(reason)),
             N_("Choose another one with --home."),
         ) from error
-    if not is_own:
+    if not is_ours:
         raise ApiError(
             "refused",
             N_("{path} is not a folder of your own.", path=path),
@@ -145,28 +149,34 @@ def make_private_directory(path: Path) -> None:
         )
 
 
-def supports_permissions(path: Path) -> bool:
-    """Return whether the file system of a path supports permissions; FAT and exFAT do not.
-
-    If others have access, this tries ``chmod`` and then restores the mode.
-    """
-    try:
-        mode = stat.S_IMODE(path.stat().st_mode)
-        if not mode & 0o077:
-            return True
-        path.chmod(mode & 0o700)
-        is_closed = not path.stat().st_mode & 0o077
-        path.chmod(mode)
-    except OSError as error:
-        return error.errno not in _NO_PERMISSIONS
-    return is_closed
+def sharing_warning(home: Home) -> tuple[str, str] | None:
+    """Return a warning and its remedy if other computers may write to the data directory."""
+    if service := drives.syncing_service(home.directory):
+        words = N_(
+            "Your data is in a folder that {service} copies to other computers. That can damage "
+            "it, and split your messages into two versions for good.",
+            service=service,
+        )
+    elif drives.file_system(home.directory) in drives.NETWORK_KINDS:
+        words = N_(
+            "Your data is on a network drive. That can damage it, and split your messages into "
+            "two versions for good."
+        )
+    else:
+        return None
+    remedy = N_(
+        "Stop Lichen, and move the folder {path} to a place that only this computer uses. "
+        "Encrypted backups are safe anywhere.",
+        path=home.directory,
+    )
+    return words, remedy
 
 
 def load_identity(home: Home) -> Identity | None:
     """Read the secret file; return None if there is none. Raises ApiError if it is unusable."""
     try:
-        mode = home.secret.stat().st_mode
         data = home.secret.read_bytes()
+        is_readable = is_exposed(home.secret)
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -175,11 +185,11 @@ def load_identity(home: Home) -> Identity | None:
             N_("The secret file {path} cannot be read: {words}.", path=home.secret, words=error),
             N_("Make it readable for you, or replace it with a copy."),
         ) from error
-    if mode & 0o077 and supports_permissions(home.secret):
+    if is_readable and supports_permissions(home.secret):
         raise ApiError(
             "refused",
             N_("The secret file {path} can be read by other users.", path=home.secret),
-            N_("Run: {command}", command=f"chmod 600 {shlex.quote(str(home.secret))}"),
+            N_("Run: {command}", command=shell.join(restricting_command(home.secret))),
         )
     try:
         return parse_secret_file(data)
@@ -238,22 +248,15 @@ def write_secret(home: Home, identity: Identity) -> None:
     if home.secret.exists():
         raise identity_exists(home)
     temporary = home.secret.with_name(f"secret.{os.getpid()}{_TEMPORARY}")
-    temporary.unlink(missing_ok=True)
+    remove_file(temporary)
     with new_file(temporary, 0o400) as file:
         file.write(encode_secret_file(identity).encode())
     try:
-        # Unlike a rename, a link fails if the file has appeared meanwhile.
-        os.link(temporary, home.secret)
+        place_file(temporary, home.secret)
     except FileExistsError as error:
         raise identity_exists(home) from error
-    except OSError as error:
-        if error.errno not in _NO_LINKS:
-            raise
-        if home.secret.exists():
-            raise identity_exists(home) from error
-        temporary.replace(home.secret)  # the disk has no links (FAT)
     finally:
-        temporary.unlink(missing_ok=True)
+        remove_file(temporary)
     flush_folder(home.directory)
 
 
@@ -264,7 +267,7 @@ def remove_temporary(home: Home) -> None:
         import psutil  # noqa: PLC0415 (slow, and only after a crash)
 
         if writer.isdigit() and not psutil.pid_exists(int(writer)):
-            temporary.unlink(missing_ok=True)
+            remove_file(temporary)
 
 
 def identity_exists(home: Home) -> ApiError:

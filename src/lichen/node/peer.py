@@ -38,12 +38,12 @@ from lichen.people.known import known_people
 from lichen.people.network import network_of
 from lichen.people.view import MovesView, NamesView
 from lichen.store.current_log import CurrentLog
-from lichen.store.disk import make_folder
 from lichen.store.drafts import Drafts
 from lichen.store.log import Log, Stored
 from lichen.store.views import base_views
 from lichen.store.views.base import RevisionsView
 from lichen.store.views.queries import LimitedViews, Views
+from lichen.system.files import make_folder
 
 if TYPE_CHECKING:
     from lichen.node.app import App

@@ -36,6 +36,7 @@ from lichen.node.home import (
     make_private_directory,
     network_key_default,
     open_identity,
+    sharing_warning,
 )
 from lichen.node.invites.approvals import Approvals
 from lichen.node.invites.circle_links import CircleLinks
@@ -150,6 +151,11 @@ class Service:
     def hops_max(self) -> int:
         """Return how far feeds are replicated."""
         return self.context.hops_max
+
+    @cached_property
+    def sharing_warning(self) -> tuple[str, str] | None:
+        """Return a warning and its remedy if other computers may write to the data directory."""
+        return sharing_warning(self.home)
 
     @cached_property
     def key_guard(self) -> KeyGuard:

@@ -254,7 +254,6 @@ class Shell:
         self.handshakes.complete(link)
         if link.peer == self.keyring.id:
             if self.accept_local is not None:
-                link.hold_ends()
                 self.accept_local(link)
             return
         if self.guests is not None and self.guests.host.expects(link.peer):

@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import signal
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import ExitStack, aclosing, asynccontextmanager, closing
 from urllib.parse import urlsplit
@@ -23,6 +22,7 @@ from lichen.rooms.site import ROOM, Site, parse_place, parse_url
 from lichen.rooms.website.application import Website
 from lichen.store.errors import opening
 from lichen.store.lock import DirectoryLock
+from lichen.system.signals import on_stop_request
 from lichen.web.listeners import Certificate, WebListener, listen
 from lichen.words import N_
 
@@ -125,8 +125,7 @@ async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
     # for each read of a socket.
     bytes(2 << 20)
     loop, is_over = asyncio.get_running_loop(), asyncio.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        loop.add_signal_handler(number, is_over.set)
+    on_stop_request(is_over.set)
     with ExitStack() as stack:
         stack.callback(DirectoryLock(home.directory).release)
         keyring = _open_keyring(run.db, home, settings)

@@ -14,7 +14,6 @@ where an empty file marks a blob of the other folder as removed.
 
 import hashlib
 import os
-import shutil
 import threading
 from binascii import a2b_hex
 from collections.abc import Iterable
@@ -24,8 +23,18 @@ from typing import Self
 
 from lichen.feed.message import BlobId
 from lichen.feed.refs import blob_id_from_bytes, blob_key_bytes
-from lichen.store.disk import flush, flush_folder, flush_folders, link_or_copy
 from lichen.store.errors import BlobMissing, BlobRefused, StoreReadFailed, reason_of, writing
+from lichen.system.files import (
+    create_file,
+    flush,
+    flush_folder,
+    flush_folders,
+    link_or_copy,
+    remove_file,
+    remove_folder,
+    replace_file,
+)
+from lichen.system.permissions import is_exposed, restrict
 from lichen.words import N_
 
 BLOBS_FOLDER = "blobs"
@@ -65,11 +74,12 @@ class Blobs:
         """Open or create the folder, remove leftovers of a crash, and list the blobs."""
         blobs = cls(directory)
         directory = blobs._directory
-        shutil.rmtree(directory / _TEMPORARY, ignore_errors=True)
+        remove_folder(directory / _TEMPORARY)
         for folder in (directory, directory / _TEMPORARY, directory / _ALGORITHM):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             with suppress(OSError):  # some file systems have no permissions
-                folder.chmod(0o700)
+                if is_exposed(folder):
+                    restrict(folder)
         # A blob survives a power cut only if the entries of all its parent folders do.
         for folder in (directory.parent, directory, directory / _ALGORITHM):
             flush_folder(folder)
@@ -137,7 +147,8 @@ class Blobs:
             link_or_copy(source.resolve(), scratch)
             path.parent.mkdir(mode=0o700, exist_ok=True)
             with self._naming:
-                self._count(blob, scratch.replace(path))
+                replace_file(scratch, path)
+                self._count(blob, path)
         return True
 
     def flush_names(self) -> None:
@@ -160,6 +171,7 @@ class Blobs:
                 mark = (status.st_size, status.st_mtime_ns)
                 if mark != self._checked.get(blob):
                     if hashlib.file_digest(file, _ALGORITHM).digest() != blob_key_bytes(blob):
+                        file.close()
                         self._remove_unless_renewed(blob, status)
                         raise BlobMissing(blob)
                     self._checked[blob] = mark
@@ -189,7 +201,7 @@ class Blobs:
                 size = self._sizes.pop(blob, None)
                 self._total_bytes -= size or 0
                 self._checked.pop(blob, None)
-            remove_file(self._given, blob, self._directory)
+            remove_blob_file(self._given, blob, self._directory)
         return size is not None
 
     def _remove_unless_renewed(self, blob: BlobId, bad: os.stat_result | None) -> None:
@@ -216,7 +228,7 @@ class Blobs:
             flush_folder(folder.parent)
             self._flushed.add(folder.name)
         with self._naming:
-            draft.replace(path)
+            replace_file(draft, path)
             flush_folder(folder)
             self._count(blob, path)
 
@@ -241,8 +253,7 @@ class Draft:
         self._hash = hashlib.sha256()
         self.size = 0
         with writing():
-            descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        self._file = os.fdopen(descriptor, "wb", buffering=0)
+            self._file = create_file(path, buffering=0)
 
     def __enter__(self) -> Self:
         return self
@@ -278,6 +289,7 @@ class Draft:
             return blob
         with writing():
             flush(self._file.fileno())
+            self._file.close()
             self._blobs._place(self._path, blob)
         return blob
 
@@ -285,7 +297,7 @@ class Draft:
         """Remove the temporary file; harmless after ``finish``."""
         with suppress(OSError):  # leftovers are removed at the next start
             self._file.close()
-            self._path.unlink(missing_ok=True)
+            remove_file(self._path)
 
 
 def has_javascript_log(folder: Path) -> bool:
@@ -299,10 +311,10 @@ def written_folder(directory: Path) -> Path:
     return separate if has_javascript_log(directory.parent) or separate.is_dir() else directory
 
 
-def remove_file(directory: Path, blob: BlobId, written: Path | None = None) -> None:
+def remove_blob_file(directory: Path, blob: BlobId, written: Path | None = None) -> None:
     """Remove a blob from a blobs folder; ``written`` is its ``written_folder``, if known."""
     path = _file_in(written or written_folder(directory), blob)
-    path.unlink(missing_ok=True)
+    remove_file(path)
     if _file_in(directory, blob).exists():
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         path.touch(0o600)

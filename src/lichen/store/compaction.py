@@ -12,11 +12,11 @@ from pathlib import Path
 import apsw
 
 from lichen.store.binding import LOG_FILE
-from lichen.store.disk import enable_full_fsync
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.store.maintenance.files import VIEWS_FILE
 from lichen.store.schema import connect
 from lichen.store.views.private import PRIVATE_FILE
+from lichen.system.files import enable_full_fsync
 from lichen.words import N_
 
 FILES = (LOG_FILE, VIEWS_FILE, PRIVATE_FILE)

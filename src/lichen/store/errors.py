@@ -7,7 +7,6 @@ phrases. Rejected messages are not errors but values (``lichen.feed.message.Reje
 # ruff: noqa: N818 (each name says what is the case)
 
 import errno
-import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -16,6 +15,7 @@ import apsw
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
+from lichen.system import shell
 from lichen.words import N_, Phrase, phrase_of
 
 ONLY_COPY = N_("this is the only copy")
@@ -222,7 +222,7 @@ class OwnFeedForked(PublishPaused):
             N_(
                 "Stop using the other copy. Then move to a new identity ({move}), or, if most "
                 "people have this version, run: {command}",
-                move=f"lichen identity move --home {shlex.quote(str(directory))}",
+                move=f"lichen identity move --home {shell.quote(str(directory))}",
                 command=_allowing(THIS_BRANCH, directory),
             ),
         )
@@ -230,7 +230,7 @@ class OwnFeedForked(PublishPaused):
 
 def _allowing(sentence: str, directory: Path) -> str:
     """Return the command that ends a pause; it names the directory, since there are two."""
-    return f'lichen allow-publishing "{sentence}" --home {shlex.quote(str(directory))}'
+    return f'lichen allow-publishing "{sentence}" --home {shell.quote(str(directory))}'
 
 
 class RestoreUnfinished(StoreError):

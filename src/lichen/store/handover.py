@@ -6,7 +6,6 @@ it out, before any database is open, and removes that file last.
 """
 
 import os
-import shutil
 from collections.abc import Mapping
 from contextlib import closing
 from pathlib import Path
@@ -17,13 +16,21 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs, written_folder
-from lichen.store.disk import flush_folder, flush_folders, make_folder, new_file
 from lichen.store.errors import Unreadable, opening
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.maintenance.files import LOCAL_FILE, SECRET_FILE, VIEWS_FILE
 from lichen.store.schema import delete_database, durable, open_for_writing
 from lichen.store.views.private import PRIVATE_FILE
+from lichen.system.files import (
+    flush_folder,
+    flush_folders,
+    make_folder,
+    new_file,
+    remove_file,
+    remove_folder,
+    replace_file,
+)
 from lichen.words import phrase_of
 
 INCOMING_FOLDER = "next-identity"
@@ -50,11 +57,11 @@ def stage_handover(directory: Path, handover: Handover, secret: bytes) -> None:
     make_folder(incoming)
     scratch = incoming / f"{_COMMIT_FILE}.new"
     for path, data in ((incoming / SECRET_FILE, secret), (scratch, msgspec.json.encode(handover))):
-        path.unlink(missing_ok=True)
+        remove_file(path)
         with new_file(path, 0o400) as file:
             file.write(data)
     flush_folder(incoming)
-    scratch.replace(incoming / _COMMIT_FILE)
+    replace_file(scratch, incoming / _COMMIT_FILE)
     flush_folder(incoming)
 
 
@@ -66,7 +73,7 @@ def is_staged(directory: Path) -> bool:
 def discard_incoming(directory: Path) -> None:
     """Delete what was staged for a change that is not committed."""
     if not is_staged(directory):
-        shutil.rmtree(directory / INCOMING_FOLDER, ignore_errors=True)
+        remove_folder(directory / INCOMING_FOLDER)
 
 
 def finish_handover(directory: Path) -> None:
@@ -81,8 +88,8 @@ def finish_handover(directory: Path) -> None:
             _take_backup(directory)
             _bind(directory, handover)
             _take_secret(directory, handover.old_secret)
-            (directory / SHARE_REQUEST_FILE).unlink(missing_ok=True)
-            commit.unlink()
+            remove_file(directory / SHARE_REQUEST_FILE)
+            remove_file(commit)
             flush_folder(commit.parent)
     discard_incoming(directory)
 
@@ -94,13 +101,13 @@ def _take_backup(directory: Path) -> None:
     for _, path, _ in list(find_blobs(incoming / BLOBS_FOLDER)):
         to = blobs / path.relative_to(incoming / BLOBS_FOLDER)
         to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        path.replace(to)
+        replace_file(path, to)
     delete_database(directory / VIEWS_FILE)
     for name in (LOCAL_FILE, LOG_FILE):
         if (incoming / name).exists():
             delete_database(directory / name)
             flush_folders(directory)  # an old write-ahead log must not meet the new file
-            (incoming / name).replace(directory / name)
+            replace_file(incoming / name, directory / name)
     flush_folder(directory)
 
 
@@ -123,6 +130,6 @@ def _take_secret(directory: Path, old_name: str | None) -> None:
     new, secret = directory / INCOMING_FOLDER / SECRET_FILE, directory / SECRET_FILE
     if new.exists():
         if old_name is not None and secret.exists():
-            secret.replace(directory / old_name)
-        new.replace(secret)
+            replace_file(secret, directory / old_name)
+        replace_file(new, secret)
     flush_folder(directory)

@@ -1,15 +1,16 @@
-"""One process per data directory: an advisory lock (flock) on a file that names its holder.
+"""One process per data directory: a lock on a file that names its holder.
 
 Two programs writing one identity's feed would fork it, so the lock is taken before anything is
 opened. The system drops it when the process ends, however it ends; the file itself stays.
 """
 
-import fcntl
 import os
 from contextlib import suppress
 from pathlib import Path
 
 from lichen.store.errors import NO_LOCKS, DataDirLocked, NotWritable, opening
+from lichen.system.files import open_descriptor
+from lichen.system.locks import lock
 
 LOCK_FILE = "lock"
 REPAIR_LOCK_FILE = "lock.healer"
@@ -27,9 +28,9 @@ class DirectoryLock:
         Raises ``NotWritable`` where nothing can be written.
         """
         with opening(directory):
-            descriptor = os.open(directory / file, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+            descriptor = open_descriptor(directory / file, os.O_RDWR | os.O_CREAT)
         try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            lock(descriptor)
         except BlockingIOError:
             pid = _holder(descriptor)
             os.close(descriptor)
@@ -42,7 +43,7 @@ class DirectoryLock:
             raise
         with suppress(OSError):  # on a full disk the lock still holds, without the pid
             os.ftruncate(descriptor, 0)
-            os.pwrite(descriptor, f"{os.getpid()}\n".encode(), 0)
+            os.write(descriptor, f"{os.getpid()}\n".encode())
         self._descriptor = descriptor
 
     def __enter__(self) -> None:
@@ -62,12 +63,12 @@ def is_locked(directory: Path, file: str = LOCK_FILE) -> bool:
     """Return whether a process holds a lock."""
     try:
         with (directory / file).open("r+b") as opened:
-            fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            lock(opened.fileno())
     except OSError as error:
         return isinstance(error, BlockingIOError)
     return False
 
 
 def _holder(descriptor: int) -> int | None:
-    text = os.pread(descriptor, 32, 0).strip()
+    text = os.read(descriptor, 32).strip()
     return int(text) if text.isdigit() else None

@@ -7,29 +7,27 @@ number and host name are not used, since a rename, a reboot or a new container c
 image or a snapshot keeps the inode, and goes unnoticed.
 """
 
-import fcntl
 import os
-import sys
 from contextlib import closing, suppress
 from pathlib import Path
 
 import msgspec
 
-from lichen.store.disk import flush_folder
 from lichen.store.errors import StoreError
 from lichen.store.local import LOCAL_SCHEMA, Local
 from lichen.store.schema import durable, open_for_writing
+from lichen.system.drives import file_system, identify
+from lichen.system.files import flush_folder, open_descriptor
 
 ORIGIN_FILE = "origin"
 SETTING = "origin"
 _STABLE = frozenset(
-    {"apfs", "bcachefs", "btrfs", "ext2", "ext3", "ext4", "f2fs", "hfs", "jfs", "ntfs3"}
-    | {"overlay", "tmpfs", "ufs", "xfs", "zfs"}
+    {"apfs", "bcachefs", "btrfs", "ext2", "ext3", "ext4", "f2fs", "hfs", "jfs"}
+    | {"ntfs", "ntfs3", "overlay", "refs", "tmpfs", "ufs", "xfs", "zfs"}
 )
 """File systems with stable inodes. On others, such as network shares, nothing is concluded."""
-_FAT = frozenset({"exfat", "msdos", "vfat"})
+_FAT = frozenset({"exfat", "fat", "fat32", "msdos", "vfat"})
 """These have no stable inodes, but a move to or from one of them is detectable."""
-_FS_IOC_GETVERSION = 0x8008_7601
 
 
 class Origin(msgspec.Struct, frozen=True):
@@ -39,13 +37,14 @@ class Origin(msgspec.Struct, frozen=True):
     generation: int
     """Distinguishes files that reused one inode; 0 if unknown."""
     changed_ns: int
+    """0 on Windows, where the inode alone is proof."""
     is_fat: bool = False
 
     def is_other_file(self, other: "Origin") -> bool:
         """Return whether inode and change time both differ."""
         generations = {self.generation, other.generation} - {0}
         is_other_inode = self.inode != other.inode or len(generations) > 1
-        return is_other_inode and self.changed_ns != other.changed_ns
+        return is_other_inode and (self.changed_ns != other.changed_ns or not self.changed_ns)
 
 
 def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
@@ -63,7 +62,7 @@ def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
         return isinstance(error, FileNotFoundError)
     if found == msgspec.structs.replace(saved, is_fat=False):
         return False
-    kind = _file_system(directory)
+    kind = file_system(directory)
     if kind in _FAT:
         return not saved.is_fat
     return kind in _STABLE and (saved.is_fat or saved.is_other_file(found))
@@ -71,9 +70,9 @@ def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
 
 def adopt(directory: Path, local: Local) -> None:
     """Record a directory as the original. Raises ``OSError`` or ``StoreError``."""
-    kind, record = _file_system(directory), None
+    kind, record = file_system(directory), None
     if kind in _STABLE | _FAT:
-        os.close(os.open(directory / ORIGIN_FILE, os.O_RDONLY | os.O_CREAT, 0o600))
+        os.close(open_descriptor(directory / ORIGIN_FILE, os.O_RDONLY | os.O_CREAT))
         flush_folder(directory)
         origin = msgspec.structs.replace(_read_origin(directory), is_fat=kind in _FAT)
         record = msgspec.to_builtins(origin)
@@ -88,23 +87,4 @@ def forget_origin(path: Path) -> None:
 
 
 def _read_origin(directory: Path) -> Origin:
-    with (directory / ORIGIN_FILE).open("rb") as file:
-        status, generation = os.fstat(file.fileno()), 0
-        if sys.platform == "linux":
-            with suppress(OSError):
-                answer = fcntl.ioctl(file, _FS_IOC_GETVERSION, bytes(8))
-                generation = int.from_bytes(answer[:4], sys.byteorder)
-    return Origin(status.st_ino, generation, status.st_ctime_ns)
-
-
-def _file_system(directory: Path) -> str:
-    """Return the type of the file system that holds a directory; empty if it is not known."""
-    import psutil  # noqa: PLC0415 (slow, and not needed while the file is unchanged)
-
-    path, kind, depth = directory.resolve(), "", 0
-    with suppress(OSError):
-        for mount in psutil.disk_partitions(all=True):
-            point = Path(mount.mountpoint)
-            if path.is_relative_to(point) and len(point.parts) >= depth:
-                kind, depth = mount.fstype, len(point.parts)
-    return kind
+    return Origin(*identify(directory / ORIGIN_FILE))

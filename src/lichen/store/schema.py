@@ -18,7 +18,6 @@ from urllib.parse import quote
 import apsw
 import msgspec
 
-from lichen.store.disk import enable_full_fsync
 from lichen.store.errors import (
     DAMAGED,
     NewerFormat,
@@ -28,6 +27,7 @@ from lichen.store.errors import (
     opening,
     reading,
 )
+from lichen.system.files import enable_full_fsync, open_descriptor, remove_file
 from lichen.words import N_, phrase_of
 
 BUSY_WAIT_MS_MAX = 5_000
@@ -89,7 +89,7 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
     Raises ``NewerFormat``, ``Unreadable``, ``NotWritable`` or ``StoreWriteFailed``.
     """
     with opening(path), ExitStack() as opened:
-        os.close(os.open(path, os.O_RDWR | os.O_CREAT, 0o600))
+        os.close(open_descriptor(path, os.O_RDWR | os.O_CREAT))
         db = connect(path, apsw.SQLITE_OPEN_READWRITE)
         opened.callback(db.close, True)
         db.pragma("page_size", schema.page_bytes)
@@ -126,7 +126,7 @@ def is_absent(path: Path) -> bool:
 def delete_database(path: Path) -> None:
     """Delete a database with its write-ahead log."""
     for suffix in ("", "-wal", "-shm", "-journal"):
-        Path(f"{path}{suffix}").unlink(missing_ok=True)
+        remove_file(Path(f"{path}{suffix}"))
 
 
 def _check_and_migrate(db: apsw.Connection, path: Path, schema: Schema) -> None:

@@ -31,7 +31,6 @@ from lichen.store.binding import (
 )
 from lichen.store.blobs import BLOBS_FOLDER, Blobs
 from lichen.store.compaction import compact
-from lichen.store.disk import make_folder
 from lichen.store.errors import (
     DAMAGED,
     DataDirCopied,
@@ -66,6 +65,7 @@ from lichen.store.views.engine import FoldEngine, Note
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import View, ViewsFile
 from lichen.store.writer import Job, Lane, Task, Writer, do_jobs
+from lichen.system.files import make_folder
 
 __all__ = ["Binding", "Store", "read_binding"]
 

@@ -26,6 +26,8 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.node.home import COOKIE_SETTING, SESSIONS_SETTING
 from lichen.store.local import Local
+from lichen.system.files import create_file, remove_file
+from lichen.system.permissions import is_own
 from lichen.web import limits
 from lichen.words.words import DAY_S
 
@@ -141,13 +143,13 @@ class Access:
     def _drop_link(self, digest: bytes) -> bool:
         link = self._links.pop(digest, None)
         if link is not None:
-            link[1].unlink(missing_ok=True)
+            remove_file(link[1])
         return link is not None
 
     def _remove_files(self) -> None:
         # Several peers may share the folder.
         for file in self._directory.glob(f"{self.cookie}-open-*.html"):
-            file.unlink(missing_ok=True)
+            remove_file(file)
 
 
 def folder_for_browsers(private: Path) -> Path:
@@ -160,10 +162,10 @@ def folder_for_browsers(private: Path) -> Path:
         home, place = Path.home().resolve(), private.resolve()
         if place.is_relative_to(home) and "/." not in f"/{place.relative_to(home).as_posix()}":
             return private
-        is_own = home.is_dir() and home.stat().st_uid == os.getuid()
+        is_ours = home.is_dir() and is_own(home)
     except (OSError, RuntimeError):
         return private  # a service may have no home
-    return home if is_own and os.access(home, os.W_OK) else private
+    return home if is_ours and os.access(home, os.W_OK) else private
 
 
 def _digest(secret: str) -> bytes:
@@ -172,9 +174,8 @@ def _digest(secret: str) -> bytes:
 
 
 def _write_private(file: Path, text: str) -> None:
-    descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as opened:
-        opened.write(text)
+    with create_file(file) as opened:
+        opened.write(text.encode())
 
 
 def _redirect_page(url: str) -> str:

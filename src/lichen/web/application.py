@@ -29,6 +29,7 @@ from lichen.node.installation import is_replaced, replaced_error
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
+from lichen.text.file_names import portable_name
 from lichen.web import limits
 from lichen.web.access import Access, opens_feed
 from lichen.web.data.api import api_routes
@@ -407,8 +408,9 @@ def find_part(asked: str, size: int) -> range | None:
 
 
 def _download(answer: Download, request: Request | None) -> Response:
+    name = quote(portable_name(answer.name), safe="")
     headers = {
-        "content-disposition": f"attachment; filename*=UTF-8''{quote(answer.name, safe='')}",
+        "content-disposition": f"attachment; filename*=UTF-8''{name}",
         "cache-control": "no-store",
     }
     pieces = () if request is not None and request.method == "HEAD" else answer.pieces

@@ -22,6 +22,7 @@ from lichen.node.page import OwnVisit
 from lichen.node.paths import blob_of, segment_of
 from lichen.node.service import Service
 from lichen.sdk.private_senders import is_request
+from lichen.text.file_names import portable_name
 from lichen.text.pieces import readable_pieces
 from lichen.text.references import parse_target
 from lichen.web import limits
@@ -203,8 +204,9 @@ def _saved(path: str, label: str, facts: FileInfo, words: Words) -> str:
     if is_shown(facts.type) and facts.type not in RARELY_PLAYED:
         return f'<a href="{path}">{escaped}</a>'
     size = html.escape(words.size(facts.size))
+    name = html.escape(portable_name(label))
     return (
-        f'<a class="file" href="{path}" download="{html.escape(label)}">{escaped}</a>'
+        f'<a class="file" href="{path}" download="{name}">{escaped}</a>'
         f' <span class="hint">{size}</span>'
     )
 

@@ -84,7 +84,9 @@ class FrameBuilder:
         warning = self._service.predecessors.fork_warning() if path else None
         pause = self._service.store.pause if path else None
         asking = request_notice(self._service.context, self._service.friend_links, visit.words)
+        sharing = self._service.sharing_warning if path == "/" and not visit.device else None
         notices = {
+            "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
             "asking": asking if path else None,
             "call_sign_warning": call_sign_warning(self._service, visit.words),
             "is_demo": is_demo,

@@ -5,7 +5,6 @@ login link over the local socket (``web.open``).
 """
 
 import asyncio
-import errno
 import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
@@ -21,6 +20,8 @@ from lichen.node.apps import check_names
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.service import Service
+from lichen.system.socket_owner import is_own
+from lichen.system.sockets import PORT_TAKEN, allow_restart
 from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
 from lichen.web.app import TAKEN, WEB_APP
@@ -32,7 +33,6 @@ from lichen.web.live import Live
 from lichen.web.navigation import Places
 from lichen.web.pages.desktop import path_for_link
 from lichen.web.rendering import Renderer
-from lichen.web.socket_owner import is_own
 from lichen.words import N_
 
 HOST = "127.0.0.1"
@@ -187,7 +187,7 @@ def _listen(port: int | None) -> socket.socket:
     try:
         return _bind(wanted)
     except OSError as error:
-        if port is None and error.errno == errno.EADDRINUSE:
+        if port is None and error.errno in PORT_TAKEN:
             return _bind(0)
         raise ApiError(
             "failed",
@@ -206,7 +206,7 @@ def _bind(port: int) -> socket.socket:
     # each page waits 40 ms for the browser to acknowledge its start.
     listener = socket.socket(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP)
     try:
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        allow_restart(listener)
         listener.bind((HOST, port))
         listener.listen()  # only this claims the port: two sockets may be bound to it
     except OSError:

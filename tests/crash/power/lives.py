@@ -45,7 +45,7 @@ def by_turns(checkpoint_bytes: int = CHECKPOINTS[-1]) -> Iterator[None]:
         patch.setattr(stores, "Writer", Turns)
         patch.setattr(stores, "Auditor", AuditByTurns)
         # What a cut leaves is written to new files, which would be taken for a copy.
-        patch.setattr(origin, "_file_system", lambda _directory: "")
+        patch.setattr(origin, "file_system", lambda _directory: "")
         patch.setattr(schema, "CHECKPOINT_BYTES", checkpoint_bytes)
         yield
 

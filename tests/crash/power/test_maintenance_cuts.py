@@ -14,7 +14,6 @@ from power import quick_folder
 from recorder import Recorder
 
 from lichen.feed.message import BlobId
-from lichen.store import disk
 from lichen.store.errors import BackupRefused, StoreError
 from lichen.store.maintenance import backup, encrypted, repair, restore
 from lichen.store.maintenance.check import Check
@@ -23,6 +22,7 @@ from lichen.store.maintenance.report import Damage, Depth
 from lichen.store.store import Store
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views import base_views
+from lichen.system import files as disk
 
 CUTS = 60
 ME = identity_of("keeper")

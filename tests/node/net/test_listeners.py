@@ -13,8 +13,8 @@ from lichen.feed.identity import Identity, generate_identity
 from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.home import load_identity, network_key_default
-from lichen.node.net import listeners
-from lichen.node.net.listeners import is_same_user
+from lichen.system import sockets
+from lichen.system.sockets import is_same_user
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, OpenCall
 
@@ -152,7 +152,7 @@ def test_program_of_another_user_is_cut_off(
 ) -> None:
     async def run() -> None:
         async with open_peer() as peer:
-            monkeypatch.setattr(listeners, "is_same_user", lambda _socket: False)
+            monkeypatch.setattr(sockets, "is_same_user", lambda _socket: False)
             async with open_calls() as calls:
                 with pytest.raises(ApiError, match="has stopped"):
                     await calls.call("publish", {"type": "post", "text": "not mine"})

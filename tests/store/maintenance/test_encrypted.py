@@ -22,7 +22,6 @@ from nacl import bindings as sodium
 from lichen.feed.identity import Identity, generate_identity, parse_secret_file
 from lichen.node.home import Home, write_secret
 from lichen.node.recovery.words import words_of
-from lichen.store import disk
 from lichen.store.errors import (
     BackupDamaged,
     BackupOfOtherKey,
@@ -43,6 +42,7 @@ from lichen.store.maintenance.encrypted import (
     find_backups,
     remove_backup,
 )
+from lichen.system import files as disk
 
 Peer = Any
 PART_BYTES = 100_000

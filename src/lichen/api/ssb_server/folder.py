@@ -3,9 +3,7 @@
 An existing secret or config is never changed. The socket is a link to the peer's own.
 """
 
-import fcntl
 import json
-import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from pathlib import Path
@@ -19,7 +17,9 @@ from lichen.node.migration.config import encode_config
 from lichen.node.migration.folder import CONFIG_FILE, in_use, without_server
 from lichen.node.service import Service
 from lichen.store.binding import read_binding
-from lichen.store.disk import make_folder, new_file
+from lichen.system.files import make_folder, write_file
+from lichen.system.locks import lock
+from lichen.system.sockets import unix_socket
 
 MANIFEST_FILE, SOCKET_FILE = "manifest.json", "socket"
 ANSWER_S_MAX = 1.0
@@ -28,7 +28,7 @@ ANSWER_S_MAX = 1.0
 
 def refuse_other_server(folder: Path) -> None:
     """Raise ApiError if a server listens on the socket of a folder."""
-    with suppress(OSError), socket.socket(socket.AF_UNIX) as probe:
+    with suppress(OSError), unix_socket() as probe:
         probe.settimeout(ANSWER_S_MAX)
         probe.connect(str((folder / SOCKET_FILE).resolve()))
         raise in_use(folder)
@@ -49,12 +49,14 @@ async def serve_folder(service: Service) -> AsyncIterator[None]:
                 link.symlink_to(home.socket)
                 stack.callback(link.unlink, missing_ok=True)
         with _if_possible(folder / MANIFEST_FILE) as path:
-            _replace(path, manifest)
+            write_file(path, manifest)
         await service.listen()
         with _if_possible(folder / CONFIG_FILE) as path:
             assert service.listeners is not None, "it listens"
             if served and not path.exists() and (bound := read_binding(home.directory)):
-                _replace(path, encode_config(service.settings.host, service.listeners.port, bound))
+                write_file(
+                    path, encode_config(service.settings.host, service.listeners.port, bound)
+                )
         yield
 
 
@@ -69,7 +71,7 @@ def _lock_secret(service: Service, folder: Path) -> BinaryIO:
     except OSError as error:
         raise cannot_write(folder, error) from error
     try:
-        fcntl.flock(secret, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        lock(secret.fileno())
     except BlockingIOError as error:
         secret.close()
         raise in_use(folder) from error
@@ -85,11 +87,3 @@ def _if_possible(path: Path) -> Iterator[Path]:
         yield path
     except OSError as error:
         log.warning("not-written", path=str(path), reason=error.strerror)
-
-
-def _replace(path: Path, data: bytes) -> None:
-    scratch = path.with_name(f"{path.name}.new")
-    scratch.unlink(missing_ok=True)
-    with new_file(scratch) as file:
-        file.write(data)
-    scratch.replace(path)

@@ -14,6 +14,7 @@ from lichen.feed.refs import feed_key_bytes, is_feed_id
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.connect import refuse_blocked
 from lichen.node.service import Service
+from lichen.system.sockets import HAS_UNIX_SOCKETS
 from lichen.version import __version__
 from lichen.words import N_
 
@@ -40,7 +41,7 @@ async def address(call: OwnCall) -> JsonValue:
     """Return the addresses for the scope ``device``, ``local``, ``private`` or ``public``."""
     service, scope = call.service, arguments(call, "scope")[0] or "device"
     found = addresses_in(service, str(scope))
-    if scope == "device" and service.listeners:
+    if scope == "device" and service.listeners and HAS_UNIX_SOCKETS:
         found.append(f"unix:{service.home.socket}~noauth")
     return ";".join(found) or None
 

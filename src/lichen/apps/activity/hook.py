@@ -26,6 +26,8 @@ LOOK_S = 2.0
 """The interval between checks for new messages."""
 CLOCK_S = 30.0
 """The interval between checks while no message arrives: an update can come with the time alone."""
+NOT_STARTED = 71
+"""The exit code that is recorded for a program that cannot be started: EX_OSERR."""
 CPU_S_MAX = 10
 """The CPU time limit of a hook; its wall-clock limit is three times as long."""
 ADDRESS_BYTES_MAX = 1 << 40
@@ -104,7 +106,7 @@ async def _run(peer: Peer, command: Sequence[str], news: News) -> None:
         )
         code, errors = ended.code, ended.errors.decode(errors="replace")
     except OSError as error:
-        code, errors = os.EX_OSERR, str(error)
+        code, errors = NOT_STARTED, str(error)
     failure: JsonValue = None
     if code != 0:
         log.warning("activity-hook-failed", code=code)

@@ -4,11 +4,14 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 
+from msgspec.structs import replace
+
 from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.sdk import App, Kind, NavItem, Opened, Peer, later, log
 from lichen.sdk.web import Visit, Watch, segment_of
+from lichen.system import features
 from lichen.words import N_
 
 LOOK_S = 1.0
@@ -113,3 +116,5 @@ APP = App(
     work=update_repos,
     ties=later("lichen.apps.git.pages.frame:ties_with"),
 )
+if not features.HOSTS_GIT:  # its messages are still shown, and passed on
+    APP = replace(APP, places=(), work=None)

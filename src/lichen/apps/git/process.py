@@ -7,6 +7,8 @@ from pathlib import Path
 
 from lichen.node.processes import CPU_S_MAX, OUTPUT_BYTES_MAX, ProcessResult, run_limited
 from lichen.sdk import ApiError
+from lichen.system import features
+from lichen.system.processes import SHELL
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -22,8 +24,15 @@ _ENVIRONMENT = {
 _SMALL = "-c pack.threads=1 -c core.packedGitLimit=256m -c core.packedGitWindowSize=32m"
 
 
+def no_git_hosting() -> ApiError:
+    """Return the error of every method and page on a system where this app does not work."""
+    return ApiError("not-installed", N_("Git hosting does not work on Windows."))
+
+
 def find_git() -> str:
     """Return the path of the git executable. Raises ApiError."""
+    if not features.HOSTS_GIT:
+        raise no_git_hosting()
     found = shutil.which("git")
     if found is None:
         raise ApiError("not-installed", N_("Git is not installed."), N_("Install git first."))
@@ -40,10 +49,10 @@ async def run_git(
 ) -> ProcessResult:
     """Run git on the repository at ``path``, with bytes or a file as its input."""
     variables = {"PATH": os.environ.get("PATH", os.defpath), **_ENVIRONMENT, **(environment or {})}
-    command = ["/usr/bin/env", "-i", *(f"{name}={value}" for name, value in variables.items())]
+    command = ["env", "-i", *(f"{name}={value}" for name, value in variables.items())]
     command += [find_git(), f"--git-dir={path}", *_SMALL.split(), *arguments]
     if isinstance(data, Path):
-        command, data = ["/bin/sh", "-c", 'exec "$@" <"$0"', str(data), *command], b""
+        command, data = [SHELL, "-c", 'exec "$@" <"$0"', str(data), *command], b""
     return await run_limited(
         command, data=data, folder=path, cpu_s=cpu_s, output_bytes=output_bytes
     )

@@ -4,13 +4,14 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path
-from typing import Protocol
+from typing import NoReturn, Protocol
 
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from lichen.apps.git import api, limits
 from lichen.apps.git.content import HEADS, Repo, is_sha, listed, parse_update
 from lichen.apps.git.issues import service as issues
+from lichen.apps.git.process import no_git_hosting
 from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_default_branch
 from lichen.apps.git.repos import actions, bare, queries, replication
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
@@ -20,6 +21,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import EVERYTHING, ApiError, Peer, link_of, method_table
+from lichen.system import features
 from lichen.words import N_
 
 PROGRESS_S = 1.0
@@ -229,3 +231,11 @@ METHODS = issues.METHODS | method_table(
     *(_create, _fork, _get, _list, _forks, _log, _name, _default_branch),
     *(_star, _who, _sync, _forget, _quota, _open, _push),
 )
+
+
+def _refuse(_call: object) -> NoReturn:
+    raise no_git_hosting()
+
+
+if not features.HOSTS_GIT:
+    METHODS = {name: replace(each, run=_refuse) for name, each in METHODS.items()}

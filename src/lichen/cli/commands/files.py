@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import shlex
 import shutil
 import sys
 import tempfile
@@ -24,6 +23,7 @@ from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.logs import log
+from lichen.system import shell
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
@@ -85,7 +85,7 @@ async def import_command(
     code = _report_import(session.out, total, meter)
     warn_if_paused(session.out, last)
     if any(map(Path.is_dir, found)):
-        start = shlex.join(["lichen", "start", *named_home])
+        start = shell.join(["lichen", "start", *named_home])
         session.out.info(_("Run: {command}").format(command=start))
     return code
 
@@ -129,10 +129,11 @@ def _spooled(path: Path) -> Iterator[Path]:
     if path != _STDIN:
         yield path
         return
-    with tempfile.NamedTemporaryFile(prefix="lichen-import-") as spool:
-        shutil.copyfileobj(sys.stdin.buffer, spool)
-        spool.flush()
-        yield Path(spool.name)
+    with tempfile.TemporaryDirectory(prefix="lichen-import-", ignore_cleanup_errors=True) as folder:
+        spool = Path(folder, "input")
+        with spool.open("wb") as file:
+            shutil.copyfileobj(sys.stdin.buffer, file)
+        yield spool
 
 
 class _Total:

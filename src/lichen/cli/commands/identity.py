@@ -5,8 +5,6 @@ published. So an imported key cannot publish until other peers have been asked f
 until the user types a confirmation that no newer message exists.
 """
 
-import shlex
-
 import click
 
 from lichen.cli.command import command, command_group, usage_error
@@ -17,6 +15,7 @@ from lichen.cli.notices import pause_words
 from lichen.cli.session import Session, member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
+from lichen.system import shell
 
 OVERRIDE_WORDS = _("this key publishes only here and I have its newest message")
 
@@ -59,7 +58,7 @@ async def allow_publishing_command(session: Session, words: str) -> None:
         session.out.value({"isGuarded": False}, _("Publishing is allowed."))
         return
     sentence = WORDS.translate(SENTENCES[reason or "guard"])
-    again = shlex.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
+    again = shell.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
     if method is None:
         raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)
     waiting = _("Publishing waits until two peers have been asked for this feed.")

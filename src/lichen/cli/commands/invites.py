@@ -20,7 +20,7 @@ from lichen.feed.invites import Flaw, FriendLink, LinkedCircle, SignIn, parse_in
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.feed.short_links import ShortLink
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, refuse_reserved_name
 from lichen.text.lines import clean_line
 
 NETWORK_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
@@ -205,6 +205,7 @@ async def friend_command(
 
 
 def _write(file: Path, text: str) -> None:
+    refuse_reserved_name(file)
     try:
         file.touch(0o600)
         file.write_text(f"{text}\n", "utf-8")

@@ -5,10 +5,7 @@ never imported into a second data directory.
 """
 
 import os
-import shlex
 from pathlib import Path
-
-import platformdirs
 
 from lichen.api.ssb_server.folder import refuse_other_server
 from lichen.cli.command import usage_error
@@ -34,12 +31,15 @@ from lichen.node.migration.predecessor import WAITING, fork_warning_for, owner_o
 from lichen.node.recovery.comeback import read_key_file
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
+from lichen.system import features, shell
+from lichen.system.drives import data_folder
 
 
 async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[Session, str | None]:
     """Import what is new before a start; return the folder if it is to be served."""
     folder = session.home.directory
     if as_ssb_server:
+        require_unix_socket()
         session, folder = _find_folder(session)
     refuse_other_server(folder)
     if as_ssb_server:
@@ -56,6 +56,12 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
     return session, str(folder) if as_ssb_server else None
 
 
+def require_unix_socket() -> None:
+    """Raise ApiError on a system where Lichen cannot take the place of ssb-server."""
+    if not features.REPLACES_SSB_SERVER:
+        raise usage_error(_("Taking the place of ssb-server does not work on Windows."))
+
+
 def warn_at_start(out: Output, service: Service) -> None:
     """Print the warnings for a user who migrates from ssb-server."""
     served, home = service.settings.ssb_folder, service.home
@@ -67,7 +73,7 @@ def warn_at_start(out: Output, service: Service) -> None:
         words = _("Publishing waits until two peers have been asked for this feed.")
         warn_or_log(out, WORDS.translate(WAITING) if first else words)
         if first and home != find_home():
-            command = shlex.join(["lichen", "allow-publishing", "--home", str(home.directory)])
+            command = shell.join(["lichen", "allow-publishing", "--home", str(home.directory)])
             out.warning(f"  {command}")
     if served and service.listeners:
         folder = Path(served)
@@ -80,7 +86,7 @@ def warn_at_start(out: Output, service: Service) -> None:
 def _find_folder(session: Session) -> tuple[Session, Path]:
     home = session.home.directory
     folder = home if is_ssb_folder(home) else served_folder()
-    usual, owner = platformdirs.user_data_path("lichen"), owner_of(folder)
+    usual, owner = data_folder(), owner_of(folder)
     if not _has_log(home) and _has_log(usual) and owner and owner_of(usual) == owner:
         raise _data_exists_error(usual, _start_in(usual))
     if home == usual and _has_log(folder) and owner_of(home) != owner:
@@ -96,7 +102,7 @@ def _has_log(folder: Path) -> bool:
 
 
 def _start_in(home: Path) -> str:
-    return f"lichen start --home {shlex.quote(str(home.resolve()))} --as-ssb-server"
+    return f"lichen start --home {shell.quote(str(home.resolve()))} --as-ssb-server"
 
 
 def _data_exists_error(home: Path, command: str) -> ApiError:
@@ -144,7 +150,7 @@ async def prepare_import(session: Session, folder: Path) -> Session:
         named = read_config(folder).path
         raise usage_error(
             _("{path} has no file secret, flume/log.offset or db2/log.bipf.").format(path=folder),
-            f"lichen import {shlex.quote(named) if named else '~/.ssb'}",
+            f"lichen import {shell.quote(named) if named else '~/.ssb'}",
         )
     session = await _prepare(session, folder)
     if Home(folder).secret.exists():

@@ -1,7 +1,6 @@
 """``room`` and ``pub``: run a server and manage it. Changes take effect within a second."""
 
 import copy
-import shlex
 import sys
 from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, redirect_stderr
@@ -21,16 +20,18 @@ from lichen.cli.command import (
     usage_error,
 )
 from lichen.cli.exits import Exit
-from lichen.cli.files import raise_file_limit
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.since import Since, since_option
 from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.words import WORDS, _
 from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.feed.texts import TextError, decode_text
+from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.rooms.policy import NOTICES, QUOTA_MAX, QUOTAS, ROOM_SETTINGS, Mode, Role, parse_feed
 from lichen.store.lock import is_locked
+from lichen.system import features, shell
+from lichen.system.processes import raise_file_limit
 
 if TYPE_CHECKING:
     from lichen.node.home import Home
@@ -38,7 +39,10 @@ if TYPE_CHECKING:
 
 
 HOME = [each for each in settings.COMMON if each.name == "home"]
-EXITS = (Exit.NOT_FOUND, Exit.REFUSED, Exit.LIMIT, Exit.NO_IDENTITY, Exit.DAMAGED)
+EXITS = (
+    *(Exit.NOT_FOUND, Exit.REFUSED, Exit.LIMIT, Exit.NO_IDENTITY),
+    *(Exit.NOT_INSTALLED, Exit.DAMAGED),
+)
 _Row = TypeVar("_Row", bound=msgspec.Struct)
 
 
@@ -64,7 +68,11 @@ def current_kind() -> str:
 
 
 def home_of(session: Session) -> "Home":
-    """Return the folder of the server."""
+    """Return the folder of the server. Raises ApiError where no server can run."""
+    if not features.RUNS_SERVERS:
+        raise ApiError(
+            Exit.NOT_INSTALLED.slug, _("Running a room or a pub does not work on Windows.")
+        )
     from lichen.rooms.database import default_home  # noqa: PLC0415 (slow, and not for --help)
 
     return session.home if session.named_home else default_home(current_kind())
@@ -175,7 +183,7 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str) -> None:
     if listening.startswith("http:") and site.url.startswith("https:"):
         words = _("A reverse proxy must pass {url} on to {listening}.")
         out.info(words.format(url=site.url, listening=listening))
-    start = shlex.join(["lichen", *session.named_home, site.kind])
+    start = shell.join(["lichen", *session.named_home, site.kind])
     if site.host in LOOPBACK_HOSTS:
         out.info(_("To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1."))
     out.info(_("Invite somebody: {command}").format(command=f"{start} invite"))

@@ -6,7 +6,6 @@ null for neither) and ``corpus.json`` (a summary).
 """
 
 import gzip
-import os
 from collections import Counter
 from collections.abc import Iterator
 from heapq import heappop, heappush
@@ -23,6 +22,7 @@ from lichen.feed.message import FeedState, Message, Reason
 from lichen.lab.corpus.contents import Author, Content, Contents, People
 from lichen.lab.corpus.edge_cases import write_odd_content
 from lichen.lab.corpus.rng import CorpusRng
+from lichen.system.files import create_file
 
 CORPUS_FILE: Final = "corpus.jsonl.gz"
 START_MS: Final = 1_577_836_800_000
@@ -213,9 +213,8 @@ def _write_secret(path: Path, author: Author) -> None:
         if path.read_text(encoding="utf-8") != text:
             raise FileExistsError(f"{path} is somebody else's secret; choose another folder")
         return
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-        file.write(text)
+    with create_file(path) as file:
+        file.write(text.encode())
 
 
 def _write_json(path: Path, value: object) -> None:

@@ -5,7 +5,6 @@ proves that no server runs, and prevents one from starting.
 """
 
 import errno
-import fcntl
 import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -13,6 +12,7 @@ from pathlib import Path
 
 from lichen.node.errors import ApiError
 from lichen.store.blobs import has_javascript_log
+from lichen.system.locks import keep_out_leveldb
 from lichen.words import N_
 
 LOGS = ("flume/log.offset", "db2/log.bipf")
@@ -96,8 +96,7 @@ def without_server(folder: Path) -> Iterator[None]:
             stack.callback(_held.discard, real)
             for path in (each for pattern in _LOCKS for each in folder.glob(pattern)):
                 try:
-                    file = stack.enter_context(path.open("rb", buffering=0))
-                    fcntl.lockf(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+                    stack.enter_context(keep_out_leveldb(path))
                 except OSError as error:
                     if error.errno == errno.EAGAIN:  # otherwise the file system has no locks
                         raise in_use(folder) from error

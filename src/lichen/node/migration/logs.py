@@ -30,6 +30,7 @@ from lichen.node.migration.ingest import (
 )
 from lichen.node.migration.predecessor import Predecessor, Predecessors
 from lichen.store.verification.bipf import NotInFeed, received_ms
+from lichen.system.files import read_at
 
 PAGE_BYTES = 64 * 1024
 SAVED_EVERY_S = 2.0
@@ -302,4 +303,4 @@ class LogImport:
 
 def _mark(file: BinaryIO, end: int) -> str:
     count = min(end, MARK_BYTES)
-    return hashlib.sha256(os.pread(file.fileno(), count, end - count)).hexdigest()[:16]
+    return hashlib.sha256(read_at(file.fileno(), end - count, count)).hexdigest()[:16]

@@ -3,7 +3,6 @@
 An address may have several parts. Each is dialled by the first transport that supports it.
 """
 
-import errno
 import socket
 import ssl
 from collections.abc import Sequence
@@ -14,6 +13,7 @@ from lichen.gossip.connections.schedule import NO_ANSWER, NO_WAY
 from lichen.node.net.transports.route import NEEDS_TOR, Route
 from lichen.node.net.transports.transport import AnyAddress, Transport, net_over
 from lichen.node.net.transports.websocket import websocket_over
+from lichen.system.sockets import is_unreachable
 
 
 def transports_over(route: Route) -> tuple[Transport, ...]:
@@ -35,9 +35,6 @@ _REASONS = {
     ssl.SSLCertVerificationError: "tls-certificate",
     ssl.SSLError: "tls-failed",
 }
-_NO_WAY_ERRORS = frozenset(
-    {errno.ENETUNREACH, errno.EHOSTUNREACH, errno.ENETDOWN, errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT}
-)
 
 
 def find_parts(
@@ -68,6 +65,6 @@ def dial_reason(error: OSError | ValueError) -> str:
     if isinstance(error, socket.gaierror):
         # "Try again" means that no name server was reached, which says nothing about the peer.
         return NO_WAY if error.errno == socket.EAI_AGAIN else "unknown-host"
-    if isinstance(error, OSError) and error.errno in _NO_WAY_ERRORS:
+    if isinstance(error, OSError) and is_unreachable(error):
         return NO_WAY
     return str(error) or NO_ANSWER

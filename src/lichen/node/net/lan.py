@@ -7,7 +7,6 @@ opened, that is reported and the peer runs without it. Nothing is announced whil
 
 import asyncio
 import socket
-import sys
 import time
 from collections.abc import Callable
 
@@ -20,6 +19,7 @@ from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import Network, own_networks
+from lichen.system.sockets import share_port
 from lichen.wire.discovery import PLAIN_PORT, SIGNED_PORT, Announcement, encode_plain, parse_plain
 from lichen.words import N_
 
@@ -183,9 +183,7 @@ class _Port(asyncio.DatagramProtocol):
         self.problem = ""
         sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         try:
-            sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            if sys.platform != "linux":  # there the first option suffices, and Node sets only that
-                sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+            share_port(sock)
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
             sock.setblocking(False)
             sock.bind((host, self._number))

@@ -49,6 +49,7 @@ class LinkOwner(Protocol):
 
     def lost(self, link: "Link", reason: str) -> None:
         """Handle the loss of the link. Called exactly once."""
+        return
 
 
 class Link(asyncio.Protocol):

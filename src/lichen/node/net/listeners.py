@@ -1,19 +1,15 @@
-"""Listening sockets: one per transport for peers, and a Unix socket for the user's programs."""
+"""Listening sockets: one per transport for peers, and one for the user's programs."""
 
 import asyncio
-import os
-import socket
-import struct
 from collections.abc import Callable
 from weakref import WeakSet
 
 from lichen.node.context import Context
-from lichen.node.home import make_private_directory
+from lichen.node.net import local
 from lichen.node.net.links import Link, LinkOwner
 from lichen.node.net.transports.transport import Listener
-from lichen.wire.connection import Connection
-
-PRIVATE_MODE = 0o600
+from lichen.system.files import remove_file
+from lichen.system.sockets import survive_resets
 
 
 class Listeners:
@@ -29,6 +25,7 @@ class Listeners:
 
     async def open(self) -> None:
         """Listen. Raises ApiError if a port is in use."""
+        survive_resets()
         self._context.shell.accept_local = self._accept_own
         settings = self._context.settings
         for transport in self._context.shell.transports:
@@ -37,13 +34,8 @@ class Listeners:
                 listener = transport.make_listener()
                 self._listeners.append(listener)
                 await listener.open(self._new_peer, settings.host, port)
-        loop = asyncio.get_running_loop()
-        path = self._context.home.socket
-        make_private_directory(path.parent)
-        # This process has locked the data directory, so an existing socket is stale.
-        path.unlink(missing_ok=True)
-        self._program_server = await loop.create_unix_server(self._new_program, str(path))
-        path.chmod(PRIVATE_MODE)
+        home, identity = self._context.home, self._context.keyring.identity
+        self._program_server = await local.listen(home, identity, self._accept_program)
 
     async def close(self) -> None:
         """Stop listening, and close the connections of local programs."""
@@ -54,7 +46,7 @@ class Listeners:
             self._program_server.close()
         for link in list(self._programs):
             link.close("stopping")
-        self._context.home.socket.unlink(missing_ok=True)
+        remove_file(self._context.home.socket)
 
     @property
     def port(self) -> int:
@@ -79,28 +71,18 @@ class Listeners:
         shell.handshakes.begin(link)
         return link
 
-    def _new_program(self) -> asyncio.BaseProtocol:
-        if self._is_closed:
-            return _Refused()
-        session = self._new_session()
-        link = _LocalLink(session, Connection.plain(), is_client=False)
-        self._programs.add(link)
-        return link
-
     def _accept_own(self, link: Link) -> None:
+        """Accept a program that came to the peer's port with the own key."""
         link.acknowledges_at_once = True
+        self._accept_program(link)
+
+    def _accept_program(self, link: Link) -> None:
+        if self._is_closed:
+            link.abort("stopping")
+            return
         link.owner = self._new_session()
+        link.owner.ready(link)
         self._programs.add(link)
-
-
-class _LocalLink(Link):
-    """A link whose other end must be a program of the same user."""
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        other = transport.get_extra_info("socket")
-        super().connection_made(transport)
-        if not is_same_user(other):
-            self.abort("other-user")
 
 
 class _Refused(asyncio.Protocol):
@@ -108,16 +90,3 @@ class _Refused(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         transport.abort()  # type: ignore[attr-defined]
-
-
-def is_same_user(link_socket: socket.socket) -> bool:
-    """Return whether the program at the other end of a Unix socket runs as the same user.
-
-    Where the system cannot report that, the folder's mode (0700) is the only protection.
-    """
-    option = getattr(socket, "SO_PEERCRED", None)
-    if option is None:
-        return True
-    size = struct.calcsize("3i")
-    _pid, uid, _gid = struct.unpack("3i", link_socket.getsockopt(socket.SOL_SOCKET, option, size))
-    return bool(uid == os.getuid())

@@ -6,10 +6,8 @@ towards the internet and each connected peer. This sends no packets. Changes go 
 
 import asyncio
 import socket
-import sys
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from ipaddress import IPv4Interface, IPv6Network, ip_address
 from typing import Protocol
 
@@ -19,6 +17,8 @@ from lichen.gossip import events
 from lichen.gossip.events import Event
 from lichen.node import limits
 from lichen.node.logs import log
+from lichen.system.clocks import since_boot_s
+from lichen.system.sockets import prefer_stable_address
 
 WORLD = ("192.0.2.1", "2001:db8::1")
 """Unassigned addresses (RFC 5737, RFC 3849) that represent the internet."""
@@ -26,10 +26,6 @@ HERE = "here"
 """Represents this machine's local networks, which count if there is no route to the internet."""
 _ANY_PORT = 9
 _GLOBAL_IPV6 = IPv6Network("2000::/3")
-_PREFER_STABLE = (72, 2) if sys.platform == "linux" else (63, 0)
-"""Against temporary addresses: ``IPV6_ADDR_PREFERENCES``, or ``IPV6_PREFER_TEMPADDR`` of macOS."""
-_BOOT_CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-"""A clock that runs during sleep; on macOS the monotonic one does."""
 
 
 class Network(msgspec.Struct, frozen=True):
@@ -60,7 +56,7 @@ class Clocks(msgspec.Struct, frozen=True):
 
 def read_clocks() -> Clocks:
     """Read the three clocks."""
-    return Clocks(time.monotonic(), time.clock_gettime(_BOOT_CLOCK), time.time())
+    return Clocks(time.monotonic(), since_boot_s(), time.time())
 
 
 class NetworkMonitor:
@@ -138,8 +134,7 @@ def source_address(host: str, *, is_stable: bool = False) -> str:
     try:
         with socket.socket(family, socket.SOCK_DGRAM) as probe:
             if is_stable:
-                with suppress(OSError):
-                    probe.setsockopt(socket.IPPROTO_IPV6, *_PREFER_STABLE)
+                prefer_stable_address(probe)
             # Connecting a datagram socket only asks the routing table.
             probe.connect((host, _ANY_PORT))
             return str(probe.getsockname()[0])

@@ -5,8 +5,6 @@ blocks on the disk, so call it in a thread.
 """
 
 import gzip
-import os
-import tempfile
 import zlib
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager
@@ -19,10 +17,10 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.feed.texts import TextError, decode_text
 from lichen.gossip.limits import HOPS_LIMIT
-from lichen.node.errors import ApiError, cannot_read, cannot_write, no_file
+from lichen.node.errors import ApiError, cannot_read, cannot_write, no_file, refuse_reserved_name
 from lichen.node.home import BLOB_LIMIT_MAX
-from lichen.store.disk import flush, flush_folder
 from lichen.store.errors import DISK_FULL, reason_of
+from lichen.system.files import atomic_file
 from lichen.words import N_
 
 CLOCK_BYTES_MAX = 32 * 1024 * 1024
@@ -72,6 +70,7 @@ class BrokenBundleError(Exception):
 @contextmanager
 def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
     """Open a file that is renamed into place once it is durable. Raises ApiError."""
+    refuse_reserved_name(path)
     try:
         if path.exists() and not path.is_file():
             raise ApiError("usage", N_("{path} is not a file. Add a file name.", path=path))
@@ -81,16 +80,8 @@ def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
                 N_("The file {path} already exists.", path=path),
                 N_("Choose another name, or replace it with --force."),
             )
-        descriptor, temporary = tempfile.mkstemp(".new", ".lichen-", path.parent)
-        try:
-            with os.fdopen(descriptor, "wb") as file:
-                yield file
-                file.flush()
-                flush(descriptor)
-            Path(temporary).replace(path)
-            flush_folder(path.parent)
-        finally:
-            Path(temporary).unlink(missing_ok=True)
+        with atomic_file(path) as file:
+            yield file
     except OSError as error:
         slug = "limit" if reason_of(error) == DISK_FULL else "failed"
         raise cannot_write(path, error, slug) from error

@@ -13,7 +13,7 @@ import msgspec
 
 from lichen.gossip.radio.budget import HOUR_S
 from lichen.node.net.monitor import read_clocks
-from lichen.store.disk import flush_folder, new_file
+from lichen.system.files import write_file
 
 FILE = "airtime.json"
 KEPT_S = 2 * HOUR_S
@@ -76,9 +76,4 @@ class Ledger:
                 for each, entries in self._spent.items()
             }
             unknown_at = None if self.unknown_at is None else self.unknown_at + shift
-            scratch = self._path.with_suffix(".new")
-            scratch.unlink(missing_ok=True)
-            with new_file(scratch) as file:
-                file.write(msgspec.json.encode(_File(clocks.boot, recent, unknown_at)))
-            scratch.replace(self._path)
-            flush_folder(self._path.parent)
+            write_file(self._path, msgspec.json.encode(_File(clocks.boot, recent, unknown_at)))

@@ -12,7 +12,6 @@ import errno
 import os
 import re
 import socket
-import struct
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -24,6 +23,7 @@ from lichen.feed.addresses import is_host, is_ip, is_onion_host, join_host
 from lichen.node.errors import ApiError
 from lichen.node.installation import extra_hint
 from lichen.node.net.transports.route import Route, open_any
+from lichen.system.sockets import discard_on_close
 from lichen.wire import kiss
 from lichen.words import N_, Phrase
 
@@ -209,8 +209,7 @@ class _Tcp:
         self._require_allowed()
         self._socket = await open_any(targets, WRITE_S_MAX)
         # Closing discards unsent bytes, and bytes that are not acknowledged end the connection.
-        linger = struct.pack("hh" if os.name == "nt" else "ii", 1, 0)
-        self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
+        discard_on_close(self._socket)
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for name, value in (
             ("TCP_NODELAY", 1),

@@ -23,8 +23,9 @@ from lichen.node.net.transports.route import FROM_ONION
 from lichen.node.net.transports.socks import Proxy
 from lichen.node.reach.tor_control import Control, TorError, find_in, not_permitted, not_tor
 from lichen.node.reach.way import Report, WayState
-from lichen.store.disk import flush_folder, new_file
 from lichen.store.errors import DataDirCopied
+from lichen.system.files import write_file
+from lichen.system.sockets import connect_unix
 from lichen.words import N_
 
 CONTROL = "onion-control"
@@ -160,7 +161,7 @@ async def _find_tor(context: Context) -> Control:
 
 async def _log_in(place: str, password_file: Path | None) -> Control:
     if place.startswith("/"):
-        control = Control(*await asyncio.open_unix_connection(place))
+        control = Control(*await asyncio.open_connection(sock=await connect_unix(place)))
     else:
         host, _, port = place.rpartition(":")
         control = Control(*await asyncio.open_connection(host.strip("[]"), int(port)))
@@ -209,13 +210,8 @@ def _load_key(path: Path) -> str:
 
 
 def _save_key(path: Path, key: bytes) -> None:
-    temporary = path.with_suffix(".new")
     try:
-        temporary.unlink(missing_ok=True)
-        with new_file(temporary) as file:
-            file.write(key + b"\n")
-        temporary.replace(path)
-        flush_folder(path.parent)
+        write_file(path, key + b"\n")
     except OSError as error:
         words = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
         raise TorError("key-unsaved", words) from error

@@ -12,9 +12,8 @@ from pathlib import Path
 
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError, cannot_write
-from lichen.node.folders import find_drives, parse_folder
+from lichen.node.folders import parse_folder
 from lichen.node.logs import log
-from lichen.store.disk import flush_folder, new_file
 from lichen.store.errors import DISK_FULL, BackupDamaged, StoreError, StoreWriteFailed
 from lichen.store.maintenance.backup import OTHER_PLACE_HINT
 from lichen.store.maintenance.encrypted import (
@@ -25,6 +24,8 @@ from lichen.store.maintenance.encrypted import (
 )
 from lichen.store.maintenance.manifest import Manifest
 from lichen.store.maintenance.report import Progress
+from lichen.system.drives import find_drives
+from lichen.system.files import flush_folder, new_file, remove_file
 from lichen.version import __version__
 from lichen.words import N_
 
@@ -45,7 +46,7 @@ def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
     try:
         if not (marker := _read_marker(folder)):
             marker = secrets.token_hex(16)
-            (folder / MARKER_FILE).unlink(missing_ok=True)  # a full disk leaves an empty one
+            remove_file(folder / MARKER_FILE)  # a full disk leaves an empty one
             with new_file(folder / MARKER_FILE, 0o644) as file:
                 file.write(f"Lichen finds its backup folder by this file.\n{marker}\n".encode())
             flush_folder(folder)

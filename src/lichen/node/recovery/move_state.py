@@ -23,6 +23,7 @@ from lichen.node.home import ONION_KEY_FILE
 from lichen.node.keyring import box_for
 from lichen.node.replication import Replication
 from lichen.store.errors import writing
+from lichen.system.files import remove_file
 
 PLAN = "move-plan"
 RESULT = "move"
@@ -87,7 +88,7 @@ async def finish_move(context: Context) -> None:
             contents = [text.encode() for text in plan.contents]
             await asyncio.wrap_future(store.publish(contents, keyring.identity, plan.now_ms))
         with writing():  # a thief may have this key too
-            (context.home.directory / ONION_KEY_FILE).unlink(missing_ok=True)
+            remove_file(context.home.directory / ONION_KEY_FILE)
     await asyncio.wrap_future(store.local.set_setting(PLAN, None, is_durable=True))
 
 

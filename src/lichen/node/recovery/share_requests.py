@@ -29,8 +29,8 @@ from lichen.node.keyring import Keyring
 from lichen.node.recovery.share_messages import KEEPERS_MAX, open_share
 from lichen.node.recovery.shares import SETS_MAX, Kept
 from lichen.node.recovery.slip39 import combine, set_of
-from lichen.store.disk import flush_folder, new_file
 from lichen.store.handover import SHARE_REQUEST_FILE
+from lichen.system.files import flush_folder, remove_file, write_file
 from lichen.words import N_
 
 ANSWERS_MAX: Final = KEEPERS_MAX + 2
@@ -202,16 +202,13 @@ class OwnRequest:
         return [_collect(owner, answers) for owner, answers in by_owner.items()]
 
     def _save(self, saved: _Saved | None) -> None:
-        scratch = self._path.with_suffix(".new")
         try:
-            scratch.unlink(missing_ok=True)
             if saved is None:
-                self._path.unlink(missing_ok=True)
+                remove_file(self._path.with_suffix(".new"))
+                remove_file(self._path)
+                flush_folder(self._path.parent)
             else:
-                with new_file(scratch) as file:
-                    file.write(msgspec.json.encode(saved))
-                scratch.replace(self._path)
-            flush_folder(self._path.parent)
+                write_file(self._path, msgspec.json.encode(saved))
         except OSError as error:
             raise cannot_write(self._path, error) from error
         self._saved = saved

@@ -19,9 +19,9 @@ from zoneinfo import ZoneInfo, available_timezones
 
 from lichen.node.errors import ApiError
 from lichen.node.times.spelling import cities, plain, shown
+from lichen.system.clocks import zone_file, zone_name
 from lichen.words import N_
 
-LOCALTIME, TIMEZONE = Path("/etc/localtime"), Path("/etc/timezone")
 FILE_BYTES_MAX = 65_536
 """The largest file of the database has 4 kB."""
 
@@ -114,7 +114,8 @@ def local_zone(*, is_needed: bool = False) -> Zone:
     """Return this machine's zone. An invalid ``TZ`` gives UTC, or ApiError if ``is_needed``."""
     variable = os.environ.get("TZ")
     if variable is None:
-        return _file_zone(LOCALTIME) or _listed_zone() or UTC
+        file = zone_file()
+        return (file and _file_zone(file)) or known_zone(zone_name()) or UTC
     name = variable.lstrip(":") or UTC.name
     found = known_zone(name) or _rule_zone(name) or _file_zone(Path(name))
     if found is None and is_needed:
@@ -235,12 +236,6 @@ def _file_zone(path: Path) -> Zone | None:
         with path.open("rb") as file:
             rule = file.read(FILE_BYTES_MAX).rstrip(b"\n").rpartition(b"\n")[2]
         return _rule_zone(rule.decode("ascii", "replace"))
-    return None
-
-
-def _listed_zone() -> Zone | None:
-    with suppress(OSError):
-        return known_zone(TIMEZONE.read_text("ascii", "replace").strip())
     return None
 
 

@@ -14,8 +14,8 @@ import apsw
 
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
-from lichen.store.disk import enable_full_fsync
 from lichen.store.errors import DAMAGES, DISK_FULL, reason_of
+from lichen.system.files import enable_full_fsync
 from lichen.words import N_, phrase_of
 
 FORMAT = 1

@@ -7,7 +7,6 @@ from the log; no backup contains decrypted messages. The copy is checked before 
 written.
 """
 
-import shutil
 from collections.abc import Generator, Iterator
 from contextlib import closing
 from pathlib import Path
@@ -18,7 +17,6 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
-from lichen.store.disk import copy_file, flush_file, flush_folders, link_or_copy, make_folder
 from lichen.store.errors import BackupRefused, opening
 from lichen.store.maintenance.files import (
     LOCAL_FILE,
@@ -39,6 +37,16 @@ from lichen.store.maintenance.manifest import (
     write_manifest,
 )
 from lichen.store.maintenance.report import Progress
+from lichen.system.files import (
+    copy_file,
+    flush_file,
+    flush_folders,
+    link_or_copy,
+    make_folder,
+    remove_file,
+    remove_folder,
+)
+from lichen.system.permissions import restrict
 from lichen.words import N_
 
 PAGES_AT_ONCE = 256
@@ -112,7 +120,7 @@ class Backup:
                     N_("Choose a new folder; every backup needs its own."),
                 )
             if not is_new:  # a new one is already private, if permissions are supported
-                to.chmod(0o700)
+                restrict(to)
         return is_new
 
     def _copy(self) -> Iterator[Progress]:
@@ -219,9 +227,9 @@ def empty_folder(folder: Path, *but: str) -> None:
     """Delete everything in a folder, except the files named in ``but``."""
     for path in folder.iterdir():
         if path.is_dir():
-            shutil.rmtree(path, ignore_errors=True)
+            remove_folder(path)
         elif path.name not in but:
-            path.unlink(missing_ok=True)
+            remove_file(path)
 
 
 def read_facts(path: Path) -> Facts:

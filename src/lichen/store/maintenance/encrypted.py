@@ -20,7 +20,6 @@ import msgspec
 
 from lichen.feed.identity import Identity, encode_secret_file
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
-from lichen.store.disk import flush_folder, flush_folders
 from lichen.store.errors import (
     BackupDamaged,
     BackupOfOtherKey,
@@ -46,6 +45,7 @@ from lichen.store.maintenance.manifest import (
 )
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import Restore, check_manifest, refuse_used_target
+from lichen.system.files import flush_folder, flush_folders, remove_folder, replace_file
 from lichen.words import N_
 
 STAGING_FOLDER = "backup.staging"
@@ -88,10 +88,12 @@ def find_backups(folder: Path) -> list[FoundBackup]:
 def remove_backup(path: Path, identity: Identity) -> None:
     """Delete a backup; if that is interrupted, the identity's next backup deletes the rest."""
     unfinished = _unfinished_folder(path.parent, identity)
-    shutil.rmtree(unfinished, ignore_errors=True)
-    path.rename(unfinished)
+    remove_folder(unfinished)
+    replace_file(path, unfinished)
     flush_folder(path.parent)
-    shutil.rmtree(unfinished)
+    remove_folder(unfinished)
+    if unfinished.exists():
+        shutil.rmtree(unfinished)  # raises the reason
 
 
 def _look_at(folder: Path) -> FoundBackup | None:
@@ -166,7 +168,7 @@ class EncryptedBackup(Backup):
 
     def _remove_temporary(self) -> None:
         for folder in (self._to, self._unfinished):
-            shutil.rmtree(folder, ignore_errors=True)
+            remove_folder(folder)
 
     def _encrypt(self, manifest: Manifest) -> Iterator[Progress]:
         total = sum(file.bytes for file in manifest.files.values())
@@ -203,10 +205,10 @@ class EncryptedBackup(Backup):
             manifest = yield from _Reader(self._unfinished, self._header, self._key).verify()
         except BackupDamaged as error:
             raise lost from error
-        self._unfinished.rename(self.path)
+        replace_file(self._unfinished, self.path)
         flush_folder(self.path.parent)
         if _look_at(self.path) is None:  # fusefat empties a folder that is renamed
-            shutil.rmtree(self.path, ignore_errors=True)
+            remove_folder(self.path)
             raise lost
         self.manifest = manifest
 

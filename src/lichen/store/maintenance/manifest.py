@@ -11,7 +11,6 @@ from pathlib import Path
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.store.disk import COPY_BYTES, flush_file, flush_folder, new_file
 from lichen.store.errors import (
     FREE_SPACE_HINT,
     BackupDamaged,
@@ -19,6 +18,7 @@ from lichen.store.errors import (
     StoreWriteFailed,
     writing,
 )
+from lichen.system.files import COPY_BYTES, flush_file, write_file
 from lichen.words import N_, phrase_of
 
 MANIFEST_FILE = "manifest.json"
@@ -98,12 +98,8 @@ def newer_backup(folder: Path) -> BackupRefused:
 
 def write_manifest(folder: Path, manifest: Manifest) -> None:
     """Write a manifest durably, which completes the backup."""
-    path = folder / MANIFEST_FILE
-    scratch = path.with_suffix(".new")
-    with new_file(scratch) as file:
-        file.write(msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n")
-    scratch.replace(path)
-    flush_folder(folder)
+    text = msgspec.json.format(msgspec.json.encode(manifest), indent=2)
+    write_file(folder / MANIFEST_FILE, text + b"\n")
 
 
 def read_pieces(path: Path, size: int = COPY_BYTES) -> Iterator[bytes]:

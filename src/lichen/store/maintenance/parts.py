@@ -5,7 +5,6 @@ The header has the backup's salt and the part's number, so a part is valid in on
 ``docs/explanation/storage.md`` specifies the format.
 """
 
-import os
 import struct
 from collections.abc import Iterable, Iterator
 from itertools import count
@@ -17,8 +16,8 @@ from nacl import bindings as sodium
 from nacl.exceptions import CryptoError
 
 from lichen.feed.identity import Identity
-from lichen.store.disk import new_file
 from lichen.store.errors import BackupDamaged, BackupRefused, reason_of
+from lichen.system.files import drop_from_cache, new_file
 from lichen.words import N_, phrase_of
 
 KIND = b"lichen-encrypted"
@@ -90,7 +89,7 @@ def write_parts(
                 yield (done := done + len(record))
                 record = next(records, b"")
             _write_record(file, state, b"", clear, _END_OF_PART if record else _END_OF_BACKUP)
-        _drop_from_cache(_part_path(folder, number))
+        drop_from_cache(_part_path(folder, number))
         if not record:
             return
 
@@ -179,10 +178,3 @@ def _check_place(path: Path, found: tuple[Header, int], header: Header, number: 
             number=str(found[1]),
         )
         raise BackupDamaged(path, words)
-
-
-def _drop_from_cache(path: Path) -> None:
-    """Make the next read of a flushed file come from its disk, where the system allows that."""
-    if hasattr(os, "posix_fadvise"):
-        with path.open("rb") as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)

@@ -22,8 +22,7 @@ import msgspec
 from lichen.feed.formats import FeedFormat
 from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
-from lichen.store.blobs import BLOBS_FOLDER, find_blobs, remove_file
-from lichen.store.disk import enable_full_fsync, flush_folder, flush_folders, link_or_copy
+from lichen.store.blobs import BLOBS_FOLDER, find_blobs, remove_blob_file
 from lichen.store.errors import DISK_FULL, StoreError, StoreWriteFailed, writing
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.maintenance.files import LOCAL_FILE, VIEWS_FILE, open_for_inspection
@@ -40,6 +39,14 @@ from lichen.store.schema import (
 )
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views.private import PRIVATE_FILE
+from lichen.system.files import (
+    enable_full_fsync,
+    flush_folder,
+    flush_folders,
+    link_or_copy,
+    remove_file,
+    replace_file,
+)
 from lichen.words import N_
 
 DAMAGED_FOLDER = "damaged"
@@ -139,7 +146,7 @@ class Repair:
         for scratch in (self._new_log, self._new_log.with_suffix(".read"), self._new_local):
             delete_database(scratch)
         if not (self._kept / LOG_FILE).exists():
-            (self._kept / ASIDE_FILE).unlink(missing_ok=True)
+            remove_file(self._kept / ASIDE_FILE)
         with suppress(OSError):
             self._kept.rmdir()
             self._kept.parent.rmdir()
@@ -168,13 +175,13 @@ class Repair:
         for suffix in ("-wal", "-shm"):
             waiting = Path(f"{path}{suffix}")
             if waiting.exists():
-                waiting.rename(self._kept / waiting.name)
+                replace_file(waiting, self._kept / waiting.name)
         link_or_copy(path, self._kept / path.name)
         # The new database must never see the old one's write-ahead log, not even after a power cut,
         # which may persist later renames and lose earlier ones.
         flush_folders(self._kept.parent)
         flush_folder(self._directory)
-        new.replace(path)
+        replace_file(new, path)
         flush_folder(self._directory)
 
     def _drop_blobs(self, damages: Sequence[Damage]) -> int:
@@ -183,7 +190,7 @@ class Repair:
         folder = self._directory / BLOBS_FOLDER
         found = [blob for blob, _, _ in find_blobs(folder) if blob in damaged]
         for blob in found:
-            remove_file(folder, blob)
+            remove_blob_file(folder, blob)
         return len(found)
 
 

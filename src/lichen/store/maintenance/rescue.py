@@ -21,7 +21,6 @@ from lichen.feed.formats import FeedFormat
 from lichen.feed.message import FeedId, Reason
 from lichen.feed.refs import msg_key_bytes
 from lichen.store.binding import is_binding
-from lichen.store.disk import flush, flush_file, flush_folder
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.log.times import Ahead, later, parse_ahead, received_ms
 from lichen.store.maintenance.check import is_fork_proved
@@ -31,6 +30,7 @@ from lichen.store.maintenance.validator import ValidatedRow, Validator
 from lichen.store.maintenance.walk import COLUMNS, UNREADABLE, Unread, last_number, walk
 from lichen.store.schema import immediate, open_for_writing
 from lichen.store.verification.signatures import SignatureThreads
+from lichen.system.files import flush, flush_file, flush_folder
 
 PAGE_COUNT_AT = 28
 """Offset of the page count in the first page (SQLite file format, 1.3)."""

@@ -10,12 +10,11 @@ for the own feed, and saved clocks are invalidated.
 
 import hashlib
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
-from lichen.store.disk import flush_folder, flush_folders, make_folder, new_file
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import blob_name, empty_folder, read_facts
@@ -32,6 +31,15 @@ from lichen.store.maintenance.repair import note_changed_log
 from lichen.store.maintenance.report import Progress
 from lichen.store.origin import forget_origin
 from lichen.store.schema import delete_database
+from lichen.system.files import (
+    flush_folder,
+    flush_folders,
+    make_folder,
+    new_file,
+    remove_file,
+    replace_file,
+)
+from lichen.system.permissions import restrict
 from lichen.words import N_
 
 BLOBS_AT_ONCE = 20
@@ -71,16 +79,18 @@ class Restore:
             make_folder(self._directory)
             self._refuse_unless_empty()  # before changing its permissions
             if not is_new:
-                self._directory.chmod(0o700)
+                restrict(self._directory)
             lock = DirectoryLock(self._directory)
-        with lock:
+        with ExitStack() as afterwards, lock:
             self._refuse_unless_empty()
             is_repeated = self._mark.exists()
             try:
                 yield from self._restore()
             except StoreError:
                 if not is_repeated:
-                    self._undo(removes_folder=is_new)
+                    self._undo()
+                    if is_new:  # Windows cannot delete the lock while it is held
+                        afterwards.callback(self._remove_folder)
                 raise
 
     def _restore(self) -> Iterator[Progress]:
@@ -90,17 +100,20 @@ class Restore:
         yield from self._check_backup()
         with copying_to(self._directory):
             yield from self._copy()
-            self._mark.unlink()
+            remove_file(self._mark)
             flush_folder(self._directory)
 
-    def _undo(self, *, removes_folder: bool) -> None:
+    def _undo(self) -> None:
         """Leave the folder as it was before a restore that failed."""
         with suppress(OSError):
             empty_folder(self._directory, *_NO_DATA, RESTORING_FILE)
             flush_folder(self._directory)
-            self._mark.unlink()
-            if removes_folder:
-                (self._directory / LOCK_FILE).unlink()
+            remove_file(self._mark)
+
+    def _remove_folder(self) -> None:
+        with suppress(OSError):
+            if {path.name for path in self._directory.iterdir()} == {LOCK_FILE}:
+                remove_file(self._directory / LOCK_FILE)
                 self._directory.rmdir()
 
     def _check_backup(self) -> Iterator[Progress]:
@@ -152,7 +165,7 @@ class Restore:
             # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
-        scratch.replace(self._directory / name)
+        replace_file(scratch, self._directory / name)
         flush_folder(self._directory)
 
     def _copy_blobs(self) -> Iterator[Progress]:
@@ -172,13 +185,13 @@ class Restore:
         """Keep a blob if it is intact; the others are fetched from peers again."""
         to, digest = self._directory / name, hashlib.sha256()
         to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        to.unlink(missing_ok=True)  # an interrupted restore may have written a part of it
+        remove_file(to)  # an interrupted restore may have written a part of it
         with new_file(to) as file:
             for piece in pieces:
                 digest.update(piece)
                 file.write(piece)
         if digest.hexdigest() != to.parent.name + to.name:
-            to.unlink()
+            remove_file(to)
             self.blobs_damaged += 1
 
 

@@ -34,6 +34,7 @@ from lichen.store.verification.worker import (
     chain_texts,
     verify_texts,
 )
+from lichen.system.processes import NO_WINDOW, widen_pipe
 
 WORTH_MESSAGES = 64
 """The smallest batch worth sending: fewer messages are chained before an answer returns."""
@@ -203,6 +204,7 @@ class Chainer:
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.DEVNULL,
+                creationflags=NO_WINDOW,
             )
         except OSError as error:
             self._lose(str(error))
@@ -210,7 +212,7 @@ class Chainer:
         assert process.stdin is not None, "a pipe was requested"
         assert process.stdout is not None, "a pipe was requested"
         for pipe in (process.stdin, process.stdout):
-            _widen(pipe.fileno())
+            widen_pipe(pipe.fileno(), PIPE_BYTES)
         self._process = process
         self._threads = (
             threading.Thread(target=self._send, args=(process, process.stdin), daemon=True),
@@ -324,12 +326,3 @@ def _read_answer(pipe: BinaryIO) -> bytes | None:
     length = int.from_bytes(head, "little")
     body = pipe.read(length)
     return body if len(body) == length else None
-
-
-def _widen(descriptor: int) -> None:
-    """Enlarge a pipe if possible; this only saves context switches."""
-    if sys.platform == "linux":
-        import fcntl  # noqa: PLC0415 (not on every system)
-
-        with suppress(OSError):
-            fcntl.fcntl(descriptor, fcntl.F_SETPIPE_SZ, PIPE_BYTES)

@@ -8,7 +8,6 @@ ends. It opens no file and logs nothing.
 """
 
 import gc
-import signal
 import sys
 from collections.abc import Callable, Sequence
 from typing import BinaryIO, Final
@@ -20,6 +19,7 @@ from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.lines import chain_lines
 from lichen.feed.message import ChainedMessage, Message, as_verified
+from lichen.system.signals import ignore_stop_requests
 
 VERIFIED_ONE_IN: Final = 5
 """The worker verifies at most one signature in so many messages, and only urgent ones."""
@@ -137,9 +137,7 @@ def serve(requests: BinaryIO, answers: BinaryIO) -> None:
 
 
 if __name__ == "__main__":
-    # Terminals and service managers signal all processes; the peer decides when this one exits.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)
+    ignore_stop_requests()  # the peer decides when this process exits
     # Nothing here creates reference cycles, and collecting them costs a tenth of the time.
     gc.disable()
     serve(sys.stdin.buffer, sys.stdout.buffer)

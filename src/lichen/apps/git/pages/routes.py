@@ -1,9 +1,15 @@
 """The routes and watches of all pages of the git app."""
 
+from typing import NoReturn
+
+from msgspec.structs import replace
+
 from lichen.apps.git.issues import pages as issues
 from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
-from lichen.sdk.web import Page, Watch, everyday
+from lichen.apps.git.process import no_git_hosting
+from lichen.sdk.web import Page, Visit, Watch, everyday
+from lichen.system import features
 
 _FOR_GIT = (
     Page("/git/{repo}.git/info/refs", code.advertise, is_fetch=True),
@@ -38,3 +44,11 @@ WATCHES = everyday(
     Watch("git.changed", repos.watch_repo),
     Watch("git.names", repos.watch_names),
 )
+
+
+async def _refuse(_visit: Visit) -> NoReturn:
+    raise no_git_hosting()
+
+
+if not features.HOSTS_GIT:
+    PAGES = tuple(replace(each, function=_refuse) for each in PAGES)

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO
 
 from lichen.api.socket_client import running_peer
+from lichen.apps.git.process import find_git
 from lichen.apps.git.remote import checks
 from lichen.node.home import Settings, find_home
 from lichen.sdk import ApiError, log
@@ -47,6 +48,7 @@ def main() -> None:
         if len(sys.argv) != 3:
             _print(N_("Git runs this program for ssb:// URLs. See lichen git --help."))
             sys.exit(2)
+        find_git()
         _serve(sys.argv[2])
     except ApiError as error:
         _print(error.message, error.hint)

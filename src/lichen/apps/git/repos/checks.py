@@ -19,7 +19,7 @@ from lichen.apps.git.repos.bare import scratch
 from lichen.feed.boxes.blobs import unbox_blob
 from lichen.node.processes import ProcessResult
 from lichen.sdk import ApiError, Peer
-from lichen.store.disk import flush_folder
+from lichen.system.files import flush_folder
 from lichen.words import N_
 
 PACK_MARK = b"PACK\0\0\0\2"

@@ -1,6 +1,5 @@
 """The ``lichen market`` commands for offers, deals and exports."""
 
-import os
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -486,7 +485,6 @@ async def export_command(
         pieces = ExportMarket(what, key, WORDS.language).stream(client)
         if file:
             with atomic_file(file) as opened:
-                os.fchmod(opened.fileno(), 0o600)
                 async for piece in pieces:
                     opened.write(piece.encode())
             session.out.value({"file": str(file)}, _("Saved."))

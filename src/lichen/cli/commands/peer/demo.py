@@ -1,8 +1,6 @@
 """``demo``: eight local peers, separate from the user's data and the real network."""
 
 import asyncio
-import shlex
-import signal
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -18,6 +16,8 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
+from lichen.system import shell
+from lichen.system.signals import on_stop_request
 
 if TYPE_CHECKING:
     from lichen.demo.neighbourhood import Peers
@@ -41,15 +41,13 @@ async def demo_command(session: Session, folder: Path | None, is_opened: bool) -
 
     They have their own folder and network key. Your own data and the real network are not touched.
     """
-    from lichen.cli.files import raise_file_limit  # noqa: PLC0415 (not for --help)
     from lichen.demo.neighbourhood import FILES_MIN, open_neighbourhood  # noqa: PLC0415 (slow)
+    from lichen.system.processes import raise_file_limit  # noqa: PLC0415 (not for --help)
 
     raise_file_limit(FILES_MIN)
     log_to_stderr("warning", is_json=session.out.is_json)
     ended = asyncio.Event()
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        if number != signal.SIGHUP or signal.getsignal(number) is not signal.SIG_IGN:
-            asyncio.get_running_loop().add_signal_handler(number, ended.set)
+    on_stop_request(ended.set)
     with _empty_folder(folder) as place:
         session.out.info(_("Starting the demo in {path}").format(path=place))
         async with open_neighbourhood(place) as peers:
@@ -92,7 +90,7 @@ async def _show(out: Output, peers: "Peers", *, is_opened: bool) -> None:
         out.info(_("This link works once, for a minute:"))
         out.value({"url": link.url, "origin": server.origin, "directory": home}, link.url)
         out.flush()
-        again = f"lichen open --home {shlex.quote(home)}"
+        again = f"lichen open --home {shell.quote(home)}"
         out.info(_("Press Ctrl-C to stop. To sign in again: {command}").format(command=again))
         async with asyncio.TaskGroup() as tasks:
             playing = tasks.create_task(player.run())

@@ -168,7 +168,8 @@ async def _write_line(out: Output, line: bytes) -> None:
 
 
 async def _introduce(out: Output, service: "Service") -> None:
-
+    if service.sharing_warning:
+        out.alert(" ".join(map(WORDS.translate, service.sharing_warning)))
     if service.predecessors.known or service.settings.ssb_folder:
         from lichen.cli.commands.migration import warn_at_start  # noqa: PLC0415 (slow)
 

@@ -1,7 +1,6 @@
 """``whoami``, ``status`` and ``doctor``: the identity and state of the peer."""
 
 import re
-import shlex
 from pathlib import Path
 
 import click
@@ -27,6 +26,7 @@ from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.system import shell
 from lichen.words import phrase_of
 
 _VERDICT_STYLES = {"ok": "green", "warn": "yellow", "fail": "red"}
@@ -211,8 +211,8 @@ def redact(value: JsonValue, directory: Path) -> JsonValue:
     # Replace known paths first: they may contain spaces, so no pattern can find their ends.
     known = {directory: "<data>", directory.resolve(): "<data>", config_path(directory): "<config>"}
     for path, label in (*known.items(), *((above, "<path>") for above in directory.parents)):
-        spellings = "|".join(map(re.escape, (str(path), shlex.quote(str(path)).strip("'"))))
-        below = "" if path in known else r"(?:/[^\s,:;]*)?"
+        spellings = "|".join(map(re.escape, (str(path), shell.quote(str(path)).strip("'\""))))
+        below = "" if path in known else r"(?:[/\\][^\s,:;]*)?"
         if path.name:
             value = re.sub(rf"(?<![\w>+/])(?:{spellings})(?![\w+]){below}", label, value)
     for label, pattern in _IDENTIFYING.items():

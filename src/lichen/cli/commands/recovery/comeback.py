@@ -19,6 +19,8 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.later import later
+from lichen.system.files import remove_file
+from lichen.system.permissions import is_exposed
 
 if TYPE_CHECKING:
     from lichen.node.recovery import comeback
@@ -131,7 +133,7 @@ async def take_identity(
         status = await session.call("status")
     except ApiError:
         if is_first:
-            home.secret.unlink()
+            remove_file(home.secret)
         raise
     is_here = text_member(status, "id") == identity.id and member(status, "isGuarded")
     needs_backup = backup and not number_member(status, "ownSequence")
@@ -180,7 +182,7 @@ async def finish_import(session: Session, feed: str, *, is_exposed: bool = False
 def warn_if_exposed(session: Session, secret: Path) -> bool:
     """Warn if other users can read an imported secret file, and return whether they can."""
     with suppress(OSError):
-        if secret.stat().st_mode & 0o044:
+        if is_exposed(secret):
             session.out.warning(_("{path} can be read by other users.").format(path=secret))
             session.out.warning(
                 _("Whoever reads it can write in your name. Keep it where only you can reach it.")

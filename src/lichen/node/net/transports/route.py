@@ -22,6 +22,7 @@ from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
 from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
+from lichen.system.sockets import client_tls
 
 GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
 PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial may take
@@ -222,4 +223,4 @@ async def tls_context() -> ssl.SSLContext:
 
 @lru_cache(maxsize=1)
 def _context_for(_locations: tuple[str | None, str | None]) -> ssl.SSLContext:
-    return ssl.create_default_context()
+    return client_tls()

@@ -5,10 +5,10 @@ from pathlib import Path
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.folders import find_drives
 from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
 from lichen.node.recovery.backups import Status
 from lichen.node.recovery.words import is_checked
+from lichen.system.drives import find_drives
 
 PATH = "/recovery/backups"
 

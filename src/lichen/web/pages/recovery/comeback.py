@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError
-from lichen.node.folders import find_drives, parse_folder
+from lichen.node.folders import parse_folder
 from lichen.node.later import later
 from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
 from lichen.node.peer import Peer
 from lichen.node.recovery.handover import refuse_if_used
 from lichen.node.service import Service
 from lichen.store.maintenance.report import Progress
+from lichen.system.drives import find_drives
 from lichen.web.pages.status import PROGRESS, read_comeback, show_publishing
 from lichen.words import N_
 

@@ -9,6 +9,7 @@ any more. Elsewhere, the session is the only protection.
 import os
 import socket
 import struct
+import sys
 from pathlib import Path
 
 TABLES = Path("/proc/net")
@@ -25,6 +26,8 @@ def is_own(client: End, server: End, tables: Path = TABLES) -> bool:
 
     Returns True if the system does not report the owner.
     """
+    if sys.platform == "win32":
+        return True
     try:
         return any(find_owner(client, server, tables) in {os.getuid(), ROOT} for _ in range(LOOKS))
     except (OSError, ValueError):

@@ -1,0 +1,148 @@
+"""File systems and drives: their kinds, how they identify a file, and who else writes to them."""
+
+import os
+import re
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+import platformdirs
+
+REMOTE = "remote"
+NETWORK_KINDS = frozenset(
+    {REMOTE, "9p", "afpfs", "afs", "cifs", "davfs", "nfs", "nfs4", "smb3", "smbfs", "webdav"}
+    | {"fuse.gvfsd-fuse", "fuse.rclone", "fuse.sshfs"}
+)
+DRIVE_FOLDERS = ("/media/", "/run/media/", "/mnt/", "/Volumes/")
+"""Where Linux and macOS mount sticks and other added disks."""
+MOUNTS = Path("/proc/self/mounts")
+_FS_IOC_GETVERSION = 0x8008_7601
+_SYNCED_NAMES = {
+    "OneDrive": r"onedrive( ?-.+)?",
+    "iCloud": r"icloud ?drive|mobile documents",
+    "Dropbox": r"dropbox( \(.+\)|-.+)?",
+    "Google Drive": r"google ?drive(-.+)?|my drive",
+    "Nextcloud": r"nextcloud(-.+)?",
+}
+_SYNCED_MARKS = {".dropbox.cache": "Dropbox", ".stfolder": "Syncthing"}
+"""What a service keeps at the top of its folder, which may have any name."""
+
+
+class Mount(NamedTuple):
+    """A mounted file system. ``kind`` is in lower case, such as ``ext4``."""
+
+    point: Path
+    kind: str
+    is_writable: bool
+
+
+def data_folder() -> Path:
+    """Return the usual folder for a user's data of Lichen. No system synchronises it."""
+    return platformdirs.user_data_path("lichen", appauthor=False)
+
+
+def syncing_service(path: Path) -> str:
+    """Return the name of the service that seems to copy a folder to other computers, or ""."""
+    real, home = Path(os.path.realpath(path)), Path(os.path.expanduser("~"))  # noqa: PTH111 (never raises)
+    for folder in (real, *real.parents):
+        # These never raise, unlike the methods of Path.
+        for mark, service in _SYNCED_MARKS.items():
+            if os.path.lexists(folder / mark):
+                return service
+        for service, pattern in _SYNCED_NAMES.items():
+            if folder != home and re.fullmatch(pattern, folder.name.casefold()):
+                return service
+        in_cloud = home / "Library/Mobile Documents/com~apple~CloudDocs" / folder.name
+        if folder in {home / "Desktop", home / "Documents"} and os.path.lexists(in_cloud):
+            return "iCloud"
+    return ""
+
+
+def file_system(path: Path) -> str:
+    """Return the kind of the file system that holds a path; "" if it is not known."""
+    with suppress(OSError):
+        if sys.platform == "win32":
+            return volume_of(path).kind
+        real = path.resolve()
+        # Of two mounts at one place, the later one is visible.
+        around = [each for each in reversed(_mounts()) if real.is_relative_to(each.point)]
+        if around:
+            return max(around, key=lambda each: len(each.point.parts)).kind
+    return ""
+
+
+def find_drives(*, is_writable: bool = False) -> list[Path]:
+    """Return where sticks and other added disks are mounted, or only the writable ones. Blocks."""
+    try:
+        mounts = _mounts()
+    except OSError:
+        return []
+    usable = (each for each in mounts if each.is_writable or not is_writable)
+    return sorted({each.point for each in usable if _is_added(each)})
+
+
+def _is_added(mount: Mount) -> bool:
+    if sys.platform == "win32":
+        return bool(mount.kind) and mount.point.drive != Path.home().drive
+    return mount.kind != "autofs" and str(mount.point).startswith(DRIVE_FOLDERS)
+
+
+def _mounts() -> list[Mount]:
+    if sys.platform == "linux":  # psutil would add a megabyte to every running peer
+        rows = (
+            [_unescaped(word) for word in line.split(b" ")[1:4]]
+            for line in MOUNTS.read_bytes().splitlines()
+        )
+    else:
+        import psutil  # noqa: PLC0415 (slow)
+
+        rows = ([each.mountpoint, each.fstype, each.opts] for each in psutil.disk_partitions(True))
+    return [
+        Mount(Path(point), kind.lower(), not {"ro", "readonly"} & set(options.split(",")))
+        for point, kind, options in rows
+    ]
+
+
+def _unescaped(word: bytes) -> str:
+    return os.fsdecode(re.sub(rb"\\([0-3][0-7]{2})", lambda code: bytes([int(code[1], 8)]), word))
+
+
+def identify(path: Path) -> tuple[int, int, int]:
+    """Return a file's inode, the inode's generation and its change time in ns; 0 if unknown.
+
+    Windows reports the time of creation, which programs preserve in copies. Its file ids include a
+    generation.
+    """
+    with path.open("rb") as file:
+        status, generation = os.fstat(file.fileno()), 0
+        if sys.platform == "linux":
+            import fcntl  # noqa: PLC0415 (not on every system)
+
+            with suppress(OSError):
+                answer = fcntl.ioctl(file, _FS_IOC_GETVERSION, bytes(8))
+                generation = int.from_bytes(answer[:4], sys.byteorder)
+    if sys.platform == "win32":
+        return status.st_ino % (1 << 63), 0, 0  # newer Pythons report 128 bits
+    return status.st_ino, generation, status.st_ctime_ns
+
+
+if sys.platform == "win32":
+    import win32api
+    import win32file
+
+    from lichen.system.windows import os_errors
+
+    class Volume(NamedTuple):
+        """The kind of a drive's file system, and the flags of ``GetVolumeInformation``."""
+
+        kind: str
+        flags: int
+
+    def volume_of(path: Path) -> Volume:
+        """Describe the drive that holds a path."""
+        with os_errors(path):
+            root = win32file.GetVolumePathName(str(path.resolve()))
+            *_, flags, kind = win32api.GetVolumeInformation(root)
+            is_remote = win32file.GetDriveType(root) == win32file.DRIVE_REMOTE
+        return Volume(REMOTE if is_remote else kind.lower(), flags)

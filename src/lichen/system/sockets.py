@@ -1,0 +1,136 @@
+"""Socket options, errors and certificates that differ between systems."""
+
+import asyncio
+import errno
+import os
+import socket
+import ssl
+import struct
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from lichen.system.permissions import user_id
+
+HAS_UNIX_SOCKETS = sys.platform != "win32"
+PORT_TAKEN = frozenset({errno.EADDRINUSE, errno.EACCES})
+"""The second is Windows' error for a port that is reserved, or bound exclusively."""
+ACCEPT_PAUSE_S = 0.01
+_NO_ROUTE = frozenset(
+    {errno.ENETUNREACH, errno.EHOSTUNREACH, errno.ENETDOWN, errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT}
+)
+_NO_ROUTE_WINDOWS = frozenset({1231, 1232})
+"""ERROR_NETWORK_UNREACHABLE and ERROR_HOST_UNREACHABLE, for which Python has no errno."""
+_CONNECTION_LOST_WINDOWS = frozenset({64, 10054})
+"""ERROR_NETNAME_DELETED and WSAECONNRESET."""
+
+
+def is_unreachable(error: OSError) -> bool:
+    """Return whether a connection failed for lack of a route."""
+    return error.errno in _NO_ROUTE or getattr(error, "winerror", 0) in _NO_ROUTE_WINDOWS
+
+
+def allow_restart(listener: socket.socket) -> None:
+    """Let a listener bind a port on which closed connections linger.
+
+    Windows allows that anyway; there the option would let it take another program's port.
+    """
+    if sys.platform != "win32":
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+
+
+def share_port(datagrams: socket.socket) -> None:
+    """Let several programs receive the broadcasts to one UDP port, as Node does."""
+    datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    if sys.platform != "win32" and sys.platform != "linux":
+        datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+
+
+def prefer_stable_address(probe: socket.socket) -> None:
+    """Ask for a source address of IPv6 that is not temporary. Windows has no such option."""
+    # IPV6_ADDR_PREFERENCES, and IPV6_PREFER_TEMPADDR of macOS
+    if option := {"linux": (72, 2), "darwin": (63, 0)}.get(sys.platform):
+        with suppress(OSError):
+            probe.setsockopt(socket.IPPROTO_IPV6, *option)
+
+
+def discard_on_close(stream: socket.socket) -> None:
+    """Make ``close`` drop the bytes that are not sent yet."""
+    linger = struct.pack("hh" if sys.platform == "win32" else "ii", 1, 0)
+    stream.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
+
+
+def unix_socket(kind: socket.SocketKind = socket.SOCK_STREAM) -> socket.socket:
+    """Return a new Unix socket. Raises ``OSError`` where there are none."""
+    if sys.platform == "win32":
+        raise OSError(errno.EAFNOSUPPORT, "this system has no Unix sockets")
+    return socket.socket(socket.AF_UNIX, kind)
+
+
+async def connect_unix(path: Path | str) -> socket.socket:
+    """Return a connected Unix socket. Raises ``OSError``."""
+    stream = unix_socket()
+    try:
+        stream.setblocking(False)
+        await asyncio.get_running_loop().sock_connect(stream, os.fspath(path))
+    except BaseException:
+        stream.close()
+        raise
+    return stream
+
+
+def is_same_user(stream: socket.socket) -> bool:
+    """Return whether the program at the other end of a Unix socket runs as the same user.
+
+    Where the system cannot report that, the folder's mode (0700) is the only protection.
+    """
+    option = getattr(socket, "SO_PEERCRED", None)
+    if option is None:
+        return True
+    size = struct.calcsize("3i")
+    _pid, uid, _gid = struct.unpack("3i", stream.getsockopt(socket.SOL_SOCKET, option, size))
+    return str(uid) == user_id()
+
+
+def client_tls() -> ssl.SSLContext:
+    """Return a TLS context that trusts what the system trusts, or what OpenSSL's variables name.
+
+    Python from python.org has no root certificates on macOS, and Windows fetches them on demand.
+    """
+    is_chosen = os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR")
+    if is_chosen or sys.platform not in {"darwin", "win32"}:
+        return ssl.create_default_context()
+    import truststore  # noqa: PLC0415 (slow)
+
+    return truststore.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+
+
+def survive_resets() -> None:
+    """Keep the listeners of the running event loop open, whatever their clients do.
+
+    On Windows, asyncio closes a listener if a client resets its connection before it is accepted
+    (CPython issue 93821), and logs a reset during ``close`` as an error.
+    """
+    loop = asyncio.get_running_loop()
+    proactor = getattr(loop, "_proactor", None)
+    if proactor is None:
+        return
+
+    async def accept(listener: socket.socket) -> object:
+        while True:
+            try:
+                return await type(proactor).accept(proactor, listener)
+            except OSError:
+                if listener.fileno() == -1:
+                    raise
+            await asyncio.sleep(ACCEPT_PAUSE_S)
+
+    proactor.accept = lambda listener: loop.create_task(accept(listener))
+    if loop.get_exception_handler() is None:
+        loop.set_exception_handler(_report_unless_reset)
+
+
+def _report_unless_reset(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    if getattr(context.get("exception"), "winerror", 0) not in _CONNECTION_LOST_WINDOWS:
+        loop.default_exception_handler(context)

@@ -1,0 +1,118 @@
+"""A Windows Python under Wine, in ``build/windows``, with Lichen's wheel installed.
+
+    python tests/windows/wine.py --install          # prepare it, and install the wheel again
+    python tests/windows/wine.py -m lichen --help   # run it with the source of this checkout
+
+Wine and MinGW are Debian's, Python is conda-forge's for win-64, and the libraries are the wheels
+for win_amd64 in the locked versions.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+PROJECT = Path(__file__).resolve().parents[2]
+FOLDER = (PROJECT / "build" / "windows").resolve()
+PYTHON = FOLDER / "python" / "python.exe"
+LICHEN = PYTHON.parent / "Scripts" / "lichen.exe"
+COMPILER = "x86_64-w64-mingw32-gcc"
+PACKAGES = ("wine", "wine64", "gcc-mingw-w64-x86-64-win32")
+
+# Rust's libraries, nh3 among them, get random numbers from a DLL that Wine 8 lacks.
+RANDOM_NUMBERS = """
+#include <windows.h>
+BOOLEAN NTAPI SystemFunction036(PVOID, ULONG);
+__declspec(dllexport) BOOL WINAPI ProcessPrng(PBYTE data, SIZE_T size) {
+    return SystemFunction036(data, (ULONG)size);
+}
+"""
+# Newer Pythons ask WMI for the name of the system, which crashes Wine 8.
+WITHOUT_WMI = "import sys; sys.modules['_wmi'] = None\n"
+
+
+def environment(**more: str) -> dict[str, str]:
+    """Return the variables for a program under Wine."""
+    own = {key: value for key, value in os.environ.items() if not key.startswith("PYTHON")}
+    wine = {"WINEPREFIX": str(FOLDER / "prefix"), "WINEDEBUG": "-all", "LC_ALL": "C.UTF-8"}
+    return own | wine | {"WINEDLLOVERRIDES": "winemenubuilder.exe,mscoree,mshtml="} | more
+
+
+def windows_path(path: Path) -> str:
+    """Return how a program under Wine names a file of this machine."""
+    return "Z:" + str(path.resolve()).replace("/", "\\")
+
+
+def run(*command: object, **variables: str) -> int:
+    """Run a program under Wine, and return its exit code."""
+    # Python does not start if a standard stream is a file that Wine cannot describe.
+    with subprocess.Popen(
+        ["wine", *map(str, command)],
+        env=environment(**variables),
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        umask=0o077,  # Wine derives the permissions of a new file from it, not from its folder
+    ) as process:
+        process.stdin.close()
+        while data := process.stdout.read1():
+            sys.stdout.buffer.write(data)
+            sys.stdout.flush()
+    return process.returncode
+
+
+def prepare() -> None:
+    """Install Wine, Python and the two fixes for Wine 8, unless they are there."""
+    if not (shutil.which("wine") and shutil.which(COMPILER)):
+        _call("apt-get", "update")
+        _call("apt-get", "install", "--yes", "--no-install-recommends", *PACKAGES)
+    if (FOLDER / "ready").exists():
+        return
+    if not shutil.which("micromamba"):
+        sys.exit("Install micromamba: it fetches the Python for Windows from conda-forge.")
+    shutil.rmtree(FOLDER, ignore_errors=True)
+    FOLDER.mkdir(parents=True)
+    _call(
+        *("micromamba", "create", "--yes", "--quiet", "--always-copy", "--prefix", PYTHON.parent),
+        *("--platform", "win-64", "--channel", "conda-forge", "python=3.11"),
+    )
+    shutil.rmtree(PYTHON.parent / "lib", ignore_errors=True)  # Windows would take it for Lib
+    _call("wine", "winecfg", "-v", "win10")
+    library = FOLDER / "prefix/drive_c/windows/system32/bcryptprimitives.dll"
+    _call(COMPILER, "-shared", "-xc", "-", "-o", library, "-ladvapi32", text=RANDOM_NUMBERS)
+    (PYTHON.parent / "Lib/site-packages/without_wmi.pth").write_text(WITHOUT_WMI)
+    if run(PYTHON, "-m", "ensurepip"):
+        sys.exit("Python does not run under Wine.")
+    (FOLDER / "ready").touch()
+
+
+def install() -> None:
+    """Build the wheel, and install it with Windows' pip, along with what the tests need."""
+    for old in FOLDER.glob("*.whl"):
+        old.unlink()
+    build = ("wheel", "--quiet", "--no-deps", "--no-build-isolation", "--wheel-dir", FOLDER)
+    _call(sys.executable, "-m", "pip", *build, PROJECT)
+    wheel, pins = windows_path(next(FOLDER.glob("*.whl"))), FOLDER / "pins.txt"
+    locked = re.findall(r"(?m)^\S+==[^\\\n]+", (PROJECT / "requirements-dev.lock").read_text())
+    pins.write_text("\n".join(locked))
+    pip = (PYTHON, "-m", "pip", "install", "--quiet", "--no-warn-script-location")
+    for arguments in (
+        ("--only-binary", ":all:", "--constraint", windows_path(pins), f"{wheel}[test]"),
+        ("--no-deps", "--force-reinstall", wheel),
+    ):
+        if run(*pip, *arguments):
+            sys.exit("The wheel cannot be installed under Wine.")
+
+
+def _call(*command: object, text: str = "") -> None:
+    subprocess.run([*map(str, command)], input=text, text=True, env=environment(), check=True)
+
+
+if __name__ == "__main__":
+    prepare()
+    if sys.argv[1:] == ["--install"]:
+        install()
+    else:
+        sys.exit(run(PYTHON, *sys.argv[1:], PYTHONPATH=windows_path(PROJECT / "src")))
