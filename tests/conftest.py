@@ -4,7 +4,6 @@ The tests expect English on any machine. The command line chooses its language o
 """
 
 import asyncio
-import fcntl
 import gc
 import importlib
 import os
@@ -12,7 +11,7 @@ import shutil
 import signal
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
-from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +31,7 @@ from lichen.node.hub import content_of
 from lichen.node.logs import log
 from lichen.node.service import Service
 from lichen.store import auditor
+from lichen.system.locks import take_turn
 from lichen.web import server as web
 
 sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]
@@ -60,6 +60,8 @@ settings.register_profile(
 )
 settings.load_profile("patient")
 
+IS_WINDOWS = sys.platform == "win32"
+collect_ignore = [] if IS_WINDOWS else ["windows/inside"]
 IS_CI = os.environ.get("CI", "").lower() in {"1", "true"}
 DATA_SHOWN_BYTES_MAX = 100
 ANSWER_S_MAX = 20.0
@@ -75,7 +77,7 @@ MEMORY_BYTES_MIN = 4 << 30
 
 def pytest_configure() -> None:
     """Put temporary folders in memory if there is space: tests flush thousands of databases."""
-    if IS_FULL or not os.access(MEMORY, os.W_OK):
+    if IS_FULL or IS_WINDOWS or not os.access(MEMORY, os.W_OK):
         return
     status = os.statvfs(MEMORY)
     if status.f_bavail * status.f_frsize >= MEMORY_BYTES_MIN and not status.f_flag & os.ST_NOEXEC:
@@ -108,13 +110,6 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
     return report
 
 
-@contextmanager
-def _locked(path: Path) -> Iterator[None]:
-    with path.open("rb") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        yield
-
-
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(
     collector: pytest.Collector,
@@ -122,14 +117,20 @@ def pytest_make_collect_report(
     """Let one worker at a time import a file: the first compiles, the others find the bytecode."""
     if not isinstance(collector, pytest.Module):
         return (yield)
-    with _locked(collector.path):
+    with take_turn(collector.path):
         return (yield)
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_collection_modifyitems() -> Generator[None, None, None]:
+def pytest_collection_modifyitems(
+    config: pytest.Config, items: list[pytest.Item]
+) -> Generator[None, None, None]:
     """Use the same lock here: Hypothesis parses all our modules for constants, and caches them."""
-    with _locked(Path(__file__)):
+    if IS_WINDOWS:
+        others = [item for item in items if item.get_closest_marker("unix")]
+        config.hook.pytest_deselected(items=others)
+        items[:] = [item for item in items if not item.get_closest_marker("unix")]
+    with take_turn(Path(__file__)):
         return (yield)
 
 

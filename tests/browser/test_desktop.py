@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 from audit import audit_page
 from playwright.sync_api import expect
-from windows import MakeWebPeer, OpenWindow
 
 from lichen.feed.uris import to_uri
 from lichen.node.autostart import entry_for
 from lichen.node.paths import segment_of
+from windows import MakeWebPeer, OpenWindow
 
 
 def test_the_menu_a_link_and_quitting(

@@ -37,6 +37,7 @@ def environment(**more: str) -> dict[str, str]:
     """Return the variables for a program under Wine."""
     own = {key: value for key, value in os.environ.items() if not key.startswith("PYTHON")}
     wine = {"WINEPREFIX": str(FOLDER / "prefix"), "WINEDEBUG": "-all", "LC_ALL": "C.UTF-8"}
+    wine["PYTHONPYCACHEPREFIX"] = "C:\\bytecode"  # that of Linux has other file names in it
     return own | wine | {"WINEDLLOVERRIDES": "winemenubuilder.exe,mscoree,mshtml="} | more
 
 

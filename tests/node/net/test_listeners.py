@@ -165,7 +165,7 @@ def test_the_system_reports_whose_program_it_is(monkeypatch: pytest.MonkeyPatch)
     one, other = socket.socketpair(socket.AF_UNIX)
     with one, other:
         assert is_same_user(one)
-        monkeypatch.setattr("lichen.node.net.listeners.os.getuid", lambda: 12345)
+        monkeypatch.setattr("os.getuid", lambda: 12345)
         assert not is_same_user(one)
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from lichen.node.reach import gateway
+from lichen.system import routes
 
 LINUX = """\
 Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT
@@ -40,10 +41,10 @@ Network Destination        Netmask          Gateway       Interface  Metric
 
 
 def test_the_default_gateways_are_read_in_the_order_of_preference() -> None:
-    assert gateway.parse_linux(LINUX) == ["192.168.1.1", "192.168.2.1"]
-    assert gateway.parse_linux(LINUX_V6) == ["fe80::1%eth0"]
-    assert gateway.parse_netstat(MACOS) == ["192.168.1.1", "fe80::1%en0"]
-    assert gateway.parse_netstat(WINDOWS) == ["192.168.1.1", "fe80::1"]
+    assert routes.parse_linux(LINUX) == ["192.168.1.1", "192.168.2.1"]
+    assert routes.parse_linux(LINUX_V6) == ["fe80::1%eth0"]
+    assert routes.parse_netstat(MACOS) == ["192.168.1.1", "fe80::1%en0"]
+    assert routes.parse_netstat(WINDOWS) == ["192.168.1.1", "fe80::1"]
 
 
 @pytest.mark.parametrize(("own", "found"), [("192.168.2.9", "192.168.2.1"), ("10.8.0.2", "")])
@@ -52,7 +53,7 @@ def test_a_gateway_counts_only_if_the_internet_is_reached_through_its_network(
 ) -> None:
     (tmp_path / "route").write_text(LINUX)
     sources = {"192.168.1.1": "192.168.1.9", "192.168.2.1": "192.168.2.9"}
-    monkeypatch.setattr(gateway, "TABLES", tmp_path)
+    monkeypatch.setattr(routes, "TABLES", tmp_path)
     monkeypatch.setattr(gateway, "source_address", lambda host: sources.get(host, own))
     assert asyncio.run(gateway.find_gateway(is_ipv6=False)) == found
     assert asyncio.run(gateway.find_gateway(is_ipv6=True)) == ""
@@ -61,7 +62,7 @@ def test_a_gateway_counts_only_if_the_internet_is_reached_through_its_network(
 def test_other_systems_are_asked_by_netstat(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(gateway, "TABLES", tmp_path / "missing")
+    monkeypatch.setattr(routes, "TABLES", tmp_path / "missing")
     monkeypatch.setenv("PATH", str(tmp_path))
     assert asyncio.run(gateway.find_gateway(is_ipv6=True)) == ""
     (tmp_path / "netstat").write_text(f"#!/bin/sh\necho '{MACOS}'")

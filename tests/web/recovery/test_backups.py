@@ -7,7 +7,6 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-import psutil
 import pytest
 
 from lichen.feed.identity import generate_identity
@@ -53,11 +52,10 @@ def test_writable_drives_are_suggested(
     visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        mounts = [
-            SimpleNamespace(mountpoint=point, fstype="vfat", opts=options)
-            for point, options in {"/": "rw", "/media/STICK": "rw", "/media/DVD": "ro"}.items()
-        ]
-        monkeypatch.setattr(psutil, "disk_partitions", lambda **_: mounts)
+        rows = {"/": "rw", "/media/STICK": "rw", "/media/DVD": "ro"}.items()
+        mounts = tmp_path / "mounts"
+        mounts.write_text("".join(f"/dev/x {point} vfat {mode} 0 0\n" for point, mode in rows))
+        monkeypatch.setattr("lichen.system.drives.MOUNTS", mounts)
         await site.call("lichen.noteWordsChecked", site.own)
         page = (await site.get(PATH)).text
         assert (page.count('name="drive"'), 'value="/media/STICK"' in page) == (1, True)
