@@ -37,6 +37,7 @@ nav:
       - tutorials/first-app.md
   - Guides:
       - guides/install.md
+      - guides/desktop.md
       - guides/posts.md
       - guides/reading.md
       - guides/people.md

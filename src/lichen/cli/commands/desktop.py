@@ -30,7 +30,8 @@ h1 {{ font-size: 1.6rem; line-height: 1.2 }}
 p {{ white-space: pre-wrap }}
 @media (prefers-color-scheme: dark) {{ html {{ background: #0c1311; color: #e8ebe4 }} }}
 </style>
-<main><h1>{message}</h1><p>{hint}</p><hr><p>{advice}</p><p><small>{log}</small></p></main></html>
+<main><h1>{message}</h1><p>{hint}</p><hr><p>{advice}</p>
+<p><small>{options}<br>{log}</small></p></main></html>
 """
 
 
@@ -157,6 +158,9 @@ def _write_problem_page(error: ApiError, log: Path) -> Path:
         "message": message,
         "hint": hint,
         "advice": _("When this is solved, choose Lichen in the applications menu again."),
+        "options": _(
+            "To save an option such as --port for the menu: lichen desktop install OPTION"
+        ),
         "log": _("Its log is in {path}").format(path=log) if log.exists() else "",
     }
     escaped = {name: html.escape(text) for name, text in texts.items()}
