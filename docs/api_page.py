@@ -68,6 +68,7 @@ These methods imitate ssb-server and its plug-ins, or are variants of those.
 OWN_GROUPS = {
     "Messages and follows": "methods",
     "Status and health": "status",
+    "Stopping": "stop",
     "Allowing publishing": "pause",
     "Blobs": "blobs",
     "Connections": "connections",

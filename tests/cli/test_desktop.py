@@ -19,6 +19,7 @@ import pytest
 
 from lichen.cli import background
 from lichen.node import autostart
+from lichen.node.errors import ApiError
 from lichen.system.desktop import services
 
 ODD = 'Zoë\'s "50%u" $HOME `id` a\\b'
@@ -192,7 +193,7 @@ def test_an_older_peer_cannot_be_stopped(
         yield client
 
     monkeypatch.setattr("lichen.api.socket_client.running_peer", running_peer)
-    client.answers["manifest"] = {"lichen": {"health": "async"}}
+    client.answers["lichen.stop"] = ApiError("usage", "There is no async method lichen.stop.")
     ended = lichen("stop")
     assert ended.code == 6
     assert "Ctrl-C" in ended.err

@@ -11,6 +11,7 @@ from functools import partial
 
 import msgspec
 
+from lichen.api import stop
 from lichen.api.call import OwnCall
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
@@ -207,9 +208,9 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     A table is imported when a name is looked up that no earlier table has.
     """
     before_apps = ("status", "connections", "ssb_server.methods", "blobs", "maintenance", "pause")
-    after_apps = ("invites", "offline", "tokens", "devices", "reach", "radio", *RECOVERY, "stop")
+    after_apps = ("invites", "offline", "tokens", "devices", "reach", "radio", *RECOVERY)
     return ChainMap(
-        dict(METHODS),
+        METHODS | stop.METHODS,  # stopping imports nothing, so it works after an update
         *(later(f"lichen.api.{module}:METHODS") for module in before_apps),
         *(later(partial(_methods_for, app)) for app in apps),
         *(later(f"lichen.api.{module}:METHODS") for module in after_apps),

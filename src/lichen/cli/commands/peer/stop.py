@@ -1,12 +1,16 @@
 """``stop``: stop the running peer, and wait until its process has ended."""
 
 import asyncio
+from typing import TYPE_CHECKING
 
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, member, number_member
+from lichen.cli.session import Session, number_member
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
 
 STOP_S_MAX = 60
 """A peer usually ends within a second, but finishes what it is writing first."""
@@ -38,13 +42,7 @@ async def stop_peer(session: Session) -> bool:
             async with running_peer(session.home) as peer:
                 if peer is None:
                     return False
-                if not member(await peer.call("manifest"), "lichen", "stop"):
-                    raise ApiError(
-                        Exit.REFUSED.slug,
-                        _("The running peer is of an older version, which lacks this command."),
-                        _("Press Ctrl-C in its terminal, or restart the computer."),
-                    )
-                pid = int(number_member(await peer.call("lichen.stop"), "pid"))
+                pid = await _ask(peer)
             while _is_alive(pid) or is_locked(session.home.directory):  # noqa: ASYNC110
                 await asyncio.sleep(POLL_S)
     except TimeoutError:
@@ -52,6 +50,21 @@ async def stop_peer(session: Session) -> bool:
         hint = _("Try again. If it does not respond, end its process; no message is lost.")
         raise ApiError(Exit.UNREACHABLE.slug, words, hint) from None
     return True
+
+
+async def _ask(peer: "Client") -> int:
+    """Ask a peer to stop, and return the id of its process."""
+    try:
+        return int(number_member(await peer.call("lichen.stop"), "pid"))
+    except ApiError as error:
+        # An older peer finds no such method, or fails to import the updated modules.
+        if error.slug not in {Exit.USAGE.slug, Exit.FAILED.slug}:
+            raise
+        raise ApiError(
+            Exit.REFUSED.slug,
+            _("The running peer is of an older version, which lacks this command."),
+            _("Press Ctrl-C in its terminal, or restart the computer."),
+        ) from error
 
 
 def _is_alive(pid: int) -> bool:
