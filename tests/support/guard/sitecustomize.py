@@ -18,7 +18,7 @@ try:
     NETWORK = os.readlink("/proc/self/ns/net")  # noqa: PTH115 (imports would distort tests of the start)
 except OSError:
     NETWORK = ""
-IS_REAL_NETWORK = os.environ.setdefault("TESTS_REAL_NETWORK", NETWORK) == NETWORK
+IS_REAL_NETWORK = os.environ.setdefault("TESTS_REAL_NETWORK", NETWORK) == NETWORK or not NETWORK
 
 
 def is_forbidden(address: object) -> bool:
@@ -30,7 +30,27 @@ def is_forbidden(address: object) -> bool:
     return IS_REAL_NETWORK and (is_router or port in TOR_PORTS)
 
 
+def _audit_proactor() -> None:
+    """Raise the audit events that the event loop of Windows leaves out."""
+    proactor = getattr(sys.modules.get("asyncio.windows_events"), "IocpProactor", None)
+    if proactor is None or hasattr(proactor, "is_audited"):
+        return
+    real_connect, real_sendto = proactor.connect, proactor.sendto
+
+    def connect(self: object, sock: object, address: object) -> object:
+        sys.audit("socket.connect", sock, address)
+        return real_connect(self, sock, address)
+
+    def sendto(self: object, sock: object, data: bytes, flags: int = 0, addr: object = None):
+        sys.audit("socket.sendto", sock, addr)
+        return real_sendto(self, sock, data, flags, addr)
+
+    proactor.connect, proactor.sendto, proactor.is_audited = connect, sendto, True
+
+
 def _refuse(event: str, arguments: tuple[object, ...]) -> None:
+    if event == "socket.__new__":
+        _audit_proactor()
     if event in {"socket.connect", "socket.sendto", "socket.sendmsg"} and is_forbidden(
         arguments[1]
     ):
