@@ -41,7 +41,9 @@ def _audit_proactor() -> None:
         sys.audit("socket.connect", sock, address)
         return real_connect(self, sock, address)
 
-    def sendto(self: object, sock: object, data: bytes, flags: int = 0, addr: object = None):
+    def sendto(
+        self: object, sock: object, data: bytes, flags: int = 0, addr: object = None
+    ) -> object:
         sys.audit("socket.sendto", sock, addr)
         return real_sendto(self, sock, data, flags, addr)
 
