@@ -57,6 +57,8 @@ lint: setup ## style, types and the borders between packages
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	$(BIN)/mypy bench/*.py
+	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
+	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
 	$(BIN)/lint-imports --no-cache
 	$(BIN)/python tests/structure/cycles.py lichen
 

@@ -22,7 +22,6 @@ from typing import NamedTuple
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import corpora
-import install
 import moving
 import orjson
 import publish
@@ -31,6 +30,7 @@ from api_client import SILENCE_S_MAX, Counter
 from figures import PeakMemory, Row, cpu_s, machine, medians, memory_mib, percentile, print_table
 from peers import wait_until
 
+import install
 from lichen.api.ssb_server.streams.links import links_of
 from lichen.feed.identity import encode_secret_file, generate_identity
 

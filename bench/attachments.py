@@ -22,7 +22,6 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
-import install
 from browsers import NOTE_SUBMIT, _open_browser, _origin
 from lichen_peer import LichenPeer
 from pages import WITH_WEB
@@ -30,6 +29,8 @@ from peers import Peer, wait_until
 from PIL import Image
 from playwright.sync_api import FilePayload, Page, sync_playwright
 from sync import make_peer
+
+import install
 
 ROUNDS = 20
 WARM_UP = 2

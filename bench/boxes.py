@@ -29,10 +29,10 @@ from lichen.api.sessions import LOCAL_API
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
-import install
 from figures import Row, machine, medians, print_table
 from ingest import run
 
+import install
 from lichen.apps import all_apps
 from lichen.feed.boxes.curves import curve_keys
 from lichen.feed.boxes.envelope import unbox2

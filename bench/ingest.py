@@ -16,9 +16,10 @@ from pathlib import Path
 
 import corpora
 import floor
-import install
 from figures import PeakMemory, Row, medians
 from program import PYTHON
+
+import install
 
 RUNS = 3
 SCRIPT = Path(__file__).with_name("ingest.js")

@@ -14,10 +14,10 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import ingest
-import install
 import program
 from figures import Row, medians, print_table
 
+import install
 from lichen.feed.identity import generate_identity
 from lichen.node.home import Home, write_secret
 from lichen.node.migration.folder import LOGS

@@ -39,10 +39,10 @@ from lichen.people.faces import lookalikes
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
-import install
 from handshake import shake_hands
 from lichen_peer import LichenPeer
 
+import install
 from lichen.apps import all_apps
 from lichen.apps.social.content import parse_vote
 from lichen.apps.social.queries import people, profiles, threads, timeline

@@ -17,12 +17,13 @@ import figures
 import firstpage
 import folding
 import ingest
-import install
 import latency
 import publish
 import queries
 import start
 import sync
+
+import install
 
 MESSAGES = 100_000
 

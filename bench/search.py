@@ -31,9 +31,9 @@ import apsw
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
-import install
 import queries
 
+import install
 from lichen.apps.social.search.people import people_meant
 from lichen.apps.social.search.query import Query, parse_query
 from lichen.apps.social.search.results import Answer, Matched, find

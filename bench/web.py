@@ -21,13 +21,14 @@ import browsers
 import chat
 import figures
 import flood
-import install
 import pages
 import start
 from lichen_peer import LichenPeer
 from peers import Peer
 from sync import make_peer
 from visitor import Visitor
+
+import install
 
 MESSAGES = 100_000
 WITHOUT_WEB = ("--host", "127.0.0.1", "--no-lan", "--no-web")

@@ -13,14 +13,16 @@ KEY = msg_id_from_bytes(b"\3" * 32)
 DAY_MS = 86_400_000.0
 NOON_2020_MS = 1_577_880_000_000.0
 
+tzset = getattr(time, "tzset", lambda: None)  # on Windows, Lichen reads TZ itself
+
 
 @pytest.fixture
 def utc() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("TZ", "UTC")
-        time.tzset()
+        tzset()
         yield
-    time.tzset()
+    tzset()
 
 
 @pytest.fixture

@@ -5,9 +5,10 @@ from pathlib import Path
 from typing import Any
 
 import gitssb
-import install
 from scenes import SYNC_S_MAX, MakePeer, befriend
 from working import Work, lichen_environment
+
+import install
 
 # git-ssb has no command for issues; this does with its library what its web pages do.
 WRITE = """

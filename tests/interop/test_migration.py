@@ -7,7 +7,6 @@ import random
 import subprocess
 from pathlib import Path
 
-import install
 import pytest
 from accounts import SSB_SERVER, Account, Client
 from commanding import run_command
@@ -15,6 +14,7 @@ from lichen_peer import split_line
 from peers import CALL_S_MAX, PeerError, wait_until
 from scenes import MakePeer
 
+import install
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.feed.message import FeedState

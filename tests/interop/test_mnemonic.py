@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from install import modules
 
+from install import modules
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.recovery.words import read_words, words_of

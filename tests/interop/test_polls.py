@@ -7,11 +7,11 @@ from random import Random
 from typing import Any
 
 import httpx
-import install
 import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend
 from statement_log import ANA, DATES, DEADLINE_MS, START_MS, StatementLog, crowd
 
+import install
 from lichen.apps.circles import content
 from lichen.apps.circles.content import Question, Vote
 from lichen.node.paths import segment_of

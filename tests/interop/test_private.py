@@ -4,10 +4,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import install
 import orjson
 import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
+
+import install
 
 METHODS = Path(__file__).with_name("private.js")
 TEXT = "just between us: Grüße 🌱"

@@ -10,9 +10,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import install
 import psutil
 from peers import CALL_S_MAX, PeerError, Process, free_port, wait_until
+
+import install
 
 HOST = "127.0.0.1"
 SETS = ("legacy", "private", "programs")

@@ -8,9 +8,10 @@ import json
 import os
 from typing import Any
 
-import install
 from peers import Peer
 from working import Work
+
+import install
 
 
 def server_settings() -> dict[str, Any]:

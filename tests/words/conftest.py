@@ -5,11 +5,13 @@ from collections.abc import Iterator
 
 import pytest
 
+tzset = getattr(time, "tzset", lambda: None)  # on Windows, Lichen reads TZ itself
+
 
 @pytest.fixture
 def berlin() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("TZ", "Europe/Berlin")
-        time.tzset()
+        tzset()
         yield
-    time.tzset()
+    tzset()

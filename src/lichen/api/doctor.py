@@ -31,7 +31,7 @@ from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
 from lichen.system import shell
 from lichen.system.permissions import is_exposed, restricting_command, supports_permissions
 from lichen.version import __version__
-from lichen.words import N_, N_many, Phrase, phrase_of
+from lichen.words import N_, N_many, Phrase, moment_at, phrase_of
 
 FREE_BYTES_LOW = 1 << 30
 CLOCK_YEAR_MIN = 2026
@@ -288,7 +288,7 @@ def _backups(service: Service) -> Iterator[Finding]:
     status = service.backups.status()
     if not status.folder:
         return
-    words = status.describe(lambda at: time.strftime("%Y-%m-%d %H:%M", time.localtime(at)))
+    words = status.describe(lambda at: moment_at(at).strftime("%Y-%m-%d %H:%M"))
     if not status.needs_attention:
         yield Finding("backups", "ok", words)
         return

@@ -17,6 +17,7 @@ import sys
 import time
 from collections import deque
 from collections.abc import Sequence
+from pathlib import Path
 
 import click
 from msgspec import Struct
@@ -317,6 +318,5 @@ def _write_error(text: str) -> None:
 
 def _close_stdout() -> None:
     # Python flushes standard output again at exit, and would report the broken pipe.
-    nowhere = os.open(os.devnull, os.O_WRONLY)
-    os.dup2(nowhere, sys.stdout.fileno())
-    os.close(nowhere)
+    with Path(os.devnull).open("wb") as nowhere:
+        os.dup2(nowhere.fileno(), sys.stdout.fileno())

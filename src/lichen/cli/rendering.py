@@ -1,6 +1,5 @@
 """Render messages for a terminal: a header with time, author and summary, then the body."""
 
-import datetime as dt
 from collections.abc import Sequence
 from functools import cache
 from typing import TYPE_CHECKING, cast
@@ -17,6 +16,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.node.logs import log
 from lichen.people.rules import believable_ms
 from lichen.text.markdown import blocks_of
+from lichen.words import moment_at
 
 if TYPE_CHECKING:
     from lichen.node.delivery_state import Delivery
@@ -25,14 +25,15 @@ if TYPE_CHECKING:
 INDENT = "    "
 """The indentation of a message's body below its header."""
 PREVIEW_CELLS = 60
-_MS_MAX = 253_402_300_799_000.0
+_MS_MAX = 253_402_214_400_000.0
+"""The start of the last day of the year 9999, so that every time zone has a date for it."""
 
 
 def local_time(ms: float) -> str:
     """Format a timestamp in the local time zone. One that is out of range gives "never"."""
     if not 0 <= ms <= _MS_MAX:
         return _("never")
-    moment = dt.datetime.fromtimestamp(ms / 1000, tz=dt.UTC).astimezone()
+    moment = moment_at(ms / 1000)
     return moment.strftime("%Y-%m-%d %H:%M")
 
 

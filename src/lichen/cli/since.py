@@ -1,6 +1,5 @@
 """The option ``--since``, for lists whose entries have times."""
 
-import datetime as dt
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, overload
@@ -13,6 +12,7 @@ from lichen.cli.session import member, number_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.words import moment_at
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -94,7 +94,7 @@ def parse_since(text: str, now_s: float) -> float:
 
     examples = "30m, 12h, 2d, 1w, 6mo, yesterday, 2026-03-01, 2026-03-01T18:00Z"
     try:
-        moment = times.parse_past(text, dt.datetime.fromtimestamp(now_s, times.local_zone().rules))
+        moment = times.parse_past(text, moment_at(now_s, times.local_zone().rules))
     except ApiError as error:
         words = _("Examples: {examples}").format(examples=examples)
         raise click.BadParameter(f"{WORDS.translate(error.message)} {words}") from error

@@ -7,7 +7,7 @@ from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
 from lichen.people.mutes import REASON_CHARACTERS_MAX, Mute, encode_mute, parse_mute, reason_in
-from lichen.words import N_
+from lichen.words import N_, moment_at, seconds_at
 
 LAST_DAY = dt.date(2999, 12, 31)
 """The latest end of a mute. Every earlier day can be formatted in every time zone."""
@@ -30,7 +30,7 @@ def parse_terms(reason: str, until: str | int) -> Mute:
 def terms_of(mute: Mute | None) -> dict[str, str]:
     """Return the form fields ``reason`` and ``until`` for a mute."""
     mute = mute or Mute()
-    day = time.strftime("%Y-%m-%d", time.localtime(mute.until_ms / 1000)) if mute.until_ms else ""
+    day = moment_at(mute.until_ms / 1000).strftime("%Y-%m-%d") if mute.until_ms else ""
     return {"reason": mute.reason, "until": day}
 
 
@@ -51,7 +51,7 @@ def _end_s(until: str) -> int:
     if seconds := span_s(until):
         return min(int(now_s + seconds), latest_s)
     try:
-        today = dt.date.fromtimestamp(now_s)  # noqa: DTZ012 (the owner's day)
+        today = moment_at(now_s).date()
         end_s = _end_of(min(parse_day(until, today), LAST_DAY))
     except ApiError as error:
         error.hint = N_("Give the last day as YYYY-MM-DD, or a span such as 12h, 7d or 2w.")
@@ -62,4 +62,4 @@ def _end_s(until: str) -> int:
 
 
 def _end_of(day: dt.date) -> int:
-    return int(dt.datetime.combine(max(day, dt.date(1970, 1, 1)), dt.time.max).timestamp())
+    return int(seconds_at(dt.datetime.combine(max(day, dt.date(1970, 1, 1)), dt.time.max)))

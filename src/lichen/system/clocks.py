@@ -1,7 +1,10 @@
 """A clock that runs during sleep, and where the system keeps its time zone."""
 
+import datetime as dt
+import os
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 
 LOCALTIME, TIMEZONE = Path("/etc/localtime"), Path("/etc/timezone")
@@ -17,6 +20,20 @@ def since_boot_s() -> float:
 def zone_file() -> Path | None:
     """Return the file of the local time zone, if the system has one."""
     return None if sys.platform == "win32" else LOCALTIME
+
+
+def local_rules() -> dt.tzinfo | None:
+    """Return the rules of the local time zone, or None if the C library applies them correctly.
+
+    That of Windows misreads a name in ``TZ``, and has only this year's dates of summer time.
+    """
+    if sys.platform != "win32":
+        return None
+    from zoneinfo import ZoneInfo  # noqa: PLC0415 (only on Windows)
+
+    with suppress(LookupError, ValueError, OSError):
+        return ZoneInfo(os.environ.get("TZ") or zone_name())
+    return dt.datetime.now().astimezone().tzinfo
 
 
 def zone_name() -> str:

@@ -3,6 +3,8 @@
 import datetime as dt
 import re
 
+from lichen.words import moment_at
+
 LINE_BYTES_MAX = 75
 """Longer lines are folded (section 3.1)."""
 _ESCAPES = str.maketrans({"\\": "\\\\", ";": "\\;", ",": "\\,"})
@@ -11,7 +13,7 @@ _CONTROLS = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 
 def encode_time(epoch_ms: float) -> str:
     """Return a time in UTC."""
-    return f"{dt.datetime.fromtimestamp(epoch_ms // 1000, dt.UTC):%Y%m%dT%H%M%SZ}"
+    return f"{moment_at(epoch_ms // 1000, dt.UTC):%Y%m%dT%H%M%SZ}"
 
 
 def encode_text(text: str) -> str:

@@ -1,5 +1,6 @@
 """Translation and localization of every text that people read."""
 
+from lichen.words.dates import moment_at, seconds_at
 from lichen.words.languages import (
     LANGUAGES,
     PSEUDO,
@@ -20,7 +21,9 @@ __all__ = [
     "add_locale",
     "choose_language",
     "language_of_environment",
+    "moment_at",
     "parse_phrase",
     "phrase_of",
+    "seconds_at",
     "words_for",
 ]

@@ -13,6 +13,7 @@ from functools import cache, lru_cache
 from pathlib import Path
 
 from lichen.words.catalogue import Catalogue, read_catalogue
+from lichen.words.dates import moment_at
 from lichen.words.languages import DEFAULT, LANGUAGES, LOCALE_DIRECTORY, PSEUDO, RIGHT_TO_LEFT, TAGS
 from lichen.words.phrases import Phrase
 from lichen.words.pseudo import pseudolocalize
@@ -165,7 +166,7 @@ class Words:
         """Return a time in ISO 8601 and UTC; empty if it is out of range."""
         if not 0 <= then_s <= _TIME_S_MAX:
             return ""
-        return dt.datetime.fromtimestamp(int(then_s), tz=dt.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        return moment_at(int(then_s), dt.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
     def number(self, n: float) -> str:
         """Format a number with this language's separators."""
@@ -224,7 +225,7 @@ def _local(then_s: float) -> dt.datetime | None:
     """Return a time in the zone of this machine; None if no calendar has it."""
     if not 0 <= then_s <= _TIME_S_MAX:
         return None
-    return dt.datetime.fromtimestamp(then_s, tz=dt.UTC).astimezone()
+    return moment_at(then_s)
 
 
 @lru_cache(TEXTS_KEPT_MAX)

@@ -15,7 +15,6 @@ from typing import Any
 from urllib.parse import quote
 
 import httpx
-import install
 import pytest
 from accounts import HOST, SSB_SERVER, Account, Client
 from both_servers import fill_ssb_server, on_socket, take_over
@@ -35,6 +34,8 @@ from same_log import (
     blob_of,
 )
 from working import Work
+
+import install
 
 PROGRAMS = install.modules("programs")
 GIT_SSB = install.modules("gitssb")

@@ -16,6 +16,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.statements import Statement
 from lichen.text.lines import clean_line
+from lichen.words import moment_at
 
 POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
 PROPOSAL, CHOICE, DATE, PLEDGE, SIGN_UP, TASK = KINDS = (
@@ -340,7 +341,7 @@ def encode_outcome(question: Question, choices: Sequence[int], body: str) -> Con
 
 def encode_time(epoch_ms: int) -> str:
     """Return a time as JavaScript's ``toISOString`` writes it."""
-    return f"{dt.datetime.fromtimestamp(epoch_ms // 1000, dt.UTC):%Y-%m-%dT%H:%M:%S}.000Z"
+    return f"{moment_at(epoch_ms // 1000, dt.UTC):%Y-%m-%dT%H:%M:%S}.000Z"
 
 
 def _reply(kind: str, question: Question, branch: Iterable[MsgId]) -> Content:

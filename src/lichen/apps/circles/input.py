@@ -44,7 +44,7 @@ from lichen.sdk import (
     span_s,
 )
 from lichen.text.lines import split_commas
-from lichen.words import N_
+from lichen.words import N_, moment_at
 
 DURATION_MS = 7 * DAY_MS
 """How long a question is open unless the asker says otherwise."""
@@ -334,7 +334,7 @@ def _names_day(text: str, day: dt.date, today: dt.date) -> bool:
 
 
 def _moment(epoch_ms: float, zone: Zone) -> dt.datetime:
-    return dt.datetime.fromtimestamp(epoch_ms / 1000, zone.rules)
+    return moment_at(epoch_ms / 1000, zone.rules)
 
 
 def zone_of(name: str) -> Zone:

@@ -1,6 +1,5 @@
 """The minutes of a circle as rows: changes and decisions in order, and their CSV."""
 
-import datetime as dt
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
@@ -12,6 +11,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
 from lichen.sdk import Circle, CircleState, MinutesEntry, Peer, Statement, Words, clean_line
 from lichen.text.spreadsheets import encode_cell
+from lichen.words import moment_at
 
 COLUMNS = "time event by text title verdict state totals message author people"
 Change = tuple[str, list[FeedId], str]
@@ -48,7 +48,7 @@ def encode_csv(
     separator = ";" if "," in words.number(0.5) else ","
     yield "\ufeff" + separator.join(COLUMNS.split()) + "\r\n"  # Excel needs the BOM to read UTF-8
     for row in rows:
-        poll, at = row.poll, dt.datetime.fromtimestamp(row.at_ms // 1000, dt.UTC).astimezone()
+        poll, at = row.poll, moment_at(row.at_ms // 1000)
         texts = [row.event, wording.people([row.author]), wording.minutes(row, now_ms)]
         if poll is None:
             texts += [""] * 4

@@ -8,7 +8,7 @@ from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, S
 from lichen.apps.circles.input import zone_of
 from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
 from lichen.feed.message import FeedId
-from lichen.words import N_, N_many, Phrase, Words
+from lichen.words import N_, N_many, Phrase, Words, moment_at
 
 NAMES_MAX = 8
 """The people that one sentence names."""
@@ -154,7 +154,7 @@ class Wording:
         from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
 
         zone, locale = zone_of(zone_name), self._words.tag.partition("-")[0]
-        moment = dt.datetime.fromtimestamp(epoch_ms // 1000, zone.rules)
+        moment = moment_at(epoch_ms // 1000, zone.rules)
         day = format_date(moment.date(), "full", locale)
         if moment.time() == dt.time():
             return day

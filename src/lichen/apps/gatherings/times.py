@@ -8,7 +8,7 @@ import datetime as dt
 from lichen import sdk
 from lichen.node.times.zones import database_name
 from lichen.node.times.zones import known_zone as find_zone
-from lichen.words import Words
+from lichen.words import Words, moment_at
 
 
 def known_zone(name: str) -> str:
@@ -65,4 +65,4 @@ def format_span(words: Words, start_ms: int | None, end_ms: int | None, zone: st
 
 
 def _in_zone(epoch_ms: int, zone: str) -> dt.datetime:
-    return dt.datetime.fromtimestamp(epoch_ms // 1000, sdk.parse_zone(zone).rules)
+    return moment_at(epoch_ms // 1000, sdk.parse_zone(zone).rules)

@@ -21,7 +21,7 @@ from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.tasks import in_threads
 from lichen.node.values import to_json
-from lichen.words import N_
+from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S, HOUR_S
 
 if TYPE_CHECKING:
@@ -255,7 +255,7 @@ class Backups:
 
 
 def _local_day(at_s: float) -> float:
-    return (at_s + time.localtime(at_s).tm_gmtoff) // DAY_S
+    return moment_at(at_s).toordinal()
 
 
 async def _cancel(task: asyncio.Task[object] | None) -> None:

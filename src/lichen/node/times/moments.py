@@ -12,7 +12,7 @@ from typing import NamedTuple
 from lichen.node.errors import ApiError
 from lichen.node.times.spelling import months, plain, shown, weekdays
 from lichen.node.times.zones import Zone, parse_zone
-from lichen.words import N_
+from lichen.words import N_, moment_at, seconds_at
 from lichen.words.words import DAY_S
 
 DAYS = (dt.date(1970, 1, 2), dt.date(2999, 12, 30))
@@ -121,10 +121,10 @@ def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
     typed = plain(text)
     with suppress(ValueError, OverflowError, OSError):
         if (seconds := span_s(re.sub(r"(?i)ago$", "", text.strip()))) is not None:
-            return dt.datetime.fromtimestamp(max(0, now.timestamp() - seconds), now.tzinfo)
+            return _like(now, max(0, seconds_at(now) - seconds))
         if stamp := re.fullmatch(r"@?((\d{10}|\d{13})(?:\.\d+)?)", typed):
             seconds = float(stamp[1]) / (1 if len(stamp[2]) == 10 else 1000)
-            return dt.datetime.fromtimestamp(seconds, now.tzinfo)
+            return _like(now, seconds)
         if month := re.fullmatch(r"((?!9999)\d{4})(?:[-/](\d\d?))?", typed):
             return dt.datetime(int(month[1]), int(month[2] or 1), 1, tzinfo=now.tzinfo)
         if found := _read(text, now.date(), -1):
@@ -297,3 +297,8 @@ def _date(text: str, parts: _Parts, today: dt.date, direction: int) -> dt.date:
         N_("“{text}” is not a date: the calendar has no such day.", text=shown(text)),
         _DATE_HINT,
     )
+
+
+def _like(now: dt.datetime, seconds: float) -> dt.datetime:
+    """Return a Unix time in the zone of ``now``; without a zone if that has none."""
+    return moment_at(seconds, now.tzinfo).replace(tzinfo=now.tzinfo)

@@ -20,7 +20,7 @@ from zoneinfo import ZoneInfo, available_timezones
 from lichen.node.errors import ApiError
 from lichen.node.times.spelling import cities, plain, shown
 from lichen.system.clocks import zone_file, zone_name
-from lichen.words import N_
+from lichen.words import N_, moment_at
 
 FILE_BYTES_MAX = 65_536
 """The largest file of the database has 4 kB."""
@@ -241,5 +241,5 @@ def _file_zone(path: Path) -> Zone | None:
 
 def _offsets(rules: dt.tzinfo, from_s: float) -> tuple[dt.timedelta | None, ...]:
     """Return the offset of a zone in each week of a year."""
-    moments = (dt.datetime.fromtimestamp(from_s + week * 604_800, rules) for week in range(53))
+    moments = (moment_at(from_s + week * 604_800, rules) for week in range(53))
     return tuple(moment.utcoffset() for moment in moments)

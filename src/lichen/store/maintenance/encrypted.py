@@ -10,7 +10,6 @@ import os
 import re
 import shutil
 import struct
-import time
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager, suppress
 from itertools import dropwhile
@@ -46,7 +45,7 @@ from lichen.store.maintenance.manifest import (
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import Restore, check_manifest, refuse_used_target
 from lichen.system.files import flush_folder, flush_folders, remove_folder, replace_file
-from lichen.words import N_
+from lichen.words import N_, moment_at
 
 STAGING_FOLDER = "backup.staging"
 """In the data directory: the copies of the databases, while they are encrypted."""
@@ -134,7 +133,7 @@ class EncryptedBackup(Backup):
         self._identity = identity
         self._part_bytes_max = part_bytes_max
         self._unfinished = _unfinished_folder(folder, identity)
-        made = time.strftime("%Y-%m-%d-%H%M", time.localtime(now_ms / 1000))
+        made = moment_at(now_ms / 1000).strftime("%Y-%m-%d-%H%M")
         self.path = folder / f"lichen-{made}-{salt[:4].hex()}"
 
     def run(self) -> Iterator[Progress]:

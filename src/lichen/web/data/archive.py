@@ -9,7 +9,6 @@ import io
 import json
 import mimetypes
 import re
-import time
 import zipfile
 import zlib
 from collections.abc import Iterable, Iterator
@@ -34,6 +33,7 @@ from lichen.store.log import Log, Stored
 from lichen.text.pieces import readable_pieces
 from lichen.text.references import parse_target
 from lichen.web.text.markdown import render
+from lichen.words import moment_at
 
 RUN_MESSAGES = 200
 """Messages read at once: a few megabytes at most."""
@@ -69,7 +69,9 @@ def feed_pieces(visit: OwnVisit) -> Iterator[bytes]:
     written = _Written()
     with zipfile.ZipFile(written, "w") as archive:
         for name, parts in _Archive(visit).members():
-            info = zipfile.ZipInfo(name, max(time.localtime(visit.now)[:6], (1980, 1, 1, 0, 0, 0)))
+            info = zipfile.ZipInfo(
+                name, max(moment_at(visit.now).timetuple()[:6], (1980, 1, 1, 0, 0, 0))
+            )
             info.compress_type = zipfile.ZIP_DEFLATED
             with archive.open(info, "w") as member:
                 for part in parts:

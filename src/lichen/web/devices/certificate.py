@@ -4,7 +4,7 @@ It is self-signed, is no authority, and names neither the owner nor the computer
 about it whatever name it has, and this way it stays the same when the computer's address changes.
 """
 
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, timedelta
 from pathlib import Path
 
 import msgspec
@@ -12,6 +12,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from lichen.words import moment_at
 
 LIFETIME = timedelta(days=820)
 """Apple's systems refuse more than 825 days."""
@@ -38,7 +40,7 @@ def read_facts(file: Path) -> Facts | None:
 
 def make_certificate(now_s: float) -> bytes:
     """Return a new certificate and its key, in PEM."""
-    key, since = ec.generate_private_key(ec.SECP256R1()), datetime.fromtimestamp(now_s, UTC) - SKEW
+    key, since = ec.generate_private_key(ec.SECP256R1()), moment_at(now_s, UTC) - SKEW
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Lichen")])
     certificate = (
         x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number())

@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import time
 from pathlib import Path
 
 import msgspec
@@ -17,6 +16,7 @@ from lichen.store.pending_writes import track_writes
 from lichen.web.access import revoke_feeds
 from lichen.web.data.readonly import ScriptPeer
 from lichen.web.pages.files import show_blob
+from lichen.words import moment_at
 
 PATH = "/settings/data"
 BACKUP = "web_backup"
@@ -107,4 +107,4 @@ async def send_feed_blob(visit: OwnVisit) -> Answer:
 
 
 def _day(visit: OwnVisit) -> str:
-    return time.strftime("%Y-%m-%d", time.localtime(visit.now))
+    return moment_at(visit.now).strftime("%Y-%m-%d")

@@ -1,6 +1,5 @@
 """The form for a new question: first its kind, then only the fields of that kind."""
 
-import datetime as dt
 from collections.abc import Mapping
 
 from lichen.apps.circles import api, queries, questions, results
@@ -11,6 +10,7 @@ from lichen.apps.circles.paths import circle_path, question_path
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.web import Answer, Moved, Visit, message_in
+from lichen.words import moment_at
 
 PLACES = ("circle", "group", "conversation")
 """The fields that say where a question is asked; without any, in public."""
@@ -95,7 +95,7 @@ def _typed_options(question: Question, now_ms: float) -> list[str]:
             f"{n / PARTS:.2f}".removesuffix(".00") if question.unit else str(n) for n in numbers
         ]
     if question.kind == DATE:
-        dates = [dt.datetime.fromtimestamp(each / 1000, zone) for each in numbers if each > now_ms]
+        dates = [moment_at(each / 1000, zone) for each in numbers if each > now_ms]
         return [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in dates]
     if question.kind == SIGN_UP:
         return [f"{slot} = {n}" for slot, n in zip(question.options, numbers, strict=True)]

@@ -1,7 +1,6 @@
 """The page of a question: the owner's answer, the count, and what the closer and asker can do."""
 
 import asyncio
-import datetime as dt
 from collections.abc import Mapping
 
 from lichen.apps.circles import api, queries, questions, results, rules
@@ -15,7 +14,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, Peer, network_of
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, message_at, number_in, segment_of
-from lichen.words import N_
+from lichen.words import N_, moment_at
 
 ROWS_MAX = 400
 """The answers that are listed: twice the largest circle. Outside circles there can be more."""
@@ -184,6 +183,6 @@ def _chosen_date(tally: Tally) -> dict[str, str] | None:
     ):
         return None
     zone = zone_of(question.zone)
-    start = dt.datetime.fromtimestamp(question.numbers[choices[0]] / 1000, zone.rules)
+    start = moment_at(question.numbers[choices[0]] / 1000, zone.rules)
     place = {"circle": tally.circle.id} if tally.circle else {}
     return {**place, "title": question.title, "start": f"{start:%Y-%m-%dT%H:%M}", "zone": zone.name}

@@ -25,7 +25,7 @@ from lichen.sdk import Peer
 from lichen.sdk.web import segment_of
 from lichen.text.calendars import encode_line, encode_text, encode_time
 from lichen.text.spreadsheets import encode_cell
-from lichen.words import Words
+from lichen.words import Words, moment_at
 
 Cell = str | Decimal | date | None
 _ENTRIES = "date account payer payee amount unit state my_change note reason"
@@ -129,7 +129,7 @@ def _uris(*ids: str | None) -> list[Cell]:
 
 def _day(claimed_ms: float) -> date | None:
     try:
-        return date.fromtimestamp(claimed_ms / 1000)  # noqa: DTZ012 (local, as on the pages)
+        return moment_at(claimed_ms / 1000).date()
     except (ValueError, OverflowError, OSError):
         return None
 

@@ -18,7 +18,7 @@ from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.files import file_info
 from lichen.sdk import ApiError, Peer, parse_day
 from lichen.text.lines import clean_line
-from lichen.words import N_, Phrase
+from lichen.words import N_, Phrase, seconds_at
 
 DAYS = 30
 """How long an offer is listed by default."""
@@ -155,7 +155,7 @@ def _start(text: str, now_ms: float) -> int:
         raise ApiError(
             "usage", N_("Give a first day within the next year, such as {day}.", day=str(today))
         )
-    return int(dt.datetime.combine(day, dt.time.min).timestamp() * 1000)
+    return int(seconds_at(dt.datetime.combine(day, dt.time.min)) * 1000)
 
 
 def _expiry(terms: Terms, days: str, now_ms: float) -> int:

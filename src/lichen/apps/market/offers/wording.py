@@ -4,7 +4,7 @@ import datetime as dt
 
 from lichen.apps.market.amounts import format_amount
 from lichen.apps.market.offers.content import Offer, Terms
-from lichen.words import N_, Words
+from lichen.words import N_, Words, moment_at
 
 KIND_LABELS = {
     "food": N_("Food"),
@@ -44,7 +44,7 @@ def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
 
 def day_of(epoch_ms: float) -> dt.date:
     """Return the local date of a time."""
-    return dt.datetime.fromtimestamp(epoch_ms / 1000, dt.UTC).astimezone().date()
+    return moment_at(epoch_ms / 1000).date()
 
 
 def _format_quantity(terms: Terms, words: Words) -> str:

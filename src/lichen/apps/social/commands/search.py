@@ -21,7 +21,7 @@ from lichen.sdk.cli import (
     safe_line,
     since_option,
 )
-from lichen.words import parse_phrase
+from lichen.words import moment_at, parse_phrase
 
 LIMIT_DEFAULT = 20
 
@@ -55,9 +55,7 @@ async def search_command(
     """
     question = " ".join(words)
     if since.ms:
-        question = (
-            f"after:{dt.datetime.fromtimestamp(since.ms / 1000, dt.UTC).isoformat()} {question}"
-        )
+        question = f"after:{moment_at(since.ms / 1000, dt.UTC).isoformat()} {question}"
     async with session.client() as client:
         page = await Search(question, limit, after or "").call(client)
         if session.out.is_json:

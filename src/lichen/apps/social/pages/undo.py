@@ -1,7 +1,6 @@
 """The pages of a held post: undo it, publish it now, or see its outcome."""
 
 import math
-import time
 from contextlib import suppress
 from typing import Literal
 
@@ -14,6 +13,7 @@ from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.sdk import ApiError, Stored, StoreError, share_files
 from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, number_in, segment_of
+from lichen.words import moment_at
 
 WAITS_OFFERED_S = (0, 5, 10, 30, 60, holds.WAIT_S_MAX)
 
@@ -77,7 +77,7 @@ def _held(visit: Visit, word: str, draft: drafts.Draft | None) -> Held:
     if hold is not None and hold.stored is not None:
         return Held(word, "published", path_of_post(hold.stored.key))
     if hold is not None and hold.is_pending:
-        due = time.strftime("%H:%M:%S", time.localtime(hold.due_s))
+        due = moment_at(hold.due_s).strftime("%H:%M:%S")
         return Held(
             word, "waiting", draft=draft, left_s=math.ceil(hold.left_s), due=due, text=hold.text
         )

@@ -20,7 +20,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.sdk import ApiError, parse_past, span_s
 from lichen.text.references import channel_meant
-from lichen.words import N_, Phrase
+from lichen.words import N_, Phrase, moment_at
 
 QUERY_CHARACTERS_MAX = 500
 """The maximum length of a query; longer ones were pasted by mistake."""
@@ -329,7 +329,9 @@ def _moment(value: str, now: dt.datetime, operator: str) -> dt.datetime:
     if moment is None or moment.year < YEAR_MIN or (span_s(typed) or 0) > DAYS_AGO_MAX * 86_400:
         raise _QueryError(N_("{value} is not a date.", value=value), EXAMPLES[operator])
     # Times with and without a zone cannot be compared.
-    return dt.datetime.fromtimestamp(moment.timestamp(), now.tzinfo) if moment.tzinfo else moment
+    if moment.tzinfo is None:
+        return moment
+    return moment_at(moment.timestamp(), now.tzinfo).replace(tzinfo=now.tzinfo)
 
 
 def _unsupported(operator: str, value: str) -> _QueryError:

@@ -33,6 +33,7 @@ from lichen.people.abouts import parse_about
 from lichen.sdk import PrivateMessages, SocialNetwork, Stored, Views, as_list
 from lichen.sdk.web import Entry, read_entry, title_of
 from lichen.store.records import Records
+from lichen.words import seconds_at
 
 WINDOW = 1_000
 """The messages sorted at once: a few milliseconds' work."""
@@ -266,8 +267,8 @@ class _Search(msgspec.Struct, frozen=True):
         """Return the query's time range in seconds, with an exclusive end."""
         after, before = self.query.after, self.query.before
         return (
-            -1 if after is None else int(after.timestamp()),
-            FAR_S if before is None else int(before.timestamp()),
+            -1 if after is None else int(seconds_at(after)),
+            FAR_S if before is None else int(seconds_at(before)),
         )
 
     def window(self, top: int) -> _Window:

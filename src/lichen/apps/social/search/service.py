@@ -37,7 +37,7 @@ from lichen.sdk import (
     network_of,
 )
 from lichen.store.records import Records
-from lichen.words import N_, N_many, Phrase
+from lichen.words import N_, N_many, Phrase, moment_at
 
 FOLD_S_MAX = 1.0
 """After this time a search uses the index as it is, and reports how far behind it is."""
@@ -146,7 +146,7 @@ def run_search(
     ``is:private`` searches ``private``, and finds nothing without it. The first page of a public
     query also reports whether a private message matches.
     """
-    now = dt.datetime.fromtimestamp(now_s)  # noqa: DTZ006 (local time, including summer time)
+    now = moment_at(now_s).replace(tzinfo=None)  # so that each date gets its own summer time
     query = parse_query(text, now)
     if isinstance(query, InvalidQuery):
         return query

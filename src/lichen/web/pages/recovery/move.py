@@ -1,7 +1,5 @@
 """Moving to a new identity: the preview with its form, and what is left to do afterwards."""
 
-import datetime as dt
-
 from msgspec import convert
 from msgspec.structs import replace
 
@@ -14,7 +12,7 @@ from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown, Watch
 from lichen.node.recovery import move_texts as texts
 from lichen.node.recovery.move_state import LOST, Move, saved_move
 from lichen.node.recovery.words import is_checked
-from lichen.words import N_
+from lichen.words import N_, moment_at
 
 PATH = "/recovery/move"
 DONE = f"{PATH}/done"
@@ -32,7 +30,7 @@ def _parse_choices(visit: OwnVisit) -> JsonValue:
     """Return the options in the query or the form. Raises ApiError."""
     typed, moment = visit.form or visit.query, None
     if as_of := typed.get("as-of", "").strip():
-        now = dt.datetime.fromtimestamp(visit.now, _times.local_zone().rules)
+        now = moment_at(visit.now, _times.local_zone().rules)
         if (moment := _times.parse_past(as_of, now)) is None:
             raise ApiError("usage", N_("“{text}” is not a date with a time of day.", text=as_of))
     sequence = visit.form.get("sequence", "")

@@ -1,10 +1,9 @@
 """The recovery words: shown on request as a printable sheet, and checked by asking for three."""
 
-import time
-
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown
 from lichen.node.recovery import words
+from lichen.words import moment_at
 
 PATH = "/recovery/words"
 
@@ -23,7 +22,7 @@ async def show_words(visit: OwnVisit) -> Answer:
     """Show the words with the id and the date."""
     identity = visit.service.keyring.identity
     # Without the name of a month: "3 August" would be read as the third word.
-    date = time.strftime("%Y-%m-%d", time.localtime(visit.now))
+    date = moment_at(visit.now).strftime("%Y-%m-%d")
     data = {"sheet": words.words_of(identity), "own": identity.id, "date": date}
     return Shown("web/recovery/words.html", data)
 
