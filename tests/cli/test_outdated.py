@@ -12,6 +12,7 @@ from running_peers import OpenPeer, open_peer, umask  # noqa: F401 (fixtures)
 
 from lichen import __version__
 from lichen.api import status
+from lichen.api.sessions import LocalSession
 from lichen.node import installation
 from lichen.node.app import answer
 
@@ -84,6 +85,15 @@ def test_a_replaced_peer_that_cannot_import_says_why(
     warning, error = map(json.loads, beside("identity", "backups", "--json").stderr.splitlines())
     assert error["message"] == "Lichen was updated while it was running."
     assert warning["warning"] == f"{error['message']} {error['hint']}"
+
+
+def test_a_peer_that_drops_every_connection_is_not_called_stopped(
+    beside: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(LocalSession, "received", lambda _self, link, _event: link.abort("bug"))
+    ended = beside("whoami")
+    assert ended.returncode == 5
+    assert "does not answer. This can happen after an update.\nRestart it" in ended.stderr
 
 
 def test_a_page_that_fails_after_an_update_says_why(

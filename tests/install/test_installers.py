@@ -79,7 +79,7 @@ class Computer:
 
     @contextmanager
     def peer(self, *flags: str) -> Iterator[Any]:
-        """Run a peer until its web app serves, and yield its id."""
+        """Run a peer until it serves, and yield its id."""
         command = [self.program, "start", "--json", "--host", "127.0.0.1", "--port", "0"]
         command += ["--web-port", "0", "--no-lan", *flags]
         with subprocess.Popen(
@@ -89,7 +89,7 @@ class Computer:
                 assert process.stdout is not None
                 notices = map(json.loads, process.stdout)
                 started = next(notices)
-                assert any(notice["topic"] == "web" for notice in notices)
+                assert "--no-web" in flags or any(notice["topic"] == "web" for notice in notices)
                 yield started["id"]
             finally:
                 process.terminate()
@@ -149,6 +149,13 @@ def test_an_update_beside_a_running_release_loses_nothing(computer: Computer, re
         assert "Before the update" in log
         assert "After the update" in log
         computer.lichen("fsck")
+
+
+def test_a_release_without_a_web_app_cannot_import_its_methods(computer: Computer) -> None:
+    computer.tool("install", f"{GIT}@385b0c59")
+    with computer.peer("--no-pubs", "--no-web"):
+        computer.update(SOURCES["wheel"])
+        assert "Restart it" in computer.lichen("whoami", code=5).stderr
 
 
 def test_adding_an_extra_beside_a_running_peer_asks_for_a_restart(computer: Computer) -> None:

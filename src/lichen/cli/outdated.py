@@ -1,28 +1,32 @@
 """The check that the running peer is the installed version of Lichen."""
 
-from lichen.api.socket_client import SocketClient
+from lichen.api.socket_client import SocketClient, is_running
 from lichen.node.errors import ApiError
+from lichen.node.home import Home
 from lichen.node.installation import RESTART, replaced_error
 from lichen.version import __version__
 from lichen.words import N_
 
 _UNREPORTED = "0.1.0"
 """The version of a peer that does not report one. It has no ``lichen stop``, either."""
-_RESTART_UNREPORTED = N_(
+_RESTART_BY_HAND = N_(
     "Restart it: press Ctrl-C in its terminal, and start Lichen again. For a service: lichen "
     "service install"
 )
 
 
-async def find_outdated(peer: SocketClient) -> ApiError | None:
+async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
     """Return why a peer needs a restart, or None if it does not.
 
-    Every peer has loaded ``lichen.health``. Looking up another method could make an old peer
-    import the files that have replaced its own.
+    Raises ApiError if it can no longer answer at all. ``lichen.health`` is in the first table of
+    methods; looking up a new method would make an old peer import all that replaced its files.
     """
     try:
         answer = await peer.call("lichen.health", {"version": True})
     except ApiError as error:
+        if not peer.link.is_open and await is_running(home):  # it cannot import its methods
+            words = N_("Lichen is running but does not answer. This can happen after an update.")
+            raise ApiError(error.slug, words, _RESTART_BY_HAND) from error
         if not _is_missing_method(error):
             return None  # the command's own call reports it
         answer = None
@@ -35,7 +39,7 @@ async def find_outdated(peer: SocketClient) -> ApiError | None:
         running=running,
         installed=__version__,
     )
-    return ApiError("failed", words, _RESTART_UNREPORTED if running == _UNREPORTED else RESTART)
+    return ApiError("failed", words, _RESTART_BY_HAND if running == _UNREPORTED else RESTART)
 
 
 def explain(error: ApiError, outdated: ApiError) -> None:

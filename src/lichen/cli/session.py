@@ -138,7 +138,7 @@ class Session:
         from lichen.cli.outdated import explain, find_outdated  # noqa: PLC0415
 
         if self._outdated is None and isinstance(client, SocketClient):
-            self._outdated = await find_outdated(client)
+            self._outdated = await find_outdated(client, self.home)
             if self._outdated is not None:
                 self.out.alert(" ".join(self._outdated.translate(WORDS)))
         try:

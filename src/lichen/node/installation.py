@@ -11,7 +11,8 @@ from lichen.node.errors import ApiError
 from lichen.words import N_, Phrase
 
 RESTART = N_(
-    "Restart it: run lichen stop, and start Lichen again. For a service: lichen service install"
+    "Restart it: run lichen stop or press Ctrl-C in its terminal, and start Lichen again. For a "
+    "service: lichen service install"
 )
 
 
