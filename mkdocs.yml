@@ -73,6 +73,7 @@ nav:
       - reference/radio.md
       - reference/ssb-server.md
       - reference/compatibility.md
+      - reference/systems.md
       - reference/figures.md
   - Explanation:
       - explanation/replication.md

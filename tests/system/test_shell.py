@@ -17,6 +17,7 @@ def _powershell(monkeypatch: pytest.MonkeyPatch) -> None:
         (r"C:\Zoë's files", '"C:\\Zoë\'s files"'),
         ("@abc=.ed25519", '"@abc=.ed25519"'),
         ("", '""'),
+        ("-x.y", '"-x.y"'),
         ("it's $5", "'it''s $5'"),
         ("“it\u2019s”", "'“it\u2019\u2019s”'"),
     ],

@@ -19,11 +19,11 @@ def quote(word: str) -> str:
     """Quote a word if the shell would change it."""
     if not IS_POWERSHELL:
         return shlex.quote(word)
-    if re.fullmatch(r"[\w:\\/.=+-]+", word):
+    if re.fullmatch(r"(?!-\w.*[.:])[\w:\\/.=+-]+", word):
         return word
     if re.fullmatch(r'[^"\u201c-\u201e$`\n]*(?<!\\)', word):
         return f'"{word}"'
-    return "'" + re.sub(f"[{_APOSTROPHES}]", r"\g<0>\g<0>", word) + "'"
+    return _verbatim(word)
 
 
 def join(words: Iterable[str]) -> str:
@@ -40,7 +40,7 @@ def quote_escaped(word: str) -> str:
 def with_input(line: str, text: str, *, is_printable: bool) -> str:
     """Return a command line that gets a text as its standard input."""
     if IS_POWERSHELL:  # version 5 would pipe ASCII
-        quoted = quote_escaped(text) if not is_printable else quote(f"{text}\n")
+        quoted = _verbatim(text) if is_printable else quote_escaped(text)
         return f"$OutputEncoding = [Text.UTF8Encoding]::new(); {quoted} | {line}"
     if not is_printable:
         return f"printf %s {quote_escaped(text)} | {line}"
@@ -48,6 +48,10 @@ def with_input(line: str, text: str, *, is_printable: bool) -> str:
     while word in text.split("\n"):
         word += "_"
     return f"{line} <<'{word}'\n{text}\n{word}"
+
+
+def _verbatim(text: str) -> str:
+    return "'" + re.sub(f"[{_APOSTROPHES}]", r"\g<0>\g<0>", text) + "'"
 
 
 def _escape(char: str) -> str:
