@@ -65,7 +65,7 @@ def create_file(path: Path, mode: int = 0o600, buffering: int = -1) -> BinaryIO:
         with suppress(OSError):  # FAT and some shares have no permissions
             if is_exposed(path):
                 restrict(path)
-    return os.fdopen(descriptor, "wb", buffering)
+    return open(path, "wb", buffering, opener=lambda *_: descriptor)  # so that it has a name
 
 
 def read_at(descriptor: int, start: int, count: int) -> bytes:
