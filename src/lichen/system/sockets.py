@@ -106,6 +106,18 @@ def client_tls() -> ssl.SSLContext:
     return truststore.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
+def duplicate(listener: socket.socket) -> socket.socket:
+    """Return a copy of a listener of the running event loop, which stays open after the original.
+
+    On Windows both share one completion port, and asyncio would fail to attach the copy to it.
+    """
+    copy = listener.dup()
+    proactor = getattr(asyncio.get_running_loop(), "_proactor", None)
+    if proactor is not None and listener in proactor._registered:
+        proactor._registered.add(copy)
+    return copy
+
+
 def survive_resets() -> None:
     """Keep the listeners of the running event loop open, whatever their clients do.
 

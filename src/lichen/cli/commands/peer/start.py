@@ -25,6 +25,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.autostart import Autostart
 from lichen.node.values import pause_json
+from lichen.system.sockets import duplicate
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -159,7 +160,7 @@ class _Run:
                     out.warning(link.url)
             yield
             if service.is_handing_over:  # the browser's next request waits for the new peer
-                self._listener = server.listener.dup()
+                self._listener = duplicate(server.listener)
 
 
 async def _write_line(out: Output, line: bytes) -> None:
