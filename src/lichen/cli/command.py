@@ -15,6 +15,7 @@ from lichen.cli.retry import TYPED, offer_retry_with_input
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError, no_file
+from lichen.system import shell
 
 ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
 DATA_EXITS = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
@@ -147,6 +148,9 @@ def _runner(
     def run(is_json: bool, hides_info: bool = False, **parameters: object) -> int:
         context = click.get_current_context()
         group = context.find_root().obj or {}
+        for each in context.command.params:
+            if isinstance(each.type, click.Path) and each.name in parameters:
+                parameters[each.name] = _expand_paths(parameters[each.name])
         own = {setting.name: parameters.pop(setting.name) for setting in sets}
         session = Session(
             Output(
@@ -174,6 +178,12 @@ def _runner(
         return code
 
     return run
+
+
+def _expand_paths(value: object) -> object:
+    if isinstance(value, tuple):
+        return tuple(map(_expand_paths, value))
+    return type(value)(shell.path_of(str(value))) if isinstance(value, str | Path) else value
 
 
 def finish(result: object) -> int:

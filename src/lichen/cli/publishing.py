@@ -18,7 +18,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
-from lichen.system.terminal import terminal_path
+from lichen.system.terminal import END_OF_INPUT, terminal_path
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -73,7 +73,8 @@ def read_stdin(encoding: str | None, *, is_secret: bool = False) -> str:
     If the command is refused, the text is echoed to standard error, unless ``is_secret``.
     """
     if sys.stdin.isatty():
-        sys.stderr.write(_("Reading from the terminal; end with Ctrl-D.") + "\n")
+        words = _("Reading from the terminal; end with {keys}.")
+        sys.stderr.write(words.format(keys=END_OF_INPUT) + "\n")
     data = sys.stdin.buffer.read(BATCH_BYTES_MAX + 1)
     if not is_secret:
         click.get_current_context().meta[PIPED] = data

@@ -3,6 +3,7 @@
 A word with spaces is quoted so that ``cmd`` reads it too.
 """
 
+import os
 import re
 import shlex
 import sys
@@ -29,6 +30,15 @@ def quote(word: str) -> str:
 def join(words: Iterable[str]) -> str:
     """Return a command line."""
     return " ".join(map(quote, words))
+
+
+def path_of(word: str) -> str:
+    """Return the path that an argument means.
+
+    The shells of Windows leave ``~`` to the program, and turn a backslash before a closing quote
+    into a quote, which no file name contains.
+    """
+    return os.path.expanduser(word.removesuffix('"')) if IS_POWERSHELL else word  # noqa: PTH111 (never raises)
 
 
 def quote_escaped(word: str) -> str:

@@ -19,6 +19,7 @@ if sys.platform == "win32":
 
     from lichen.system.windows import os_errors
 
+    END_OF_INPUT = "Ctrl-Z, Enter"
     _VIRTUAL_TERMINAL = 4  # ENABLE_VIRTUAL_TERMINAL_PROCESSING
 
     def terminal_path() -> Path:
@@ -65,6 +66,8 @@ if sys.platform == "win32":
 else:
     import select
     import termios
+
+    END_OF_INPUT = "Ctrl-D"
 
     def terminal_path() -> Path:
         """Return the file from which typing can be read even if standard input is a pipe."""

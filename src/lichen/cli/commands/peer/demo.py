@@ -17,6 +17,7 @@ from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.system import shell
+from lichen.system.files import remove_folder
 from lichen.system.signals import on_stop_request
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 )
 @click.option(
     "--folder",
-    type=click.Path(file_okay=False, resolve_path=True, path_type=Path),
+    type=click.Path(file_okay=False, path_type=Path),
     metavar="DIR",
     help=_("Keep the data in this empty folder; default: a temporary one, removed at the end."),
 )
@@ -63,8 +64,11 @@ async def demo_command(session: Session, folder: Path | None, is_opened: bool) -
 @contextmanager
 def _empty_folder(chosen: Path | None) -> Iterator[Path]:
     if chosen is None:
-        with tempfile.TemporaryDirectory(prefix="lichen-demo-") as made:
-            yield Path(made)
+        made = Path(tempfile.mkdtemp(prefix="lichen-demo-"))
+        try:
+            yield made
+        finally:
+            remove_folder(made)
     elif chosen.exists() and any(chosen.iterdir()):
         raise ApiError(
             Exit.REFUSED.slug,
@@ -72,7 +76,7 @@ def _empty_folder(chosen: Path | None) -> Iterator[Path]:
             _("Choose another --folder, or omit it to use a temporary one."),
         )
     else:
-        yield chosen
+        yield chosen.resolve()
 
 
 async def _show(out: Output, peers: "Peers", *, is_opened: bool) -> None:

@@ -26,6 +26,7 @@ from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
+from lichen.feed.texts import find_encoding
 from lichen.node.errors import ApiError, cannot_read
 from lichen.node.later import later
 
@@ -232,16 +233,21 @@ def _read_text(session: Session, file: Path | None) -> str:
     if file is not None and file != Path("-"):
         try:
             with file.open("rb") as opened:
-                return opened.read(TEXT_BYTES_MAX).decode(errors="replace")
+                return _decode(opened.read(TEXT_BYTES_MAX))
         except OSError as error:
             raise cannot_read(file, error) from error
     if not sys.stdin.isatty():
-        return sys.stdin.buffer.read(TEXT_BYTES_MAX).decode(errors="replace")
+        return _decode(sys.stdin.buffer.read(TEXT_BYTES_MAX))
     with hidden_input() as ask:
         text = line = ask(_("Paste the text; it stays hidden. An empty line ends:"))
         while line.strip():
             text += (line := ask("…"))
     return text
+
+
+def _decode(data: bytes) -> str:
+    """Decode a request or an answer. Only their ASCII counts, so other characters may be lost."""
+    return data.decode(find_encoding(data), "replace")
 
 
 shares_command = command_group(
