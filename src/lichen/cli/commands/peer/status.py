@@ -192,11 +192,14 @@ def _show_finding(out: Output, finding: JsonValue) -> None:
         out.text(f"      {feed}")
 
 
+_DRIVE = r"(?:[A-Za-z]:[\\/]|\\\\)"
+"""The start of a path on Windows: a drive letter or a network share."""
 _IDENTIFYING = {
     "<address>": r"\b(?:net|onion|tunnel|wss?|https?|socks5?h?):[^\s,]+",
     "<id>": r"[@%&]?[A-Za-z0-9+/]{43}=(?:\.\w+)?|\bssb:[^\s,]+",
     "<ip>": r"\b\d{1,3}(?:\.\d{1,3}){3}\b|[\da-f:]*::[\w:%]+|(?:[\da-f]{1,4}:){7}[\da-f]{1,4}",
-    "<path>": r"(?<=['(])/[^')]+|(?<![\w>])/[^\s,:;]*[^\s,:;.]",
+    "<path>": rf"(?<=['(\"])(?:/|{_DRIVE})[^')\"]+|(?<![\w>])/[^\s,:;]*[^\s,:;.]"
+    rf"|(?<![\w>]){_DRIVE}(?:[^\\:\n]*\\)*(?:[^\s,:;]*[^\s,:;.])?",
 }
 
 
@@ -211,7 +214,9 @@ def redact(value: JsonValue, directory: Path) -> JsonValue:
     # Replace known paths first: they may contain spaces, so no pattern can find their ends.
     known = {directory: "<data>", directory.resolve(): "<data>", config_path(directory): "<config>"}
     for path, label in (*known.items(), *((above, "<path>") for above in directory.parents)):
-        spellings = "|".join(map(re.escape, (str(path), shell.quote(str(path)).strip("'\""))))
+        plain = str(path)
+        texts = (plain, shell.quote(plain).strip("'\""), plain.replace("\\", "\\\\"))  # as in repr
+        spellings = "|".join(map(re.escape, texts))
         below = "" if path in known else r"(?:[/\\][^\s,:;]*)?"
         if path.name:
             value = re.sub(rf"(?<![\w>+/])(?:{spellings})(?![\w+]){below}", label, value)
