@@ -65,8 +65,9 @@ class Certificate:
                 N_("--certificate and --key need PEM files that match and have no password."),
             ) from error
 
-    def _changed_at(self) -> list[int]:
-        return [file.stat().st_ctime_ns for file in self._files]
+    def _changed_at(self) -> list[tuple[int, int]]:
+        # On Windows, ctime is the time of creation.
+        return [(each.st_ctime_ns, each.st_mtime_ns) for each in map(Path.stat, self._files)]
 
     def _read(self) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -7,7 +7,6 @@ verified.
 
 import io
 import json
-import mimetypes
 import re
 import zipfile
 import zlib
@@ -40,6 +39,18 @@ RUN_MESSAGES = 200
 PIECE_BYTES_MIN = 1 << 16
 """The least that is sent at once, since each piece costs two thread switches."""
 GZIP = 16 + zlib.MAX_WBITS
+ENDINGS = {
+    "application/octet-stream": "bin",
+    "audio/3gpp": "3gp",
+    "audio/mp4": "m4a",
+    "audio/mpeg": "mp3",
+    "audio/ogg": "oga",
+    "audio/x-caf": "caf",
+    "image/jpeg": "jpg",
+    "video/ogg": "ogv",
+    "video/quicktime": "mov",
+}
+"""The endings that differ from the subtype. ``mimetypes`` has other answers on each computer."""
 STYLE = """:root { color-scheme: light dark; font: 1.1rem/1.5 system-ui, sans-serif; }
 body { max-width: 42rem; margin: auto; padding: 1rem; overflow-wrap: anywhere; }
 article { border-top: 1px solid gray; padding-block: 0.5rem; }
@@ -118,8 +129,8 @@ class _Links:
         if (blob, unbox) not in self.files:
             data = self.read(blob, unbox) if unbox else self._blobs.beginning(blob, FIRST_BYTES)
             kind = media_type(data or b"")
-            ending = mimetypes.guess_extension(kind) or f".{kind.partition('/')[2]}"
-            name = f"files/{len(self.files) + 1}-{blob_key_bytes(blob)[:8].hex()}{ending}"
+            ending = ENDINGS.get(kind) or kind.partition("/")[2]
+            name = f"files/{len(self.files) + 1}-{blob_key_bytes(blob)[:8].hex()}.{ending}"
             self.files[blob, unbox] = name
             if kind.startswith("image/"):
                 self.pictures.add(name)
