@@ -116,5 +116,6 @@ APP = App(
     work=update_repos,
     ties=later("lichen.apps.git.pages.frame:ties_with"),
 )
-if not features.HOSTS_GIT:  # its messages are still shown, and passed on
-    APP = replace(APP, places=(), work=None)
+if not features.HOSTS_GIT:  # its messages are still passed on, and shown by their titles
+    _UNLINKED = tuple(replace(each, template="", path=None) for each in APP.kinds)
+    APP = replace(APP, places=(), work=None, kinds=_UNLINKED, private_path=None)
