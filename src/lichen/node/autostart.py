@@ -9,11 +9,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-import platformdirs
-
 from lichen.node.errors import EXIT_CODES, ApiError, cannot_write
 from lichen.system.desktop.services import Job, Unit, unit_of
 from lichen.system.desktop.session import Program, log_path, python_module
+from lichen.system.drives import data_folder
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -88,7 +87,7 @@ def writing(path: Path) -> Iterator[None]:
 def name_for(directory: Path) -> str:
     """Return the name of a data directory's service, menu entry and log."""
     real = directory.resolve()
-    if real == platformdirs.user_data_path("lichen").resolve():
+    if real == data_folder().resolve():
         return "lichen"
     return f"lichen-{hashlib.sha256(os.fsencode(real)).hexdigest()[:8]}"
 
