@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import winreg
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -32,6 +33,16 @@ def wait_for(file: Path) -> str:
         time.sleep(0.1)
     file.unlink()
     return text
+
+
+def open_link(link: str) -> None:
+    """Open a link. Unlike Windows, Wine does not merge the user's classes into the root key."""
+    key, line = r"ssb\shell\open\command", windows.read_value(COMMAND_KEY)
+    winreg.SetValue(winreg.HKEY_CLASSES_ROOT, key, winreg.REG_SZ, line)
+    try:
+        os.startfile(link)
+    finally:
+        winreg.DeleteKey(winreg.HKEY_CLASSES_ROOT, key)
 
 
 @pytest.fixture
@@ -66,7 +77,7 @@ def test_the_shortcut_starts_the_peer_and_is_removed(
 
     os.startfile(installed["path"])
     assert "-open-" in wait_for(shown)
-    os.startfile("ssb:feed/classic/" + "A" * 43)
+    open_link("ssb:feed/classic/" + "A" * 43)
     assert "-open-" in wait_for(shown)
     assert lichen("stop") == {"wasRunning": True}
     assert Path(installed["log"]).read_text().count("event=started") == 1
@@ -102,9 +113,9 @@ def test_a_link_stays_behind_the_options(tmp_path: Path, data: Path) -> None:
     with ThreadPoolExecutor() as threads:  # as the welcome page does
         threads.submit(entry.install).result()
     try:
-        os.startfile("ssb:a%20b&c")
+        open_link('ssb:a%20b&c" --home "elsewhere')
         given = json.loads(wait_for(tmp_path / "recorder.py.json"))
-        assert given == [str(data), "--", "ssb:a%20b&c"]
+        assert given == [str(data), "--", "ssb:a%20b&c", "--home", "elsewhere"]
         windows.write_value(COMMAND_KEY, "", "other.exe")
         entry.remove()
         assert windows.read_value(COMMAND_KEY) == "other.exe"

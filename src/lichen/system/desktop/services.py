@@ -86,12 +86,11 @@ class Unit(NamedTuple):
         return bool(self.shortcut or shutil.which(self.probe[0]))
 
     def has_option(self, option: str) -> bool:
-        """Return whether the installed service passes an option to its program."""
+        """Return whether the installed unit or agent passes an option to its program."""
         try:
-            data = self.path.read_bytes()
+            return option.encode() in self.path.read_bytes()
         except OSError:
             return False
-        return option.encode("utf-16-le" if self.shortcut else "utf-8") in data
 
     def write(self) -> None:
         """Write the service's file."""
