@@ -22,6 +22,8 @@ from lichen.node import autostart
 from lichen.node.errors import ApiError
 from lichen.system.desktop import services
 
+pytestmark = pytest.mark.unix("a desktop file and shell scripts")
+
 ODD = 'Zoë\'s "50%u" $HOME `id` a\\b'
 LOCAL = ("--host", "127.0.0.1", "--port", "0", "--web-port", "0", "--no-lan", "--no-pubs")
 BROWSER = '#!/bin/sh\necho "$1" >> "$0.shown"\n'

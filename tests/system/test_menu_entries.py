@@ -13,6 +13,8 @@ from PIL import Image
 from lichen.node.autostart import LOGO
 from lichen.system.desktop import macos, windows, xdg
 
+pytestmark = pytest.mark.unix("shell scripts, and quotes in file names")
+
 ODD = 'Zoë\'s "50%u" $HOME `id` a\\b'
 ECHO = (sys.executable, "-c", "import os, sys; print(ascii([os.getenv('LANG'), *sys.argv[1:]]))")
 OSACOMPILE = """#!/bin/sh
