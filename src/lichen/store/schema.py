@@ -216,8 +216,15 @@ class Readers:
                 self._on_error(error)
             raise
 
+    @contextmanager
+    def replacing(self) -> Iterator[None]:
+        """Drop all connections and delay new ones: Windows deletes no file that is open."""
+        with self._opening:
+            self.renew()
+            yield
+
     def renew(self) -> None:
-        """Drop all connections, because the file was replaced."""
+        """Drop all connections; those that are lent are closed when they are returned."""
         self._generation += 1
         with suppress(IndexError):  # none is left
             while True:

@@ -284,8 +284,8 @@ class FoldEngine:
         self._drop_asked()
         self._db.close(True)
         self._unwritten = 0
-        self._db = self._opener.recreate(f"The views are damaged: {reason}.")
-        self.readers.renew()
+        with self.readers.replacing():
+            self._db = self._opener.recreate(f"The views are damaged: {reason}.")
         self.damage = ""
 
     def _rest(self, words: str) -> float:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import apsw
 
-from lichen.store.errors import NewerFormat, Unreadable, reason_of
+from lichen.store.errors import NewerFormat, Unreadable, opening, reason_of
 from lichen.store.log import Log
 from lichen.store.schema import Readers, Schema, delete_database, immediate
 from lichen.store.views.cursors import Cursor, agreed
@@ -114,7 +114,8 @@ class Opener:
     def recreate(self, words: str) -> apsw.Connection:
         """Report the reason, delete the file, and start an empty one."""
         self._on_notice(f"{words} The views are rebuilt from the log.")
-        delete_database(self._path)
+        with opening(self._path):
+            delete_database(self._path)
         db = self._connect(self._path)
         self._prepare(db)
         return db
