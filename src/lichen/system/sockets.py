@@ -16,19 +16,35 @@ from lichen.system.permissions import user_id
 HAS_UNIX_SOCKETS = sys.platform != "win32"
 PORT_TAKEN = frozenset({errno.EADDRINUSE, errno.EACCES})
 """The second is Windows' error for a port that is reserved, or bound exclusively."""
-ACCEPT_PAUSE_S = 0.01
+RETRY_PAUSE_S = 0.01
 _NO_ROUTE = frozenset(
     {errno.ENETUNREACH, errno.EHOSTUNREACH, errno.ENETDOWN, errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT}
 )
-_NO_ROUTE_WINDOWS = frozenset({1231, 1232})
-"""ERROR_NETWORK_UNREACHABLE and ERROR_HOST_UNREACHABLE, for which Python has no errno."""
+_CONNECT_ERRNOS_WINDOWS = {
+    121: errno.ETIMEDOUT,
+    1225: errno.ECONNREFUSED,
+    1231: errno.ENETUNREACH,
+    1232: errno.EHOSTUNREACH,
+}
+"""The errors of ``ConnectEx``, to which Python gives the errno EINVAL."""
 _CONNECTION_LOST_WINDOWS = frozenset({64, 10054})
 """ERROR_NETNAME_DELETED and WSAECONNRESET."""
 
 
 def is_unreachable(error: OSError) -> bool:
     """Return whether a connection failed for lack of a route."""
-    return error.errno in _NO_ROUTE or getattr(error, "winerror", 0) in _NO_ROUTE_WINDOWS
+    return error.errno in _NO_ROUTE
+
+
+async def connect(stream: socket.socket, address: Any) -> None:
+    """Like ``sock_connect``, with the same errors on every system."""
+    try:
+        await asyncio.get_running_loop().sock_connect(stream, address)
+    except OSError as error:
+        number = getattr(error, "winerror", 0)
+        if number in _CONNECT_ERRNOS_WINDOWS:
+            raise OSError(_CONNECT_ERRNOS_WINDOWS[number], error.strerror) from error
+        raise
 
 
 def allow_restart(listener: socket.socket) -> None:
@@ -119,26 +135,30 @@ def duplicate(listener: socket.socket) -> socket.socket:
 
 
 def survive_resets() -> None:
-    """Keep the listeners of the running event loop open, whatever their clients do.
+    """Keep the listeners and UDP sockets of the running event loop open, whatever others do.
 
     On Windows, asyncio closes a listener if a client resets its connection before it is accepted
-    (CPython issue 93821), and logs a reset during ``close`` as an error.
+    (CPython issue 93821), and logs a reset during ``close`` as an error. A datagram that was
+    sent to a closed port makes the next receive fail, and a transport then stops reading.
     """
     loop = asyncio.get_running_loop()
     proactor = getattr(loop, "_proactor", None)
     if proactor is None:
         return
 
-    async def accept(listener: socket.socket) -> object:
+    async def repeat(name: str, sock: socket.socket, *more: object) -> object:
         while True:
             try:
-                return await type(proactor).accept(proactor, listener)
+                result = await getattr(type(proactor), name)(proactor, sock, *more)
+                if result[1] is not None:  # the other end's address
+                    return result
             except OSError:
-                if listener.fileno() == -1:
+                if sock.fileno() == -1:
                     raise
-            await asyncio.sleep(ACCEPT_PAUSE_S)
+            await asyncio.sleep(RETRY_PAUSE_S)
 
-    proactor.accept = lambda listener: loop.create_task(accept(listener))
+    proactor.accept = lambda *arguments: loop.create_task(repeat("accept", *arguments))
+    proactor.recvfrom = lambda *arguments: loop.create_task(repeat("recvfrom", *arguments))
     if loop.get_exception_handler() is None:
         loop.set_exception_handler(_report_unless_reset)
 

@@ -19,7 +19,7 @@ from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import Network, own_networks
-from lichen.system.sockets import share_port
+from lichen.system.sockets import share_port, survive_resets
 from lichen.wire.discovery import PLAIN_PORT, SIGNED_PORT, Announcement, encode_plain, parse_plain
 from lichen.words import N_
 
@@ -196,6 +196,7 @@ class _Port(asyncio.DatagramProtocol):
             )
             return
         loop = asyncio.get_running_loop()
+        survive_resets()
         transport, _protocol = await loop.create_datagram_endpoint(lambda: self, sock=sock)
         self._socket, self._transport = sock, transport
 

@@ -71,6 +71,8 @@ class Link(asyncio.Protocol):
         self._may_reuse_numbers = False
         self._transport: asyncio.Transport | None = None
         self._timer: asyncio.TimerHandle | None = None
+        self._is_paused = False
+        self._resuming: asyncio.Handle | None = None
 
     @property
     def is_open(self) -> bool:
@@ -129,7 +131,7 @@ class Link(asyncio.Protocol):
         if not self.is_open:
             return
         try:
-            events = self._connection.receive_data(data)
+            events = self._connection.receive_data(bytes(data))  # Windows passes a bytearray
         except RemoteProtocolError as error:
             self._handle(error.events)
             self.close(error.reason)
@@ -154,6 +156,8 @@ class Link(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Notify the owner, once."""
+        if self.is_lost:  # Windows may report a reset twice
+            return
         if self._timer is not None:
             self._timer.cancel()
         self.is_lost = True
@@ -191,11 +195,22 @@ class Link(asyncio.Protocol):
 
     def pause_reading(self) -> None:
         """Leave incoming data in the kernel's buffer, which stalls the sender."""
+        self._is_paused = True
+        if self._resuming is not None:
+            self._resuming.cancel()
         if self.is_open:
             self.transport.pause_reading()
 
     def resume_reading(self) -> None:
-        """Read again."""
+        """Read again, from the next turn of the loop.
+
+        On Windows a transport that is resumed twice in one turn reads twice into the same buffer.
+        """
+        if self._is_paused:
+            self._is_paused = False
+            self._resuming = asyncio.get_running_loop().call_soon(self._resume)
+
+    def _resume(self) -> None:
         if self.is_open:
             self.transport.resume_reading()
 

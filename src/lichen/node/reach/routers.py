@@ -17,6 +17,7 @@ from lichen.feed.addresses import is_ip, is_public
 from lichen.node.net.http import Request, Response, exchange
 from lichen.node.net.monitor import source_address
 from lichen.node.net.transports.route import SocketAddress
+from lichen.system.sockets import survive_resets
 from lichen.wire import pcp, upnp
 
 LIFETIME_S = 360
@@ -230,6 +231,7 @@ async def _repeat(
 ) -> Parsed:
     """Send datagrams to hosts, ever more slowly, until an answer of the gateway can be parsed."""
     loop = asyncio.get_running_loop()
+    survive_resets()
     places = [socket.getaddrinfo(host, port, flags=socket.AI_NUMERICHOST)[0] for host in hosts]
     with socket.socket(places[0][0], socket.SOCK_DGRAM) as sock:
         sock.setblocking(False)

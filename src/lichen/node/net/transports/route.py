@@ -22,6 +22,7 @@ from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
 from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
+from lichen.system import sockets
 from lichen.system.sockets import client_tls
 
 GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
@@ -106,7 +107,7 @@ class SocketAddress(NamedTuple):
         try:
             sock.setblocking(False)
             async with asyncio.timeout(limits.DIAL_S_MAX):
-                await asyncio.get_running_loop().sock_connect(sock, self.sockaddr)
+                await sockets.connect(sock, self.sockaddr)
         except BaseException:
             sock.close()
             raise
