@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 import structlog
+from programs import Program
 
 from lichen.api import sessions
 from lichen.api.sessions import LocalSession
 from lichen.node import limits
 from lichen.node.app import answer
 from lichen.node.errors import ApiError
-from lichen.wire.connection import Connection
 from lichen.wire.events import CallKind, EndCall, OpenCall
 from lichen.words import words_for
 
@@ -104,24 +104,22 @@ def test_call_that_is_ended_as_it_begins_leaves_nothing_behind(
 
     async def run() -> None:
         async with open_peer() as peer:
-            reader, writer = await asyncio.open_unix_connection(str(peer.home.socket))
-            connection = Connection.plain()
-            connection.receive_data(b"")
+            program = await Program.connect(peer.home)
             for call in range(1, 101):
                 args = b'[{"live":true}]'
-                connection.perform(OpenCall(call, ("createLogStream",), args, CallKind.SOURCE))
-                connection.perform(EndCall(call))
-            connection.perform(OpenCall(101, ("whoami",), b"[]", CallKind.ASYNC))
-            writer.write(connection.data_to_send())
+                program.connection.perform(
+                    OpenCall(call, ("createLogStream",), args, CallKind.SOURCE)
+                )
+                program.connection.perform(EndCall(call))
+            await program.send(OpenCall(101, ("whoami",), b"[]", CallKind.ASYNC))
             answered = []
             while 101 not in answered:
-                events = connection.receive_data(await reader.read(1 << 16))
+                events = await program.receive()
                 answered += [event.call for event in events if hasattr(event, "call")]
             (session,) = made
             await until(lambda: not session._tasks)
             assert session._inbound == {}
-            writer.close()
-            await writer.wait_closed()
+            program.socket.close()
 
     asyncio.run(run())
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from access import expose
 
 from lichen.api import doctor as doctor_module
 from lichen.feed.identity import generate_identity
@@ -50,7 +51,7 @@ def test_doctor_names_a_remedy_for_each_error(
 ) -> None:
     async def run() -> None:
         async with open_peer(identity=generate_identity(b"\1" * 32)) as peer, open_calls() as calls:
-            peer.home.secret.chmod(0o644)
+            expose(peer.home.secret)
             alice = author(2)
             messages = alice.write(2)
             messages += alice.on_another_machine(1).write(1, {"type": "post", "text": "other"})
@@ -62,7 +63,7 @@ def test_doctor_names_a_remedy_for_each_error(
             )
             found = await examine(calls)
             assert found["secret"]["verdict"] == "fail"
-            assert found["secret"]["remedy"].startswith("chmod 600 ")
+            assert found["secret"]["remedy"].startswith(("chmod 600 ", "icacls "))
             for check in ("clock", "disk", "log", "publishing", "network"):
                 assert found[check]["verdict"] == "warn", check
             assert alice.id in found["log"]["words"]

@@ -1,40 +1,18 @@
 """Sink methods: every item arrives, with back-pressure."""
 
 import asyncio
-import socket
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 import pytest
+from programs import Program
 
 from lichen.api.sessions import INBOUND_BYTES_HIGH
 from lichen.node.app import Binary, Call, Item, answer, duplex, sink
-from lichen.wire.connection import Connection
 from lichen.wire.events import BodyType, CallEnded, CallKind, EndCall, OpenCall, SendItems
 
 OpenPeer = Callable[..., Any]
 Until = Callable[..., Any]
-
-
-class Program:
-    """A program on the local socket that sends as fast as it can."""
-
-    def __init__(self, path: str) -> None:
-        self.connection = Connection.plain()
-        self.connection.receive_data(b"")
-        self.socket = socket.socket(socket.AF_UNIX)
-        self.socket.connect(path)
-        self.socket.setblocking(False)
-
-    async def send(self, *commands: Any) -> None:
-        for command in commands:
-            self.connection.perform(command)
-        loop = asyncio.get_running_loop()
-        await loop.sock_sendall(self.socket, self.connection.data_to_send())
-
-    async def receive(self) -> list[Any]:
-        loop = asyncio.get_running_loop()
-        return self.connection.receive_data(await loop.sock_recv(self.socket, 1 << 18))
 
 
 @pytest.mark.parametrize("kind", ["sink", "duplex"])
@@ -57,7 +35,7 @@ def test_a_slow_method_gets_every_item_and_its_program_has_to_wait(
     async def run() -> None:
         async with open_peer() as peer:
             peer.methods["take"] = sink(take) if kind == "sink" else duplex(take_and_say_nothing)
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             await program.send(OpenCall(1, ("take",), b"[]", CallKind(kind)))
             items = [bytes([number % 256]) * 1000 for number in range(10_000)]
 
@@ -94,7 +72,7 @@ def test_a_program_may_call_while_another_call_of_it_takes(
     async def run() -> None:
         async with open_peer() as peer:
             peer.methods["echo"] = duplex(echo)
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             await program.send(
                 OpenCall(1, ("echo",), b"[]", CallKind.DUPLEX),
                 SendItems(1, BodyType.JSON, [b"1", b'"two"']),
@@ -120,7 +98,7 @@ def test_a_method_that_stops_taking_frees_the_program(open_peer: OpenPeer, until
     async def run() -> None:
         async with open_peer() as peer:
             peer.methods["takeOne"] = sink(take_one)
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             await program.send(OpenCall(1, ("takeOne",), b"[]", CallKind.SINK))
             for _ in range(40):
                 await program.send(SendItems(1, BodyType.BINARY, [b"x" * 100_000]))
@@ -149,7 +127,7 @@ def test_an_ended_sink_is_finished_before_anything_else(
     async def run() -> None:
         async with open_peer() as peer:
             peer.methods["store"], peer.methods["look"] = sink(store), answer(look)
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             (link,) = await until(lambda: list(peer.listeners._programs))
             await program.send(OpenCall(1, ("store",), b"[]", CallKind.SINK), EndCall(1))
             if then == "calls":
@@ -168,7 +146,7 @@ def test_an_ended_sink_is_finished_before_anything_else(
 def test_a_source_that_is_aborted_at_once_is_ended(open_peer: OpenPeer) -> None:
     async def run() -> None:
         async with open_peer() as peer:
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             await program.send(OpenCall(1, ("lichen.hear",), b"[]", CallKind.SOURCE), EndCall(1))
             assert await asyncio.wait_for(program.receive(), 30) == [CallEnded(1, None)]
             program.socket.close()

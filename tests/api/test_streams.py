@@ -1,16 +1,15 @@
 """Live streams of local programs, and programs that are slow, or vanish in mid-stream."""
 
 import asyncio
-import socket
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 import pytest
+from programs import Program
 
 from lichen.api.sessions import OUTBOUND_BYTES
 from lichen.node import limits
 from lichen.node.errors import ApiError
-from lichen.wire.connection import Connection
 from lichen.wire.events import CallKind, EndCall, ItemsReceived, OpenCall
 
 OpenPeer = Callable[..., Any]
@@ -171,27 +170,6 @@ def test_slow_reader_stops_the_link_and_not_the_memory(
     asyncio.run(run())
 
 
-class Program:
-    """A program on the local socket that reads only on request."""
-
-    def __init__(self, path: str) -> None:
-        self.connection = Connection.plain()
-        self.connection.receive_data(b"")
-        self.socket = socket.socket(socket.AF_UNIX)
-        self.socket.connect(path)
-        self.socket.setblocking(False)
-
-    async def send(self, *commands: Any) -> None:
-        for command in commands:
-            self.connection.perform(command)
-        loop = asyncio.get_running_loop()
-        await loop.sock_sendall(self.socket, self.connection.data_to_send())
-
-    async def receive(self) -> list[Any]:
-        loop = asyncio.get_running_loop()
-        return self.connection.receive_data(await loop.sock_recv(self.socket, 1 << 18))
-
-
 OPEN = OpenCall(1, ("createLogStream",), b'[{"keys":false}]', CallKind.SOURCE)
 
 
@@ -201,7 +179,7 @@ def test_program_that_does_not_read_costs_a_bounded_queue(
     async def run() -> None:
         async with open_peer() as peer:
             await peer.publish(posts(1, 600, 4000))
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             await program.send(OPEN)
             (link,) = await until(lambda: list(peer.listeners._programs))
             await until(lambda: link.is_full)
@@ -229,7 +207,7 @@ def test_program_that_loses_interest_in_mid_stream(
     async def run() -> None:
         async with open_peer() as peer:
             await peer.publish(posts(1, 600, 4000))
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             live = b'[{"live":true}]'
             await program.send(OPEN, OpenCall(2, ("createLogStream",), live, CallKind.SOURCE))
             (link,) = await until(lambda: list(peer.listeners._programs))
@@ -257,7 +235,7 @@ def test_program_that_asks_without_end_and_never_reads_is_cut_off(
 
     async def run() -> None:
         async with open_peer() as peer:
-            program = Program(str(peer.home.socket))
+            program = await Program.connect(peer.home)
             (link,) = await until(lambda: list(peer.listeners._programs))
             most = 0
             for number in range(1, 20_000):

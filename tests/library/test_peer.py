@@ -12,6 +12,7 @@ from lichen import Peer, connect, library
 from lichen.library import blocking
 from lichen.node.home import Home
 from lichen.node.logs import log
+from lichen.system.permissions import is_exposed
 
 pytestmark = pytest.mark.anyio
 POST = {"type": "post", "text": "hello"}
@@ -75,14 +76,15 @@ async def test_process_stays_as_it_was(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
 ) -> None:
     handler, umask = signal.getsignal(signal.SIGTERM), os.umask(0o022)
+    mask = os.umask(0o022)  # Windows retains only some of its bits
     async with Peer(tmp_path / "peer") as peer:
         await peer.add_blob(b"bytes")
-        assert [str(each) for each in tmp_path.rglob("*") if each.stat().st_mode & 0o077] == []  # noqa: ASYNC240
+        assert [str(each) for each in tmp_path.rglob("*") if is_exposed(each)] == []  # noqa: ASYNC240
         log.warning("trouble", count=2)
         assert signal.getsignal(signal.SIGTERM) == handler
     assert capsys.readouterr().out == ""
     assert "event=trouble" in caplog.text
-    assert os.umask(umask) == 0o022
+    assert os.umask(umask) == mask
 
 
 def test_blocking_peer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -14,10 +14,13 @@ import pytest
 
 TESTS = Path(__file__).resolve().parent.parent
 
-pytestmark = pytest.mark.skipif(
-    sys.platform != "linux" or os.geteuid() != 0 or shutil.which("unshare") is None,
-    reason="mounting a small disk needs root on Linux",
-)
+pytestmark = [
+    pytest.mark.unix("mounts a disk"),
+    pytest.mark.skipif(
+        sys.platform != "linux" or os.geteuid() != 0 or shutil.which("unshare") is None,
+        reason="mounting a small disk needs root on Linux",
+    ),
+]
 
 LIFE = """
 import asyncio, json, os, subprocess, sys

@@ -4,12 +4,14 @@ import base64
 import errno
 import json
 import os
+import re
 import stat
 from collections.abc import Callable
 from pathlib import Path
 
 import platformdirs
 import pytest
+from access import expose, has_mode
 
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.node import home as home_module
@@ -36,21 +38,23 @@ def make_home(path: Path) -> Home:
 
 def test_flag_goes_before_environment_before_platform(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("LICHEN_HOME", "/from/environment")
-    assert find_home("/from/flag").directory == Path("/from/flag")
-    assert find_home().directory == Path("/from/environment")
+    assert find_home("/from/flag").directory == Path("/from/flag").absolute()
+    assert find_home().directory == Path("/from/environment").absolute()
     monkeypatch.delenv("LICHEN_HOME")
-    assert find_home().directory == platformdirs.user_data_path("lichen")
+    assert find_home().directory == platformdirs.user_data_path("lichen", appauthor=False)
 
 
 def test_home_is_absolute_and_knows_the_tilde(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("HOME", str(tmp_path))
+    for name in ("HOME", "USERPROFILE"):
+        monkeypatch.setenv(name, str(tmp_path))
     monkeypatch.chdir(tmp_path)
     assert find_home("~/peer").directory == tmp_path / "peer"
     assert find_home("peer").directory == tmp_path / "peer"
 
 
+@pytest.mark.unix("Unix sockets")
 def test_socket_lies_inside_unless_its_path_is_too_long(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -81,6 +85,7 @@ def fat(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
     return Home(tmp_path)
 
 
+@pytest.mark.unix("simulates it with chmod")
 def test_a_disk_without_permissions_and_links_holds_an_identity(fat: Home) -> None:
     make_private_directory(fat.directory)
     write_secret(fat, IDENTITY)
@@ -93,6 +98,7 @@ def test_a_disk_without_permissions_and_links_holds_an_identity(fat: Home) -> No
     assert not fat.socket.is_relative_to(fat.directory), "it holds no sockets either"
 
 
+@pytest.mark.unix("modes")
 def test_looking_for_permissions_changes_none(tmp_path: Path) -> None:
     for mode in (0o700, 0o755, 0o640):
         tmp_path.chmod(mode)
@@ -104,12 +110,13 @@ def test_looking_for_permissions_changes_none(tmp_path: Path) -> None:
 def test_private_directory_is_made_and_closed_to_others(tmp_path: Path) -> None:
     path = tmp_path / "a" / "b"
     make_private_directory(path)
-    assert stat.S_IMODE(path.stat().st_mode) == 0o700
-    path.chmod(0o755)
+    assert has_mode(path, 0o700)
+    expose(path, 0o755)
     make_private_directory(path)
-    assert stat.S_IMODE(path.stat().st_mode) == 0o700
+    assert has_mode(path, 0o700)
 
 
+@pytest.mark.unix("replaces getuid")
 def test_folder_of_somebody_else_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -120,14 +127,14 @@ def test_folder_of_somebody_else_is_refused(
     assert "--home" in refused.value.hint
 
 
-@pytest.mark.parametrize("kind", ["file", "link"])
+@pytest.mark.parametrize("kind", ["file", pytest.param("link", marks=pytest.mark.unix("links"))])
 def test_what_is_no_folder_is_refused(kind: str, tmp_path: Path) -> None:
     path = tmp_path / "home"
     if kind == "file":
         path.write_text("")
     else:
         path.symlink_to(tmp_path)
-    with pytest.raises(ApiError, match=str(path)) as refused:
+    with pytest.raises(ApiError, match=re.escape(str(path))) as refused:
         make_private_directory(path)
     assert "--home" in refused.value.hint
 
@@ -136,7 +143,7 @@ def test_new_secret_is_written_whole_and_closed(tmp_path: Path) -> None:
     home = make_home(tmp_path / "home")
     assert load_identity(home) is None
     write_secret(home, IDENTITY)
-    assert stat.S_IMODE(home.secret.stat().st_mode) == 0o400
+    assert has_mode(home.secret, 0o400)
     assert load_identity(home) == IDENTITY
     assert [each.name for each in home.directory.iterdir()] == ["secret"]
 
@@ -176,6 +183,7 @@ def test_secret_that_appears_meanwhile_is_kept(
     assert [each.name for each in home.directory.iterdir()] == ["secret"]
 
 
+@pytest.mark.unix("replaces the fsync of folders")
 def test_secret_is_flushed_before_it_has_its_name(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -191,10 +199,11 @@ def test_secret_is_flushed_before_it_has_its_name(
 
 
 @pytest.mark.parametrize("mode", [0o440, 0o604, 0o644, 0o620])
+@pytest.mark.unix("Wine's icacls does nothing")
 def test_loose_secret_is_refused_with_the_command_that_fixes_it(mode: int, tmp_path: Path) -> None:
     home = make_home(tmp_path / "it's")
     write_secret(home, IDENTITY)
-    home.secret.chmod(mode)
+    expose(home.secret, mode)
     with pytest.raises(ApiError, match="can be read by other users") as refused:
         load_identity(home)
     assert refused.value.slug == "refused"

@@ -7,9 +7,12 @@ import sys
 import time
 from pathlib import Path
 
+import psutil
 import pytest
 
 from lichen.node.processes import run_limited
+
+NEWLINE = os.linesep.encode()
 
 
 def python(program: str) -> list[str]:
@@ -19,19 +22,21 @@ def python(program: str) -> list[str]:
 def test_input_and_output_are_passed(tmp_path: Path) -> None:
     program = "import os, sys; sys.stderr.write(os.getcwd()); print(sys.stdin.read().upper())"
     ended = asyncio.run(run_limited(python(program), data=b"abc", folder=tmp_path))
-    assert (ended.code, ended.output) == (0, b"ABC\n")
+    assert (ended.code, ended.output) == (0, b"ABC" + NEWLINE)
     assert Path(ended.errors.decode()).samefile(tmp_path)
 
 
 def test_it_need_not_read_everything(caplog: pytest.LogCaptureFixture) -> None:
-    assert asyncio.run(run_limited(["true"], data=b"x" * (1 << 22))).code == 0
+    assert asyncio.run(run_limited(python(""), data=b"x" * (1 << 22))).code == 0
     gc.collect()  # asyncio then logs unretrieved errors
     assert caplog.records == []
 
 
 def test_a_program_that_fails_says_so() -> None:
-    ended = asyncio.run(run_limited(["sh", "-c", "echo no >&2; exit 7"]))
-    assert (ended.code, ended.errors) == (7, b"no\n")
+    ended = asyncio.run(
+        run_limited(python("import sys; print('no', file=sys.stderr); sys.exit(7)"))
+    )
+    assert (ended.code, ended.errors) == (7, b"no" + NEWLINE)
 
 
 @pytest.mark.parametrize(
@@ -47,7 +52,8 @@ def test_an_endless_program_is_killed(program: str, limits: dict[str, int]) -> N
     assert asyncio.run(run_limited(python(program), **limits)).code is None  # type: ignore[arg-type]
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits memory")
+@pytest.mark.skipif(sys.platform == "darwin", reason="there it is killed instead")
+@pytest.mark.unix("Wine ignores the limits of jobs")
 def test_its_memory_is_limited() -> None:
     ended = asyncio.run(run_limited(python("bytearray(1 << 30)"), memory_bytes=1 << 28))
     assert ended.code == 1
@@ -62,11 +68,15 @@ def _wait_for_text(file: Path) -> None:
 @pytest.mark.parametrize("turns", [2, 50])
 def test_its_children_are_killed_when_the_caller_is_cancelled(tmp_path: Path, turns: int) -> None:
     pid_file = tmp_path / "pid"
+    program = (
+        "import pathlib, subprocess\n"
+        f"child = subprocess.Popen({python('import time; time.sleep(600)')!r})\n"
+        f"pathlib.Path({str(pid_file)!r}).write_text(str(child.pid))\n"
+        "child.wait()"
+    )
 
     async def run() -> None:
-        work = asyncio.create_task(
-            run_limited(["sh", "-c", f"sleep 600 & echo $! > {pid_file}; wait"])
-        )
+        work = asyncio.create_task(run_limited(python(program)))
         for _ in range(turns):
             await asyncio.sleep(0)
         _wait_for_text(pid_file)  # blocks the loop while it is still connecting the pipes
@@ -83,11 +93,7 @@ def test_its_children_are_killed_when_the_caller_is_cancelled(tmp_path: Path, tu
 
 
 def _is_running(pid: int) -> bool:
-    try:
-        os.kill(pid, 0)
-    except ProcessLookupError:
-        return False
     try:  # the process that reaps orphans may be slow
-        return Path(f"/proc/{pid}/stat").read_text().split()[2] != "Z"
-    except OSError:
+        return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
         return False

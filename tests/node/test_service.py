@@ -132,13 +132,14 @@ def test_killed_peer_keeps_what_it_published_and_distrusts_clocks(
     asyncio.run(remember())
     process = start()
     published = asyncio.run(publish())
-    process.popen.send_signal(signal.SIGKILL)
+    process.popen.kill()
     process.end()
     assert os.path.lexists(process.home.socket)
     asyncio.run(look())
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.unix("sends signals")
 def test_signal_ends_a_peer_cleanly(
     number: signal.Signals, start: Start, open_peer: OpenPeer
 ) -> None:
@@ -163,6 +164,7 @@ def test_directory_in_use_names_the_process_that_has_it(start: Start, open_peer:
     assert f"process {process.popen.pid}" in fault.message
 
 
+@pytest.mark.unix("forks")
 def test_of_twenty_simultaneous_starts_one_wins(tmp_path: Path) -> None:
     command = [sys.executable, "-c", RACERS, str(tmp_path / "peer")]
     pipe = subprocess.PIPE

@@ -11,8 +11,10 @@ from lichen.node.home import Home
 Start = Callable[..., Any]
 
 
-@pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGINT, signal.SIGTERM])
-def test_a_peer_ends_cleanly(start: Start, number: signal.Signals) -> None:
+@pytest.mark.parametrize("name", ["SIGHUP", "SIGINT", "SIGTERM"])
+@pytest.mark.unix("sends signals")
+def test_a_peer_ends_cleanly(start: Start, name: str) -> None:
+    number = signal.Signals[name]
     before = signal.signal(number, signal.SIG_DFL)  # under nohup the peer would inherit "ignore"
     try:
         process = start()

@@ -3,7 +3,6 @@
 import errno
 import hashlib
 import os
-import stat
 import threading
 from base64 import b64encode
 from collections.abc import Callable
@@ -11,6 +10,7 @@ from pathlib import Path
 from typing import IO
 
 import pytest
+from access import has_mode
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -48,9 +48,9 @@ def test_added_bytes_lie_where_javascript_peers_look_and_are_private(tmp_path: P
     assert path.read_bytes() == DATA
     assert blobs.size(blob) == blobs.total_bytes == len(DATA)
     assert left_over(tmp_path / "blobs") == []
-    assert stat.S_IMODE(path.stat().st_mode) == 0o600
+    assert has_mode(path, 0o600)
     for folder in (path.parent, path.parent.parent, tmp_path / "blobs", tmp_path / "blobs/tmp"):
-        assert stat.S_IMODE(folder.stat().st_mode) == 0o700
+        assert has_mode(folder, 0o700)
 
 
 def test_adding_twice_counts_once_and_removing_counts_back(tmp_path: Path) -> None:

@@ -1,7 +1,6 @@
 """Killed in the middle of writing, again and again: nothing that was promised is lost."""
 
 import pickle
-import signal
 import subprocess
 import sys
 from collections.abc import Callable
@@ -81,7 +80,7 @@ def test_kill_in_the_middle_of_writing(tmp_path: Path, author: Callable[[int], A
                 own = int(count) if word == "own" else own
                 others = int(count) if word == "others" else others
                 if number == 9 + round_no:
-                    writer.send_signal(signal.SIGKILL)
+                    writer.kill()
                     break
         store, clock = check(directory)
         assert clock[me.id] >= own

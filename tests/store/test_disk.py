@@ -1,7 +1,6 @@
 """Acknowledged data is durable, also on macOS and without hard links."""
 
 import errno
-import fcntl
 import os
 from collections.abc import Callable
 from pathlib import Path
@@ -9,6 +8,7 @@ from typing import Any
 
 import apsw
 import pytest
+from access import has_mode
 
 from lichen.store.errors import NO_LOCKS, NotWritable, opening_error
 from lichen.store.store import Store
@@ -16,6 +16,7 @@ from lichen.system.files import copy_file, flush_file, flush_folder, link_or_cop
 
 F_FULLFSYNC = 51
 """Its number on macOS."""
+SYSTEM_VFS = apsw.vfs_names()[0]
 
 
 class Flushes:
@@ -26,8 +27,8 @@ class Flushes:
         self._answers = answers
         patch.setattr(os, "fsync", lambda _descriptor: self._answer("fsync"))
         if is_mac:
-            patch.setattr(fcntl, "F_FULLFSYNC", F_FULLFSYNC, raising=False)
-            patch.setattr(fcntl, "fcntl", self._control)
+            patch.setattr("fcntl.F_FULLFSYNC", F_FULLFSYNC, raising=False)
+            patch.setattr("fcntl.fcntl", self._control)
 
     def _control(self, _descriptor: int, command: int) -> int:
         assert command == F_FULLFSYNC
@@ -49,6 +50,7 @@ class Flushes:
     ],
 )
 @pytest.mark.parametrize("flush", [flush_file, flush_folder])
+@pytest.mark.unix("replaces fcntl, and the fsync of folders")
 def test_a_flush_reaches_the_disk_itself(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -65,6 +67,7 @@ def test_a_flush_reaches_the_disk_itself(
 
 
 @pytest.mark.parametrize("is_mac", [False, True])
+@pytest.mark.unix("replaces fcntl, and the fsync of folders")
 def test_a_failing_flush_is_raised(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_mac: bool
 ) -> None:
@@ -73,6 +76,7 @@ def test_a_failing_flush_is_raised(
         flush_folder(tmp_path)
 
 
+@pytest.mark.unix("replaces fcntl, and the fsync of folders")
 def test_folders_that_cannot_be_flushed_are_ignored(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -90,7 +94,7 @@ def test_new_folders_have_their_names_flushed_from_above(
     monkeypatch.setattr("lichen.system.files.flush_folder", flushed.append)
     make_folder(tmp_path / "a" / "b")
     assert flushed == [tmp_path, tmp_path / "a"]
-    assert (tmp_path / "a" / "b").stat().st_mode & 0o777 == 0o700
+    assert has_mode(tmp_path / "a" / "b", 0o700)
     make_folder(tmp_path / "a" / "b")
     assert len(flushed) == 2
 
@@ -111,7 +115,7 @@ def test_without_hard_links_there_is_a_copy(
     link_or_copy(old, new)
     assert not new.samefile(old)
     assert new.read_bytes() == old.read_bytes()
-    assert new.stat().st_mode & 0o777 == 0o600
+    assert has_mode(new, 0o600)
     for path, fault in ((old, FileExistsError), (tmp_path / "none", FileNotFoundError)):
         with pytest.raises(fault):
             copy_file(path, new)
@@ -127,7 +131,7 @@ class RecordingFile(apsw.VFSFile):
     def __init__(self, name: Any, flags: list[int]) -> None:
         path = name.filename() if isinstance(name, apsw.URIFilename) else name
         self._name = Path(path or "").name
-        super().__init__("unix", name, flags)
+        super().__init__(SYSTEM_VFS, name, flags)
 
     def xSync(self, flags: int) -> None:  # noqa: N802 (SQLite's name)
         self.heard.append((self._name, flags & 0x0F))
@@ -138,7 +142,7 @@ class RecordingVfs(apsw.VFS):
     """Opens files that record their flushes."""
 
     def __init__(self) -> None:
-        super().__init__("hearing", "unix", makedefault=True)
+        super().__init__("hearing", SYSTEM_VFS, makedefault=True)
 
     def xOpen(self, name: Any, flags: list[int]) -> apsw.VFSFile:  # noqa: N802
         return RecordingFile(name, flags)
@@ -163,7 +167,7 @@ def test_sqlite_flushes_own_messages_and_the_guard_wholly(
         heard.clear()
         store.close()  # moves everything to the files themselves
     finally:
-        apsw.set_default_vfs("unix")
+        apsw.set_default_vfs(SYSTEM_VFS)
         vfs.unregister()
     assert {"log.db", "local.db"} <= {name for name, _ in heard}
     assert {flags for _, flags in heard} == {apsw.SQLITE_SYNC_FULL}

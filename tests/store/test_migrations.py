@@ -1,6 +1,5 @@
 """Files of every earlier format are migrated completely, or left unchanged."""
 
-import signal
 import subprocess
 import sys
 from collections.abc import Callable
@@ -37,14 +36,14 @@ ROWS = {
     "views.db": ["INSERT INTO view_versions VALUES('links', 1)"],
 }
 DIE_IN_LAST_STEP = """
-import os, signal, sys
+import os, sys
 from pathlib import Path
 import apsw, msgspec
 from lichen.store.maintenance.files import SCHEMAS
 from lichen.store.schema import open_for_writing
 
 def die():
-    os.kill(os.getpid(), signal.SIGKILL)
+    os._exit(9)
 
 apsw.connection_hooks.append(lambda db: db.create_scalar_function("die", die))
 path = Path(sys.argv[1])
@@ -124,7 +123,7 @@ def test_killed_in_the_middle_it_has_the_old_format(
     make_old(path, schema, version)
     before = contents(path)
     killed = subprocess.run([sys.executable, "-c", DIE_IN_LAST_STEP, str(path)], check=False)
-    assert killed.returncode == -signal.SIGKILL
+    assert killed.returncode == 9
     assert contents(path) == before
     open_for_writing(path, schema).close()
     assert contents(path)["format"] == [{"version": schema.version}]

@@ -9,6 +9,7 @@ from typing import Any
 
 import apsw
 import pytest
+from access import has_mode
 
 from lichen.store.errors import (
     DataDirLocked,
@@ -20,6 +21,7 @@ from lichen.store.errors import (
 )
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.store import Binding, Store, read_binding
+from lichen.system.permissions import is_exposed
 
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
@@ -105,9 +107,9 @@ def test_binding_can_be_read_without_opening(open_store: OpenStore, tmp_path: Pa
 
 
 def test_files_are_for_the_owner_only(store: Store) -> None:
-    assert store.directory.stat().st_mode & 0o777 == 0o700
+    assert has_mode(store.directory, 0o700)
     for path in store.directory.iterdir():
-        assert path.stat().st_mode & 0o077 == 0, path
+        assert not is_exposed(path), path
 
 
 @pytest.mark.parametrize("name", ["log.db", "local.db"])

@@ -1,6 +1,5 @@
 """Which data directories are taken for copies, and which are not."""
 
-import os
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -8,6 +7,7 @@ from typing import Any
 
 import msgspec
 import pytest
+from access import expose
 
 from lichen.store import origin
 
@@ -66,10 +66,11 @@ def test_a_copy_of_the_databases_alone_is_a_copy(home: Path, reason: Reopen) -> 
 
 def test_a_rename_and_new_permissions_are_no_copy(home: Path, reason: Reopen) -> None:
     moved = home.rename(home.with_name("moved"))
-    os.chown(moved / "origin", os.getuid(), os.getgid())
+    expose(moved / "origin")
     assert reason(moved) is None
 
 
+@pytest.mark.unix("on Windows the id of a file is stable, and proof by itself")
 def test_a_new_inode_alone_is_no_copy(
     home: Path, reason: Reopen, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -3,12 +3,13 @@
 They are not installed, because installing a server starts it on the machine's real network.
 """
 
-import fcntl
 import re
 import shutil
 import subprocess
 from functools import cache
 from pathlib import Path
+
+from lichen.system.locks import take_turn
 
 FOLDER = Path(__file__).resolve().parents[2] / "build" / "debian"
 FETCH_S_MAX = 240
@@ -22,8 +23,7 @@ def program(name: str, package: str = "") -> str:
     root = FOLDER / (package or name)
     script = root / name
     root.mkdir(parents=True, exist_ok=True)
-    with (root / "lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # tests run side by side
+    with take_turn(root):  # tests run side by side
         if not script.exists():
             _unpack(package or name, root)
             real = next(path for path in root.rglob(f"*bin/{name}") if not path.is_symlink())

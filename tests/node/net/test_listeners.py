@@ -2,12 +2,12 @@
 
 import asyncio
 import socket
-import stat
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
 import pytest
+from access import has_mode
 
 from lichen.feed.identity import Identity, generate_identity
 from lichen.node import limits
@@ -140,13 +140,14 @@ def test_local_socket_is_for_its_owner_only(open_peer: OpenPeer) -> None:
     async def run() -> None:
         async with open_peer() as peer:
             path = peer.home.socket
-            assert stat.S_IMODE(path.parent.stat().st_mode) == 0o700
-            assert stat.S_IMODE(path.stat().st_mode) == 0o600
+            assert has_mode(path.parent, 0o700)
+            assert has_mode(path, 0o600)
         assert not path.exists()
 
     asyncio.run(run())
 
 
+@pytest.mark.unix("Unix sockets")
 def test_program_of_another_user_is_cut_off(
     open_peer: OpenPeer, open_calls: OpenCalls, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -161,6 +162,7 @@ def test_program_of_another_user_is_cut_off(
     asyncio.run(run())
 
 
+@pytest.mark.unix("Unix sockets")
 def test_the_system_reports_whose_program_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
     one, other = socket.socketpair(socket.AF_UNIX)
     with one, other:
@@ -169,6 +171,7 @@ def test_the_system_reports_whose_program_it_is(monkeypatch: pytest.MonkeyPatch)
         assert not is_same_user(one)
 
 
+@pytest.mark.unix("Unix sockets")
 def test_socket_that_a_dead_peer_left_is_replaced(
     open_peer: OpenPeer, open_calls: OpenCalls
 ) -> None:
@@ -185,6 +188,7 @@ def test_socket_that_a_dead_peer_left_is_replaced(
     asyncio.run(run())
 
 
+@pytest.mark.unix("Unix sockets")
 def test_path_that_is_too_long_for_a_socket(
     open_peer: OpenPeer,
     open_calls: OpenCalls,

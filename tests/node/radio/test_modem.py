@@ -7,7 +7,6 @@ import socket
 import subprocess
 import sys
 import threading
-import tty
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
@@ -33,6 +32,8 @@ class Terminal:
         self.ends: tuple[int, ...] = ()
 
     def plug(self) -> None:
+        import tty  # noqa: PLC0415 (not on every system)
+
         self.ends = os.openpty()
         tty.setraw(self.ends[1])
         os.set_blocking(self.ends[0], False)
@@ -134,7 +135,9 @@ def server() -> Iterator[Server]:
         made.unplug()
 
 
-@pytest.fixture(params=["terminal", "server"])
+@pytest.fixture(
+    params=[pytest.param("terminal", marks=pytest.mark.unix("pseudo-terminals")), "server"]
+)
 def far(request: pytest.FixtureRequest) -> Any:
     return request.getfixturevalue(request.param)
 
@@ -246,6 +249,7 @@ def test_a_modem_that_takes_nothing_is_reported(
     asyncio.run(run())
 
 
+@pytest.mark.unix("pseudo-terminals")
 def test_bytes_that_a_serial_port_holds_back_are_discarded(
     terminal: Terminal, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -291,6 +295,7 @@ def test_a_flood_is_read_one_frame_in_a_turn_of_the_loop(far: Any, until: Any) -
     asyncio.run(run())
 
 
+@pytest.mark.unix("pseudo-terminals")
 def test_a_port_has_one_user_until_it_is_closed(terminal: Terminal, until: Any) -> None:
     async def run() -> None:
         terminal.plug()

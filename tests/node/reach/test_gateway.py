@@ -59,6 +59,7 @@ def test_a_gateway_counts_only_if_the_internet_is_reached_through_its_network(
     assert asyncio.run(gateway.find_gateway(is_ipv6=True)) == ""
 
 
+@pytest.mark.unix("a shell script stands in for netstat")
 def test_other_systems_are_asked_by_netstat(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

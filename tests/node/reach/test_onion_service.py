@@ -16,6 +16,7 @@ from typing import Any
 
 import debian
 import pytest
+from access import has_mode
 from running_peers import WAIT_S_MAX
 
 from lichen.api.client import OfflineClient
@@ -291,7 +292,9 @@ def test_a_silent_port_is_given_up(open_peer: Any, monkeypatch: pytest.MonkeyPat
     asyncio.run(run())
 
 
-@pytest.mark.parametrize("named", ["file", "pipe", "plain"])
+@pytest.mark.parametrize(
+    "named", ["file", pytest.param("pipe", marks=pytest.mark.unix("mkfifo")), "plain"]
+)
 def test_an_impostor_learns_nothing_of_a_file_that_it_names(
     named: str, open_peer: Any, tmp_path: Path
 ) -> None:
@@ -345,7 +348,7 @@ def test_no_address_is_given_out_without_its_key_on_disk(
                     patch.setattr(onion, "new_file", refuse)
                     assert (await states.next()).cause == "key-unsaved"
                 await states.next("tor")
-                assert key.stat().st_mode & 0o777 == 0o600
+                assert has_mode(key, 0o600)
                 key.write_bytes(damaged := key.read_bytes()[:50])
                 tor.hang_up()
                 await states.next("key-unreadable")
@@ -398,6 +401,7 @@ def real_tor(folder: Path, *options: str) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("has_cookie", ["0", "1"])
+@pytest.mark.unix("runs Debian's Tor")
 def test_the_address_outlasts_restarts_of_tor_and_of_the_peer(
     has_cookie: str, open_peer: Any, folder: Path
 ) -> None:
@@ -417,6 +421,7 @@ def test_the_address_outlasts_restarts_of_tor_and_of_the_peer(
     asyncio.run(run())
 
 
+@pytest.mark.unix("runs Debian's Tor")
 def test_a_password_is_asked_for_and_checked(open_peer: Any, folder: Path) -> None:
     command = [debian.program("tor"), "--quiet", "--hash-password", PASSWORD]
     hashed = subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()

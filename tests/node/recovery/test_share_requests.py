@@ -18,6 +18,7 @@ from lichen.node.recovery.share_messages import make_shares
 from lichen.node.recovery.share_requests import ANSWERS_MAX, OwnRequest, Request, _encode
 from lichen.node.recovery.shares import Kept
 from lichen.node.recovery.slip39 import split
+from lichen.system.permissions import is_exposed
 
 MALLORY = generate_identity(b"m" * 32)
 
@@ -73,7 +74,7 @@ def test_answers_survive_a_restart_until_they_are_erased(own: OwnRequest, tmp_pa
     again.add(answers[0])
     assert [each.identity for each in again.collected()] == [OWNER]
     (file,) = tmp_path.iterdir()
-    assert file.stat().st_mode & 0o077 == 0
+    assert not is_exposed(file)
     again.erase()
     assert not [*tmp_path.iterdir()]
 

@@ -1,16 +1,15 @@
 """A backup is a complete snapshot; once restored, it publishes only after asking peers."""
 
 import errno
-import fcntl
 import json
 import os
-import stat
 import threading
 from pathlib import Path
 from typing import Any
 
 import apsw
 import pytest
+from access import expose, has_mode
 
 from lichen.store.errors import (
     BackupDamaged,
@@ -27,6 +26,7 @@ from lichen.store.maintenance import backup as backing
 from lichen.store.maintenance import restore as restoring
 from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.restore import Restore
+from lichen.system.permissions import is_exposed
 
 Peer = Any
 
@@ -58,7 +58,7 @@ def test_what_is_in_it(peer: Peer, tmp_path: Path) -> None:
     assert (manifest.feed, manifest.blobs, manifest.has_secret) == (peer.me.id, 1, False)
     names = {path.name for path in (tmp_path / "backup").iterdir()}
     assert names == {"log.db", "local.db", "blobs", "manifest.json"}
-    assert (tmp_path / "backup").stat().st_mode & 0o077 == 0
+    assert not is_exposed(tmp_path / "backup")
     kept = json.loads((tmp_path / "backup" / "manifest.json").read_text())
     assert kept["messages"] == 181
     [blob] = [path for path in (tmp_path / "backup/blobs").rglob("*") if path.is_file()]
@@ -68,7 +68,7 @@ def test_what_is_in_it(peer: Peer, tmp_path: Path) -> None:
 def test_restored_it_waits_for_peers(peer: Peer, backup: Path, tmp_path: Path) -> None:
     home = tmp_path / "home"
     restore(backup, home)
-    assert (home / "secret").stat().st_mode & 0o777 == 0o400
+    assert has_mode(home / "secret", 0o400)
     peer.directory = home
     store = peer.open()
     assert store.local.guard().is_guarded
@@ -183,13 +183,13 @@ def test_older_formats_are_migrated_when_opened(peer: Peer, backup: Path) -> Non
 def test_only_into_an_empty_folder(backup: Path, tmp_path: Path) -> None:
     home = tmp_path / "home"
     home.mkdir()
-    home.chmod(0o755)
+    expose(home, 0o755)
     (home / "secret").write_text("another identity")
     with pytest.raises(BackupRefused, match="not empty"):
         restore(backup, home)
     assert (home / "secret").read_text() == "another identity"
     assert [path.name for path in home.iterdir()] == ["secret"]
-    assert stat.S_IMODE(home.stat().st_mode) == 0o755, "it was none of ours"
+    assert has_mode(home, 0o755), "it was none of ours"
 
 
 def test_not_into_a_folder_in_use(backup: Path, tmp_path: Path) -> None:
@@ -231,6 +231,7 @@ def test_without_hard_links_pictures_are_copied(
     assert peer.open().blobs.read(peer.blob) == b"picture" * 1000
 
 
+@pytest.mark.unix("simulates it with chmod")
 def test_on_a_disk_without_permissions_a_new_folder_will_do(
     peer: Peer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -256,7 +257,7 @@ def test_a_disk_without_locks_is_named(
     def refuse(*_lock: object) -> None:
         raise OSError(fault, os.strerror(fault))
 
-    monkeypatch.setattr(fcntl, "flock", refuse)
+    monkeypatch.setattr("lichen.store.lock.lock", refuse)
     with pytest.raises((BackupRefused, NotWritable), match=str(tmp_path / "home")) as caught:
         restore(backup, tmp_path / "home")
     assert "--home" in caught.value.hint

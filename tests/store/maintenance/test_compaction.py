@@ -14,6 +14,7 @@ from lichen.store import compaction
 from lichen.store.errors import StoreWriteFailed, Unreadable
 from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.restore import Restore
+from lichen.system.permissions import is_exposed
 
 KILLED = """
 import os, sys
@@ -95,7 +96,7 @@ def test_a_backup_has_no_free_pages(peer: Any, kept: list[Any], tmp_path: Path) 
     copy = tmp_path / "backup" / "log.db"
     list(Backup(peer.directory, copy.parent, has_secret=False, program="", now_ms=0).run())
     assert copy.stat().st_size < peer.log.stat().st_size / 4
-    assert (b"x" * 100 in copy.read_bytes(), copy.stat().st_mode & 0o077) == (False, 0)
+    assert (b"x" * 100 in copy.read_bytes(), is_exposed(copy)) == (False, False)
     assert apsw.Connection(str(copy)).pragma("journal_mode") == "delete"
     peer.directory = tmp_path / "home"
     list(Restore(copy.parent, peer.directory).run())

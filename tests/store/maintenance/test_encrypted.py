@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from access import has_mode
 from nacl import bindings as sodium
 
 from lichen.feed.identity import Identity, generate_identity, parse_secret_file
@@ -116,7 +117,7 @@ def test_restored_it_has_everything_and_waits_for_peers(
     work = restore(backup, home, peer.me.identity)
     assert (work.manifest.messages, work.manifest.blobs, work.manifest.has_secret) == (181, 1, True)
     assert parse_secret_file((home / "secret").read_bytes()) == peer.me.identity
-    assert (home / "secret").stat().st_mode & 0o777 == 0o400
+    assert has_mode(home / "secret", 0o400)
     peer.directory = home
     store = peer.open()
     assert (store.local.guard().is_guarded, store.pause) == (True, None)
@@ -378,6 +379,7 @@ def test_a_stick_that_loses_data_gets_no_backup(
         assert_nothing_left(peer, stick)
 
 
+@pytest.mark.unix("finds the names of descriptors in /proc")
 def test_it_is_on_the_disk_before_it_gets_its_name(
     peer: Peer, stick: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -461,6 +463,7 @@ def killed_at_each_step(task: str, source: Path, target: Path, me: Identity) -> 
     assert kills > 20
 
 
+@pytest.mark.unix("forks")
 def test_a_killed_backup_or_removal_is_cleared_by_the_next(peer: Peer, stick: Path) -> None:
     me = peer.me.identity
     for _ in killed_at_each_step("backup", peer.directory, stick, me):
@@ -474,6 +477,7 @@ def test_a_killed_backup_or_removal_is_cleared_by_the_next(peer: Peer, stick: Pa
         assert_nothing_left(peer, stick)
 
 
+@pytest.mark.unix("forks")
 def test_a_killed_restore_is_finished_by_the_next(
     home: Path, open_store: Callable[..., Any]
 ) -> None:

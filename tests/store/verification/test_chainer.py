@@ -1,14 +1,13 @@
 """The worker process: it is never required, and never changes a result."""
 
 import json
-import os
-import signal
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from typing import Any
 
+import psutil
 import pytest
 
 from lichen.feed.formats.classic import ClassicFormat
@@ -187,15 +186,16 @@ def test_what_a_killed_process_owes_is_done_here(
     told: list[str] = []
     chainer = ready(make_chainer(on_notice=told.append))
     assert chainer._process is not None
-    os.kill(chainer._process.pid, signal.SIGSTOP)
+    process = chainer._process
+    psutil.Process(process.pid).suspend()
     futures = [pass_through(chainer, alice.sent[at : at + 100]) for at in range(0, 500, 100)]
     futures.append(pass_through(chainer, alice.sent[:1]))
-    os.kill(chainer._process.pid, signal.SIGKILL)
+    process.kill()
     found = [each for future in futures for each in future.result(WAIT_S)]
     assert all(isinstance(each, ChainedMessage) for each in found)
     assert [each.sequence for each in found] == [*range(1, 501), 1]
     until(lambda: told)
-    assert "exit -9" in told[0]
+    assert f"exit {process.wait()}" in told[0]
     # From then on everything is done here.
     assert pass_through(chainer, alice.sent).result(WAIT_S) == alice.sent
     assert not chainer.is_ready
@@ -270,9 +270,8 @@ def test_process_ends_with_its_peer() -> None:
 
     def is_gone() -> bool:
         try:
-            with open(f"/proc/{child}/stat") as file:  # noqa: PTH123 (one line)
-                return file.read().rpartition(")")[2].split()[0] == "Z"
-        except OSError:
+            return psutil.Process(child).status() == psutil.STATUS_ZOMBIE
+        except psutil.NoSuchProcess:
             return True
 
     until(is_gone)
