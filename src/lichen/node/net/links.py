@@ -117,6 +117,7 @@ class Link(asyncio.Protocol):
             self._transport.abort()
             return
         self._transport.set_write_buffer_limits(limits.WRITE_BYTES_HIGH, limits.WRITE_BYTES_LOW)
+        self._set_tcp_option("TCP_NODELAY", 1)  # asyncio omits it for accepted sockets on Windows
         self._set_tcp_option("TCP_NOTSENT_LOWAT", limits.UNSENT_BYTES_MAX)
         if not self.address:
             name = transport.get_extra_info("peername")
