@@ -133,7 +133,7 @@ def test_what_an_iphone_takes_is_named_with_the_next_step(brand: bytes) -> None:
     [
         ("import os; os.abort()", "not a readable picture"),
         ("import time; time.sleep(600)", "too large"),
-        ("raise SystemExit(3)", "too large"),
+        (f"raise SystemExit({files.TOO_LARGE})", "too large"),
     ],
 )
 def test_a_file_that_ends_or_holds_up_the_process_is_refused(

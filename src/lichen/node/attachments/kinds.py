@@ -13,7 +13,7 @@ from contextlib import suppress
 
 OTHER = "application/octet-stream"
 PDF = "application/pdf"
-TOO_LARGE = 3
+TOO_LARGE = 4  # not 3: that is the code of an abort on Windows
 """The scaler's exit code for a picture beyond its limits; any other failure: it is unreadable."""
 FIRST_BYTES = 4096
 """Enough to detect a file's type, except whether a container holds audio or video."""
