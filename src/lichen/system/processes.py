@@ -16,6 +16,7 @@ from pathlib import Path
 
 POLLS_MEMORY = sys.platform == "darwin"
 POLL_S = 0.05
+CONSOLE_START_S = 1.0
 SHELL = "/bin/sh" if os.path.exists("/bin/sh") else "sh"  # noqa: PTH110 (Termux has it elsewhere)
 _LIMITED = 'ulimit -c 0; ulimit -v "$1" 2>/dev/null; ulimit -t "$2"; shift 2; exec "$@"'
 _PIPE = subprocess.PIPE
@@ -137,6 +138,17 @@ else:
         if POLLS_MEMORY:
             asyncio.get_running_loop().call_later(POLL_S, group._poll_memory, memory_bytes)
         return group
+
+
+def kill_child(process: "subprocess.Popen[bytes]") -> None:
+    """Kill a child that may still be starting.
+
+    Under Wine a console that is half made outlives the child, and holds its pipes open.
+    """
+    if sys.platform == "win32":
+        with suppress(subprocess.TimeoutExpired):
+            process.wait(CONSOLE_START_S)
+    process.kill()
 
 
 def widen_pipe(descriptor: int, size_bytes: int) -> None:

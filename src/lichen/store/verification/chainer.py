@@ -34,7 +34,7 @@ from lichen.store.verification.worker import (
     chain_texts,
     verify_texts,
 )
-from lichen.system.processes import NO_WINDOW, widen_pipe
+from lichen.system.processes import NO_WINDOW, kill_child, widen_pipe
 
 WORTH_MESSAGES = 64
 """The smallest batch worth sending: fewer messages are chained before an answer returns."""
@@ -241,7 +241,7 @@ class Chainer:
             owes_nothing = not self._owed
         if owes_nothing:
             # It may still be starting; do not wait for that.
-            process.kill()
+            kill_child(process)
 
     def _next(self, process: "subprocess.Popen[bytes]") -> _Request | None:
         """Return the next request to send; None if the process may exit."""
