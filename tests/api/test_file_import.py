@@ -3,6 +3,7 @@
 import asyncio
 import gzip
 import json
+import re
 import time
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
@@ -360,7 +361,7 @@ def test_file_that_is_not_there(open_calls: OpenCalls, tmp_path: Path) -> None:
     async def run() -> None:
         async with open_calls() as calls:
             for path, slug in ((tmp_path / "none", "not-found"), (tmp_path, "failed")):
-                with pytest.raises(ApiError, match=str(path)) as refused:
+                with pytest.raises(ApiError, match=re.escape(str(path))) as refused:
                     await anext(calls.source("lichen.importFile", {"path": str(path)}))
                 assert refused.value.slug == slug
             with pytest.raises(ApiError, match="takes the path"):

@@ -1,6 +1,7 @@
 """Live streams of local programs, and programs that are slow, or vanish in mid-stream."""
 
 import asyncio
+import socket
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 
@@ -170,6 +171,15 @@ def test_slow_reader_stops_the_link_and_not_the_memory(
     asyncio.run(run())
 
 
+async def connect(peer: Any, until: Until) -> tuple[Program, Any]:
+    """Return a program and the peer's link to it, with small buffers in the kernel."""
+    program = await Program.connect(peer.home)
+    (link,) = await until(lambda: list(peer.listeners._programs))
+    program.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+    link.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
+    return program, link
+
+
 OPEN = OpenCall(1, ("createLogStream",), b'[{"keys":false}]', CallKind.SOURCE)
 
 
@@ -179,9 +189,8 @@ def test_program_that_does_not_read_costs_a_bounded_queue(
     async def run() -> None:
         async with open_peer() as peer:
             await peer.publish(posts(1, 600, 4000))
-            program = await Program.connect(peer.home)
+            program, link = await connect(peer, until)
             await program.send(OPEN)
-            (link,) = await until(lambda: list(peer.listeners._programs))
             await until(lambda: link.is_full)
             held = []
             for _ in range(20):
@@ -207,10 +216,9 @@ def test_program_that_loses_interest_in_mid_stream(
     async def run() -> None:
         async with open_peer() as peer:
             await peer.publish(posts(1, 600, 4000))
-            program = await Program.connect(peer.home)
+            program, link = await connect(peer, until)
             live = b'[{"live":true}]'
             await program.send(OPEN, OpenCall(2, ("createLogStream",), live, CallKind.SOURCE))
-            (link,) = await until(lambda: list(peer.listeners._programs))
             await until(lambda: link.is_full)
             session = link.owner
             assert len(session._tasks) == 2
@@ -235,8 +243,7 @@ def test_program_that_asks_without_end_and_never_reads_is_cut_off(
 
     async def run() -> None:
         async with open_peer() as peer:
-            program = await Program.connect(peer.home)
-            (link,) = await until(lambda: list(peer.listeners._programs))
+            program, link = await connect(peer, until)
             most = 0
             for number in range(1, 20_000):
                 try:

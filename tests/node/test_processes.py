@@ -65,7 +65,9 @@ def _wait_for_text(file: Path) -> None:
         time.sleep(0.01)
 
 
-@pytest.mark.parametrize("turns", [2, 50])
+@pytest.mark.parametrize(
+    "turns", [pytest.param(2, marks=pytest.mark.unix("the program is still suspended then")), 50]
+)
 def test_its_children_are_killed_when_the_caller_is_cancelled(tmp_path: Path, turns: int) -> None:
     pid_file = tmp_path / "pid"
     program = (

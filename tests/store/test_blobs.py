@@ -124,6 +124,7 @@ def test_what_a_crash_left_is_removed_at_opening(tmp_path: Path) -> None:
     blobs = Blobs.open(tmp_path)
     draft = blobs.begin(MAX)
     draft.write(DATA)
+    draft._file.close()  # as the crash does
     assert len(left_over(tmp_path)) == 1
     again = Blobs.open(tmp_path)
     assert left_over(tmp_path) == []
@@ -178,7 +179,14 @@ def test_file_that_changed_is_not_served_and_can_be_added_again(
     assert blobs.read(blob) == DATA
 
 
-@pytest.mark.parametrize("before", ["never here", "lost", "damaged"])
+@pytest.mark.parametrize(
+    "before",
+    [
+        "never here",
+        "lost",
+        pytest.param("damaged", marks=pytest.mark.unix("replaces an open file")),
+    ],
+)
 def test_a_read_that_fails_keeps_the_blob_that_arrives_meanwhile(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, before: str
 ) -> None:

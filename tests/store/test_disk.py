@@ -16,7 +16,6 @@ from lichen.system.files import copy_file, flush_file, flush_folder, link_or_cop
 
 F_FULLFSYNC = 51
 """Its number on macOS."""
-SYSTEM_VFS = apsw.vfs_names()[0]
 
 
 class Flushes:
@@ -131,7 +130,7 @@ class RecordingFile(apsw.VFSFile):
     def __init__(self, name: Any, flags: list[int]) -> None:
         path = name.filename() if isinstance(name, apsw.URIFilename) else name
         self._name = Path(path or "").name
-        super().__init__(SYSTEM_VFS, name, flags)
+        super().__init__("unix", name, flags)
 
     def xSync(self, flags: int) -> None:  # noqa: N802 (SQLite's name)
         self.heard.append((self._name, flags & 0x0F))
@@ -142,12 +141,13 @@ class RecordingVfs(apsw.VFS):
     """Opens files that record their flushes."""
 
     def __init__(self) -> None:
-        super().__init__("hearing", SYSTEM_VFS, makedefault=True)
+        super().__init__("hearing", "unix", makedefault=True)
 
     def xOpen(self, name: Any, flags: list[int]) -> apsw.VFSFile:  # noqa: N802
         return RecordingFile(name, flags)
 
 
+@pytest.mark.unix("wraps SQLite's unix files")
 def test_sqlite_flushes_own_messages_and_the_guard_wholly(
     open_store: Callable[..., Store], author: Callable[[int], Any]
 ) -> None:
@@ -167,7 +167,7 @@ def test_sqlite_flushes_own_messages_and_the_guard_wholly(
         heard.clear()
         store.close()  # moves everything to the files themselves
     finally:
-        apsw.set_default_vfs(SYSTEM_VFS)
+        apsw.set_default_vfs("unix")
         vfs.unregister()
     assert {"log.db", "local.db"} <= {name for name, _ in heard}
     assert {flags for _, flags in heard} == {apsw.SQLITE_SYNC_FULL}

@@ -1,6 +1,7 @@
 """Dialling: every part of an address is tried, and one link remains."""
 
 import asyncio
+import errno
 import socket
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
@@ -233,7 +234,7 @@ def test_a_connected_peer_that_is_asked_for_is_tested_first(
         (ConnectionRefusedError(), "connection-refused"),
         (socket.gaierror(socket.EAI_NONAME, "no such name"), "unknown-host"),
         (socket.gaierror(socket.EAI_AGAIN, "no server of names"), "no-way-there"),
-        (OSError(101, "Network is unreachable"), "no-way-there"),
+        (OSError(errno.ENETUNREACH, "Network is unreachable"), "no-way-there"),
         (UnicodeError("label too long"), "unknown-host"),
     ],
 )

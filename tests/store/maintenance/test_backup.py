@@ -3,6 +3,7 @@
 import errno
 import json
 import os
+import re
 import threading
 from pathlib import Path
 from typing import Any
@@ -258,7 +259,9 @@ def test_a_disk_without_locks_is_named(
         raise OSError(fault, os.strerror(fault))
 
     monkeypatch.setattr("lichen.store.lock.lock", refuse)
-    with pytest.raises((BackupRefused, NotWritable), match=str(tmp_path / "home")) as caught:
+    with pytest.raises(
+        (BackupRefused, NotWritable), match=re.escape(str(tmp_path / "home"))
+    ) as caught:
         restore(backup, tmp_path / "home")
     assert "--home" in caught.value.hint
 
