@@ -165,7 +165,7 @@ def test_flaws(text: str, flaw: Flaw) -> None:
 
 def test_signatures_are_those_of_ssb_keys() -> None:
     file = Path(__file__).parents[1] / "vectors/discovery/room-signatures.json"
-    for case in json.loads(file.read_text())["cases"]:
+    for case in json.loads(file.read_text("utf-8"))["cases"]:
         member = generate_identity(bytes.fromhex(case["seed_hex"]))
         for claim, signature in (
             (alias_claim(case["room"], member.id, case["alias"]), case["alias_signature"]),

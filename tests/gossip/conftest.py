@@ -42,7 +42,7 @@ def load_cases() -> Callable[[str], list[dict[str, Any]]]:
     """Return a reader of vector files."""
 
     def load(name: str) -> list[dict[str, Any]]:
-        cases: list[dict[str, Any]] = json.loads((VECTORS / name).read_text())["cases"]
+        cases: list[dict[str, Any]] = json.loads((VECTORS / name).read_text("utf-8"))["cases"]
         return cases
 
     return load

@@ -24,7 +24,7 @@ Cases = Callable[[str], list[dict[str, Any]]]
 
 
 def case_names(name: str) -> list[str]:
-    return [case["name"] for case in json.loads((VECTORS / name).read_text())["cases"]]
+    return [case["name"] for case in json.loads((VECTORS / name).read_text("utf-8"))["cases"]]
 
 
 def test_encode_note(load_cases: Cases) -> None:

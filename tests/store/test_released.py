@@ -40,7 +40,7 @@ class Folder:
             packed.extractall(place)
         self.home = place / "home"
         self.backup = place / "backup"
-        self.told: dict[str, Any] = json.loads((place / "told.json").read_text())
+        self.told: dict[str, Any] = json.loads((place / "told.json").read_text("utf-8"))
         self.peers = list(self.told["clocks"])
 
     def check(self, home: Path) -> Report:
@@ -112,7 +112,7 @@ def test_a_check_has_nothing_to_say(folder: Folder) -> None:
 
 
 def test_it_goes_on_with_the_same_key(folder: Folder) -> None:
-    identity = parse_secret_file((folder.home / "secret").read_text())
+    identity = parse_secret_file((folder.home / "secret").read_text("utf-8"))
     store = MAKE["open_store"](folder.home)
     post = [b'{"type":"post","text":"years later"}']
     with pytest.raises(PublishGuarded):

@@ -18,7 +18,7 @@ VECTORS = Path(__file__).parent.parent / "vectors"
 @pytest.fixture(scope="session")
 def load_vectors() -> Callable[[str], list[dict[str, Any]]]:
     """Return the cases of a vector file."""
-    return lambda name: json.loads((VECTORS / name).read_text())["cases"]
+    return lambda name: json.loads((VECTORS / name).read_text("utf-8"))["cases"]
 
 
 @pytest.fixture(scope="session")

@@ -104,6 +104,7 @@ def test_a_friend_gives_back_the_feed_and_its_blobs(
     asyncio.run(scene())
 
 
+@pytest.mark.unix("runs a room")
 def test_a_short_link_leads_through_a_room(
     open_peer: Any, live_with: Any, until: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -12,7 +12,9 @@ from shamir_mnemonic import MnemonicError, Share, combine_mnemonics, generate_mn
 from lichen.feed.identity import generate_identity
 from lichen.node.recovery.slip39 import combine, set_of, split
 
-CASES = json.loads((Path(__file__).parents[2] / "vectors/slip39/vectors.json").read_text())["cases"]
+CASES = json.loads((Path(__file__).parents[2] / "vectors/slip39/vectors.json").read_text("utf-8"))[
+    "cases"
+]
 OWNER = generate_identity(bytes(range(32)))
 
 

@@ -12,7 +12,7 @@ from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.recovery.words import Mistyped, check_answers, read_words, words_of
 
-VECTORS = json.loads((Path(__file__).parents[2] / "vectors/bip39/english.json").read_text())
+VECTORS = json.loads((Path(__file__).parents[2] / "vectors/bip39/english.json").read_text("utf-8"))
 # The example of ssb-keys-mnemonic.
 OWN = "@1nf1T1tUSa43dWglCHzyKIxV61jG/EeeL1Xq1Nk8I3U=.ed25519"
 TEXT = (
