@@ -74,6 +74,7 @@ def test_maintenance_while_a_peer_runs(open_peer: OpenPeer, tmp_path: Path) -> N
     asyncio.run(run())
 
 
+@pytest.mark.unix("deletes an open file")
 def test_a_log_that_was_deleted_under_its_peer(open_peer: OpenPeer, tmp_path: Path) -> None:
     """The peer still has the file open, and nothing may make it close it."""
 

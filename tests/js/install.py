@@ -6,7 +6,6 @@ to be on the machine. No install script of any package runs. A second run with t
 does nothing.
 """
 
-import fcntl
 import hashlib
 import os
 import platform
@@ -41,6 +40,8 @@ def is_installed(kind: str) -> bool:
 
 def install(kind: str) -> None:
     """Install one kind of peer unless it is there already."""
+    import fcntl  # noqa: PLC0415 (not on every system)
+
     folder = TARGET / kind
     folder.mkdir(parents=True, exist_ok=True)
     with (folder / ".lock").open("w") as lock:

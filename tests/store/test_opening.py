@@ -1,5 +1,6 @@
 """Opening a data directory: locked, bound, versioned, damaged."""
 
+import os
 import subprocess
 import sys
 import threading
@@ -66,7 +67,7 @@ def test_one_process_per_directory(open_store: OpenStore, tmp_path: Path) -> Non
         stdout=subprocess.PIPE,
     ) as holder:
         assert holder.stdout is not None
-        assert holder.stdout.readline() == b"locked\n"
+        assert holder.stdout.readline() == b"locked" + os.linesep.encode()
         with pytest.raises(DataDirLocked, match=f"process {holder.pid}") as caught:
             open_store(directory=tmp_path)
         assert caught.value.pid == holder.pid

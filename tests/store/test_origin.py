@@ -10,6 +10,7 @@ import pytest
 from access import expose
 
 from lichen.store import origin
+from lichen.system.drives import identify
 
 Reopen = Callable[[Path], str | None]
 
@@ -35,8 +36,8 @@ def home(reason: Reopen, tmp_path: Path) -> Path:
 
 def copy_of(home: Path, name: str = "copy") -> Path:
     copy = shutil.copytree(home, home.with_name(name))
-    # Change times are as coarse as the kernel's clock tick.
-    while (copy / "origin").stat().st_ctime_ns == (home / "origin").stat().st_ctime_ns:
+    # Change times are as coarse as the kernel's clock tick. Windows has none.
+    while identify(copy / "origin")[2] == identify(home / "origin")[2] != 0:
         (copy / "origin").chmod(0o600)
     return copy
 

@@ -174,6 +174,7 @@ def test_programs_continue_after_the_times_of_receipt_that_they_know(
     asyncio.run(scene())
 
 
+@pytest.mark.unix("Wine shows no dangling link")
 def test_each_imported_folder_is_read_before_publishing(old: OldFolder, tmp_path: Path) -> None:
     home, copy = tmp_path / "home", tmp_path / "copy"
     old.publish()
@@ -231,6 +232,7 @@ def test_linked_blobs_raise_the_quota_and_no_command_changes_the_original(
     assert state() == before
 
 
+@pytest.mark.unix("takes the place of ssb-server")
 def test_the_settings_of_the_account_count_for_its_folder_only(
     old: OldFolder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -341,6 +343,7 @@ def test_a_wrong_config_is_refused_with_the_cause(tmp_path: Path, text: str, cau
         read_config(tmp_path)
 
 
+@pytest.mark.unix("takes the place of ssb-server")
 def test_a_new_folder_gets_all_that_programs_need_and_only_one_server(
     tmp_path: Path, open_peer: Any, open_calls: Any
 ) -> None:

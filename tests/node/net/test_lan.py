@@ -19,6 +19,7 @@ from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Throttle
 from lichen.node.net.monitor import Network, find_networks
 from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.service import Service
+from lichen.system.sockets import share_port
 from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, parse_signed
 
 ANNA = generate_identity(b"a" * 32)
@@ -74,6 +75,7 @@ def listeners(ports: Ports) -> Iterator[tuple[socket.socket, socket.socket]]:
         socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as signed,
     ):
         for sock, port in ((plain, ports.plain), (signed, ports.signed)):
+            share_port(sock)
             sock.bind((THERE, port))
             sock.setblocking(False)
         yield plain, signed
