@@ -430,8 +430,9 @@ class Store:
         with opening(directory / LOG_FILE):
             db = open_for_writing(directory / LOG_FILE, LOG_SCHEMA)
             opened.callback(db.close, True)
-            self.log = Log(directory / LOG_FILE, on_error)
-            opened.callback(self.log.close)
+            readers = Readers(directory / LOG_FILE, on_error)
+            opened.callback(readers.close)
+            self.log = Log(directory / LOG_FILE, readers=readers)
             self._log_writer = LogWriter(db, self.log)
             check_binding(directory, self._log_writer, binding)
             self._own = bound_feed(self._log_writer)

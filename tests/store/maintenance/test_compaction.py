@@ -72,6 +72,7 @@ def test_numbers_are_kept_and_not_given_again(peer: Any, kept: list[Any]) -> Non
 
 
 @pytest.mark.parametrize("writing", ["log.db-wal", "log.db"])
+@pytest.mark.unix("wraps SQLite's unix files")
 def test_a_kill_loses_nothing(peer: Any, kept: list[Any], writing: str) -> None:
     command = [sys.executable, "-c", KILLED, str(peer.directory), writing]
     assert subprocess.run(command, check=False, timeout=60).returncode == 9

@@ -316,7 +316,7 @@ def test_a_damaged_picture_is_left_out(peer: Peer, stick: Path, home: Path) -> N
 def test_refused_backups_leave_nothing(peer: Peer, stick: Path) -> None:
     with pytest.raises(BackupRefused, match="inside"):
         back_up(peer, peer.directory)
-    with pytest.raises(BackupRefused, match="no such file"):
+    with pytest.raises(BackupRefused, match=r"no such file|path not found|cannot find"):
         back_up(peer, stick / "absent")
     with pytest.raises(WrongIdentity):
         list(EncryptedBackup(peer.directory, stick, STRANGER, program="", now_ms=1).run())
@@ -352,6 +352,7 @@ def test_a_failing_disk_is_named_and_nothing_is_left(
         assert_nothing_left(peer, stick)
 
 
+@pytest.mark.unix("deletes open files")
 def test_a_stick_that_is_removed_at_any_step(peer: Peer, stick: Path) -> None:
     for steps in range(len(list(begin(peer, stick).run()))):
         running = begin(peer, stick).run()
@@ -369,8 +370,8 @@ def test_a_stick_that_loses_data_gets_no_backup(
     peer: Peer, stick: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for owner, step, fault in (
-        (Path, "rename", lambda _, to: to.mkdir()),
-        (parts, "_drop_from_cache", lambda path: flip(path, 200)),
+        (Path, "replace", lambda _, to: to.mkdir()),
+        (parts, "drop_from_cache", lambda path: flip(path, 200)),
     ):
         with monkeypatch.context() as broken:
             broken.setattr(owner, step, fault)
@@ -404,7 +405,8 @@ def test_blobs_cost_no_files_flushes_or_memory(
         path = peer.directory / "blobs" / "sha256" / digits[:2] / digits[2:]
         path.parent.mkdir(exist_ok=True)
         path.write_bytes(data)
-    monkeypatch.setattr(disk, "flush", flushes.append)
+    for name in ("flush", "_flush_entries"):
+        monkeypatch.setattr(disk, name, flushes.append)
     work = EncryptedBackup(peer.directory, stick, peer.me.identity, program="", now_ms=1)
     tracemalloc.start()
     try:

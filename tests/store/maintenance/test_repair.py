@@ -202,6 +202,7 @@ def test_without_hard_links_the_old_log_is_copied(
     assert peer.check().damages == []
 
 
+@pytest.mark.unix("moves an open file")
 def test_own_messages_that_cannot_be_joined_to_the_log_are_not_forgotten(
     peer: Peer, monkeypatch: pytest.MonkeyPatch
 ) -> None:

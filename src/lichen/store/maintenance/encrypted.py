@@ -11,7 +11,7 @@ import re
 import shutil
 import struct
 from collections.abc import Generator, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from itertools import dropwhile
 from pathlib import Path
 
@@ -172,13 +172,14 @@ class EncryptedBackup(Backup):
     def _encrypt(self, manifest: Manifest) -> Iterator[Progress]:
         total = sum(file.bytes for file in manifest.files.values())
         total += sum(size for _, _, size in find_blobs(self._directory / BLOBS_FOLDER))
-        for done in parts.write_parts(
-            self._unfinished, self._header, self._key, self._pack(manifest), self._part_bytes_max
-        ):
-            yield _progress("encrypt", done, total)
+        with closing(self._pack(manifest)) as pieces:  # Windows deletes no open file
+            for done in parts.write_parts(
+                self._unfinished, self._header, self._key, pieces, self._part_bytes_max
+            ):
+                yield _progress("encrypt", done, total)
         flush_folder(self._unfinished)
 
-    def _pack(self, manifest: Manifest) -> Iterator[bytes]:
+    def _pack(self, manifest: Manifest) -> Generator[bytes, None, None]:
         """Yield the plain text: the databases, the blobs, and the manifest that counts them."""
         for name, file in manifest.files.items():
             yield _entry(name, file.bytes)

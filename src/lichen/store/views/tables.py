@@ -109,6 +109,9 @@ class Opener:
         except (apsw.CorruptError, apsw.NotADBError, apsw.SQLError) as error:
             db.close(True)
             return self.recreate(f"The views cannot be read: {reason_of(error)}.")
+        except BaseException:
+            db.close(True)
+            raise
         return db
 
     def recreate(self, words: str) -> apsw.Connection:
