@@ -8,6 +8,7 @@ import asyncio
 import re
 import socket
 import struct
+import sys
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, suppress
@@ -25,6 +26,8 @@ from lichen.node.reach.way import WayState
 from lichen.wire import pcp, upnp
 
 OWN, GATEWAY, STRANGER = "127.0.0.1", "127.0.0.2", "127.0.0.3"
+if sys.platform == "win32":  # Wine sends every datagram on loopback from that address
+    GATEWAY = OWN
 OUTER, PORT = "11.77.0.1", 8008
 KEY = "A" * 43 + "="
 PROTOCOLS = ("pcp", "nat-pmp", "upnp")
@@ -405,7 +408,14 @@ BAD_ANSWERS = {
 
 
 @pytest.mark.usefixtures("impatient")
-@pytest.mark.parametrize("name", [*BAD_ANSWERS, "trickle", "stranger"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        *BAD_ANSWERS,
+        "trickle",
+        pytest.param("stranger", marks=pytest.mark.unix("Wine hides the sender")),
+    ],
+)
 def test_bad_answers_count_as_none(router: Router, name: str) -> None:
     if name == "trickle":
         router.protocols, router.trickles = ("upnp",), True
