@@ -1,5 +1,6 @@
 """``notify``: the program that the peer runs when there is new activity."""
 
+import shlex
 import shutil
 from pathlib import Path
 
@@ -8,7 +9,6 @@ import click
 from lichen.apps.activity.api import Hook, HookFailure
 from lichen.sdk import ApiError
 from lichen.sdk.cli import DATA_EXITS, Exit, Session, _, command, safe_block, usage_error
-from lichen.system import shell
 
 
 @command(
@@ -38,7 +38,7 @@ async def notify_command(
     if arguments or is_off:
         request.command = [_program(arguments[0]), *arguments[1:]] if arguments else []
     answer = await request.call(session)
-    line, failure = safe_block(shell.join(answer.command)), answer.failure
+    line, failure = safe_block(shlex.join(answer.command)), answer.failure
     session.out.value(answer, line or _("No notification command is set."))
     session.out.flush()
     if failure is not None:
