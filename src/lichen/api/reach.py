@@ -102,7 +102,7 @@ def _save_tor(choice: Choice, service: Service) -> bool:
     from lichen.node.reach import onion  # noqa: PLC0415 (only for a peer that uses Tor)
 
     control, file, local = choice.control, choice.password_file, service.store.local
-    if file and not (file[0] == "/" and os.path.isfile(file)):  # noqa: PTH113 (never raises)
+    if file and not (Path(file).is_absolute() and os.path.isfile(file)):  # noqa: PTH113 (never raises)
         raise no_file(Path(file))
     given = {onion.CONTROL: control and onion.parse_control(control), onion.PASSWORD_FILE: file}
     new = {
