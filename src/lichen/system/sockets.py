@@ -47,6 +47,16 @@ async def connect(stream: socket.socket, address: Any) -> None:
         raise
 
 
+def bind_reason(error: OSError) -> str:
+    """Return why a port cannot be bound, without the address that Python appends.
+
+    Windows describes a port in use with a long sentence about sockets.
+    """
+    if error.errno == errno.EADDRINUSE:
+        return "Address already in use"
+    return str(error.strerror).partition(" (while")[0]
+
+
 def allow_restart(listener: socket.socket) -> None:
     """Let a listener bind a port on which closed connections linger.
 

@@ -19,6 +19,7 @@ from uvicorn.server import ServerState
 
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
+from lichen.system.sockets import bind_reason
 from lichen.web import limits
 from lichen.words import N_
 
@@ -40,7 +41,7 @@ def listen(host: str, port: int, flag: str) -> socket.socket:
                 "Cannot listen on {host}, port {port}: {words}.",
                 host=host or "*",
                 port=str(port),
-                words=str(error.strerror).partition(" (")[0],
+                words=bind_reason(error),
             ),
             N_("Choose another {flag}. Ports below 1024 need a privilege.", flag=flag),
         ) from error
@@ -85,7 +86,16 @@ class Certificate:
         return self._context
 
 
-class _Http(H11Protocol):
+class HttpProtocol(H11Protocol):
+    """HTTP that ignores what arrives after a refusal. The event loop of Windows delivers it."""
+
+    def data_received(self, data: bytes) -> None:
+        """Read data unless the connection is closing."""
+        if not self.transport.is_closing():
+            super().data_received(data)
+
+
+class _Http(HttpProtocol):
     """HTTP on one connection, with an event for its end."""
 
     def __init__(self, config: uvicorn.Config, state: ServerState) -> None:

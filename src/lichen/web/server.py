@@ -11,7 +11,6 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 from functools import partial
 
 import uvicorn
-from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from lichen.api.call import OwnCall
 from lichen.api.methods import methods_of
@@ -21,7 +20,7 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.service import Service
 from lichen.system.socket_owner import is_own
-from lichen.system.sockets import PORT_TAKEN, allow_restart
+from lichen.system.sockets import PORT_TAKEN, allow_restart, bind_reason
 from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
 from lichen.web.app import TAKEN, WEB_APP
@@ -29,6 +28,7 @@ from lichen.web.application import Application, Site
 from lichen.web.devices.server import DeviceServer
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import HTTP_PORT
+from lichen.web.listeners import HttpProtocol
 from lichen.web.live import Live
 from lichen.web.navigation import Places
 from lichen.web.pages.desktop import path_for_link
@@ -130,7 +130,7 @@ class _Server(uvicorn.Server):
         yield
 
 
-class _OwnProtocol(H11Protocol):
+class _OwnProtocol(HttpProtocol):
     """HTTP for programs of the same user."""
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
@@ -188,14 +188,15 @@ def _listen(port: int | None) -> socket.socket:
         return _bind(wanted)
     except OSError as error:
         if port is None and error.errno in PORT_TAKEN:
-            return _bind(0)
+            with suppress(OSError):
+                return _bind(0)
         raise ApiError(
             "failed",
             N_(
                 "The web app cannot listen on {host}, port {port}: {words}.",
                 host=HOST,
                 port=str(wanted),
-                words=error.strerror,
+                words=bind_reason(error),
             ),
             N_("Choose another --web-port, or omit it to use a free port."),
         ) from error

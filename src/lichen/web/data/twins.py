@@ -30,6 +30,7 @@ from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer, refuse_privat
 from lichen.words import N_
 
 STATUSES = {
+    "not-installed": 501,
     "usage": 400,
     "not-found": 404,
     "refused": 403,
