@@ -8,6 +8,7 @@ import re
 import shlex
 import sys
 from collections.abc import Iterable
+from pathlib import Path
 
 IS_POWERSHELL = sys.platform == "win32"
 WORD = "TEXT"
@@ -39,6 +40,11 @@ def path_of(word: str) -> str:
     into a quote, which no file name contains.
     """
     return os.path.expanduser(word.removesuffix('"')) if IS_POWERSHELL else word  # noqa: PTH111 (never raises)
+
+
+def browser_address(file: Path) -> str:
+    """Return what opens a file in the browser. Windows may misread the accents of a file URL."""
+    return str(file) if IS_POWERSHELL else file.as_uri()
 
 
 def quote_escaped(word: str) -> str:

@@ -34,6 +34,7 @@ def _descriptor_of(stream: TextIO) -> int | None:
 if sys.platform == "win32":
     import atexit
     import locale
+    import stat
     import threading
     from concurrent.futures import Future, wait
     from functools import cache
@@ -99,10 +100,14 @@ if sys.platform == "win32":
 
     def writer_if_ready(stream: TextIO) -> Callable[[str], bool]:
         """Return a function that writes a piece of text, or returns False if that would block."""
+        number = _descriptor_of(stream)
+        never_blocks = number is None or stat.S_ISREG(os.fstat(number).st_mode)
 
         def write(piece: str) -> bool:
-            if _descriptor_of(stream) is None:
-                stream.write(piece)
+            if never_blocks:
+                with suppress(OSError):  # a full disk counts as written
+                    stream.write(piece)
+                    stream.flush()
             elif _writer_of(stream).queue.qsize() < QUEUED_PIECES_MAX:
                 _writer_of(stream).submit(piece.encode(stream.encoding, "replace"))
             else:

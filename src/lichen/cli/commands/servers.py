@@ -56,8 +56,16 @@ def _server_group(
         each.examples = [f"lichen {kind} {line}" for line in each.examples]
         unset = {str(param.name): None for param in each.params if param.name in without}
         each.params = [param for param in each.params if param.name not in unset]
-        each.callback = partial(each.callback, **unset)
+        each.callback = partial(_run_if_supported, each.callback, **unset)
     return command_group(kind, words, *copies)
+
+
+def _run_if_supported(callback: Callable[..., object], /, **parameters: object) -> object:
+    if not features.RUNS_SERVERS:
+        raise ApiError(
+            Exit.NOT_INSTALLED.slug, _("Running a room or a pub does not work on Windows.")
+        )
+    return callback(**parameters)
 
 
 def current_kind() -> str:
@@ -68,11 +76,7 @@ def current_kind() -> str:
 
 
 def home_of(session: Session) -> "Home":
-    """Return the folder of the server. Raises ApiError where no server can run."""
-    if not features.RUNS_SERVERS:
-        raise ApiError(
-            Exit.NOT_INSTALLED.slug, _("Running a room or a pub does not work on Windows.")
-        )
+    """Return the folder of the server."""
     from lichen.rooms.database import default_home  # noqa: PLC0415 (slow, and not for --help)
 
     return session.home if session.named_home else default_home(current_kind())

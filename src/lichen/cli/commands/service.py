@@ -1,7 +1,6 @@
 """``service``: start the peer at login; systemd and launchd also restart it after a failure."""
 
 import asyncio
-import shlex
 from contextlib import closing
 
 import click
@@ -17,6 +16,7 @@ from lichen.cli.terminal import safe_block
 from lichen.cli.words import _
 from lichen.node.autostart import lines_of, run, succeeds, unit_for, writing
 from lichen.node.errors import ApiError
+from lichen.system import shell
 from lichen.system.desktop.services import Unit
 from lichen.system.desktop.session import log_path
 
@@ -68,7 +68,7 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
         unit.write()
     succeeds(unit.stop)
     for program in (*unit.enable, unit.start):
-        run(program, shlex.join(["lichen", "service", "logs", *session.named_home]))
+        run(program, shell.join(["lichen", "service", "logs", *session.named_home]))
     _show(session, unit)
     if unit.path.suffix == ".service":
         session.out.info(_("To keep it running after you log out: loginctl enable-linger"))
@@ -143,7 +143,7 @@ def uninstall_command(session: Session) -> None:
 def _installed(session: Session) -> Unit:
     unit = unit_for(session.home.directory)
     if not unit.path.exists():
-        again = shlex.join(["lichen", "service", "install", *session.named_home])
+        again = shell.join(["lichen", "service", "install", *session.named_home])
         hint = _("Run: {command}").format(command=again)
         raise ApiError(Exit.NOT_FOUND.slug, _("No service is installed."), hint)
     return unit

@@ -5,7 +5,6 @@ and a file is not requested from anybody before the user asks for it.
 """
 
 import asyncio
-import shlex
 from urllib.parse import urlencode
 
 from lichen.api.client import OfflineClient
@@ -15,6 +14,7 @@ from lichen.feed.uris import KeyUri, from_uri, parse_uri
 from lichen.node.autostart import name_for
 from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown
 from lichen.node.paths import segment_of
+from lichen.system import shell
 
 _PLACES = {"@": "people", "%": "thread"}
 
@@ -48,7 +48,7 @@ async def quit_lichen(visit: OwnVisit) -> Answer:
     await OfflineClient(visit.service).call("lichen.stop")
     directory = visit.service.home.directory
     home = [] if name_for(directory) == "lichen" else ["--home", str(directory)]
-    command = shlex.join(["lichen", "start", "--open", *home])
+    command = shell.join(["lichen", "start", "--open", *home])
     return Shown("web/stopped.html", {"is_in_menu": is_in_menu, "command": command})
 
 

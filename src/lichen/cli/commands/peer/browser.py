@@ -14,6 +14,7 @@ from lichen.cli.session import Session, text_member
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.system.desktop.session import has_screen
+from lichen.system.shell import browser_address
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -26,7 +27,7 @@ def open_file(file: Path) -> bool:
     import webbrowser  # noqa: PLC0415 (most starts open none)
 
     try:
-        return webbrowser.open(file.as_uri())
+        return webbrowser.open(browser_address(file))
     except (webbrowser.Error, OSError):
         return False
 
