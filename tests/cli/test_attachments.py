@@ -1,7 +1,6 @@
 """``lichen post --attach``, and the disk space that files take."""
 
 import json
-import os
 import sys
 from collections.abc import Callable
 from pathlib import Path
@@ -95,7 +94,7 @@ def test_the_location_of_a_film_is_reported_and_a_terminal_is_asked(
     assert (script.code, script.err.startswith("garden.mp4 says where")) == (Exit.DONE, True)
 
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
-    monkeypatch.setattr(os, "ctermid", lambda: str(terminal))
+    monkeypatch.setattr("lichen.cli.publishing.terminal_path", lambda: terminal)
     for answer, code in (("\n", Exit.REFUSED), ("", Exit.REFUSED), ("Y\n", Exit.DONE)):
         terminal.write_text(answer)
         assert lichen(*post).code == code

@@ -2,7 +2,6 @@
 
 import json
 import os
-import pty
 import re
 import subprocess
 import sys
@@ -11,6 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import httpx
+import pytest
 from commanding import run_command
 from reader_terminals import read_until
 
@@ -25,7 +25,7 @@ def started(
 ) -> Iterator[subprocess.Popen[str]]:
     command = [sys.executable, "-m", "lichen", *arguments, "--home", str(home)]
     with subprocess.Popen(
-        command, stdin=terminal, stdout=subprocess.PIPE, stderr=terminal, text=True
+        command, stdin=terminal, stdout=subprocess.PIPE, stderr=terminal, encoding="utf-8"
     ) as process:
         try:
             yield process
@@ -47,10 +47,10 @@ def enter(phone: httpx.Client, origin: str, code: str, name: str) -> str:
     return re.findall(r'id="number"[^>]*>(\d+)<', sent.text)[0]
 
 
-def test_pair_restart_revoke_and_restore(tmp_path: Path) -> None:
-    home, (keyboard, terminal) = tmp_path / "home", pty.openpty()
+@pytest.mark.unix("needs a pseudo-terminal")
+def test_a_terminal_asks_before_it_pairs(tmp_path: Path) -> None:
+    home, (keyboard, terminal) = tmp_path / "home", os.openpty()
     phone = httpx.Client(verify=False, follow_redirects=True)
-    assert run_command(home, "devices", "pair").returncode == Exit.UNREACHABLE
     with phone, started(home, "start", *ON_LOOPBACK) as peer:
         read_until(peer, "Web app")
         with started(home, "devices", "pair", terminal=terminal) as pairing:
@@ -67,24 +67,35 @@ def test_pair_restart_revoke_and_restore(tmp_path: Path) -> None:
             os.write(keyboard, b"y\n")
             assert pairing.wait() == 0
         assert phone.get(f"{origin}/people").status_code == 200
+    os.close(keyboard)
+    os.close(terminal)
+    assert json.loads(run_command(home, "devices", "list", "--json").stdout)["name"] == "Pocket[2J"
 
-        phone.cookies.clear()
-        code = json.loads(run_command(home, "devices", "pair", "--json").stdout)["pairing"]["code"]
-        number = enter(phone, origin, code, "Tablet")
-        assert run_command(home, "devices", "confirm", "x").returncode == Exit.NOT_FOUND
-        assert run_command(home, "devices", "confirm", number).stdout == "Paired: Tablet\n"
+
+def test_pair_restart_revoke_and_restore(tmp_path: Path) -> None:
+    home = tmp_path / "home"
+    phone = httpx.Client(verify=False, follow_redirects=True)
+    assert run_command(home, "devices", "pair").returncode == Exit.UNREACHABLE
+    with phone, started(home, "start", *ON_LOOPBACK) as peer:
+        read_until(peer, "Web app")
+        for name in ("Pocket", "Tablet"):
+            phone.cookies.clear()
+            status = json.loads(run_command(home, "devices", "pair", "--json").stdout)
+            origin = status["origins"][0]
+            number = enter(phone, origin, status["pairing"]["code"], name)
+            assert run_command(home, "devices", "confirm", "x").returncode == Exit.NOT_FOUND
+            assert run_command(home, "devices", "confirm", number).stdout == f"Paired: {name}\n"
+            assert phone.get(f"{origin}/people").status_code == 200
         refused = run_command(home, "devices", "address", "--url", "http://anna.example.org")
         assert refused.returncode == Exit.USAGE
         assert origin in run_command(home, "devices", "address").stdout
         assert (
             run_command(home, "backup", "--with-secret", str(tmp_path / "backup")).returncode == 0
         )
-    os.close(keyboard)
-    os.close(terminal)
 
     # The peer was killed.
     assert run_command(home, "devices", "revoke", "tablet").returncode == 0
-    assert json.loads(run_command(home, "devices", "list", "--json").stdout)["name"] == "Pocket[2J"
+    assert json.loads(run_command(home, "devices", "list", "--json").stdout)["name"] == "Pocket"
     restored = tmp_path / "restored"
     assert run_command(restored, "restore", str(tmp_path / "backup")).returncode == 0
     assert "No devices" in run_command(restored, "devices", "list").stderr

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from access import expose, has_mode
 
 from lichen.cli.exits import Exit
 from lichen.feed.identity import encode_secret_file, generate_identity
@@ -19,9 +20,11 @@ def test_a_secret_that_others_can_read_is_imported_with_a_warning(
     secret, home = tmp_path / "secret", tmp_path / "home"
     secret.write_text(encode_secret_file(ME))
     secret.chmod(mode)
+    if is_exposed:
+        expose(secret, mode)
     changed_ns = secret.stat().st_ctime_ns
     ended = lichen("--home", str(home), "identity", "import", str(secret))
     assert (ended.code, ended.out.strip()) == (Exit.DONE, ME.id)
     assert ("can be read by other users" in ended.err) == is_exposed
-    assert (home / "secret").stat().st_mode & 0o077 == 0
+    assert has_mode(home / "secret", 0o400)
     assert secret.stat().st_ctime_ns == changed_ns

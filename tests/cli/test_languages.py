@@ -43,12 +43,13 @@ SLUGS = re.compile(r"^ +\d+  [a-z-]+", re.MULTILINE)
 
 
 def run_with(variables: dict[str, str], *arguments: str) -> subprocess.CompletedProcess[str]:
-    kept = {"PATH": os.environ["PATH"], "PYTHONUTF8": "1"}
+    needed = ("PATH", "PYTHONPATH", "PYTHONPYCACHEPREFIX", "SYSTEMROOT", "USERPROFILE")
+    kept = {name: os.environ[name] for name in needed if name in os.environ} | {"PYTHONUTF8": "1"}
     return subprocess.run(
         [sys.executable, *arguments],
         env={**kept, **variables},
         capture_output=True,
-        text=True,
+        encoding="utf-8",
         check=False,
     )
 

@@ -1,7 +1,6 @@
 """``fsck``, ``rebuild``, ``backup`` and ``restore`` on real folders: output and exit codes."""
 
 import os
-import pty
 import subprocess
 import sys
 from collections.abc import Callable
@@ -171,6 +170,7 @@ def test_words_restore_the_newest_encrypted_backup(
     assert "not empty" in lichen(*restore).err, "before it asks for the words"
 
 
+@pytest.mark.unix("needs a pseudo-terminal")
 def test_the_backup_before_a_damaged_one_is_offered(
     lichen: Lichen, backups: list[Path], tmp_path: Path
 ) -> None:
@@ -182,7 +182,7 @@ def test_the_backup_before_a_damaged_one_is_offered(
     assert "is cut off" in ended.err
     assert f"The backup before it is {backups[0]}" in ended.err
     assert not again.exists()
-    keyboard, terminal = pty.openpty()
+    keyboard, terminal = os.openpty()
     try:
         os.write(keyboard, b"y\n")
         command = [sys.executable, "-m", "lichen", *restore]

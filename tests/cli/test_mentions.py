@@ -8,6 +8,7 @@ import pytest
 from lichen.cli import mentions
 from lichen.cli.exits import Exit
 from lichen.sdk import Published, to_json
+from lichen.system.shell import quote
 
 Lichen = Callable[..., Any]
 ANNA, OTHER = (f"@{letter * 42}E=.ed25519" for letter in "AB")
@@ -42,8 +43,8 @@ def published(client: Any) -> list[Any]:
 def test_without_a_terminal_who_fits_is_listed(lichen: Lichen, client: Any, line: Any) -> None:
     ended = lichen("post", *line, stdin=b"hi @Anna")
     assert (ended.code, ended.out) == (Exit.USAGE, "")
-    assert f"--mention Anna={ANNA}  you follow them\n" in ended.err
-    assert f"--mention Anna={OTHER}  followed by Anna (@AAAAAA…)\n" in ended.err
+    assert f"--mention {quote(f'Anna={ANNA}')}  you follow them\n" in ended.err
+    assert f"--mention {quote(f'Anna={OTHER}')}  followed by Anna (@AAAAAA…)\n" in ended.err
     ended = lichen("post", *line, "--json", stdin=b"hi @Anna")
     assert ended.code == ended.fault["code"] == Exit.USAGE
     assert ended.lines[0]["people"][0]["isOpen"]

@@ -35,7 +35,7 @@ def test_the_browser_is_shown_the_file_and_never_the_link(
     client.answers |= {"manifest": {"web": {"open": "async"}}, "web.open": ANSWER}
     ended = lichen("open")
     assert (ended.code, ended.out) == (0, "")
-    assert shown == ["file:///run/open-1.html"]
+    assert shown == [r"\run\open-1.html" if sys.platform == "win32" else "file:///run/open-1.html"]
     assert "secret" not in ended.err
 
 

@@ -51,6 +51,7 @@ for name in built_in_tree().commands:
 """
 
 
+@pytest.mark.unix("forks")
 def test_the_help_of_no_command_imports_the_peer_or_the_qr_library() -> None:
     ended = subprocess.run(
         [sys.executable, "-c", HELP_OF_EACH], capture_output=True, text=True, check=True
@@ -62,6 +63,7 @@ def test_the_help_of_no_command_imports_the_peer_or_the_qr_library() -> None:
     ("limits", "raised"),
     [((256, -1), [(1024, -1)]), ((256, 512), [(512, 512)]), ((4096, 8192), []), ((-1, -1), [])],
 )
+@pytest.mark.unix("Windows has no such limit")
 def test_the_limit_on_open_files_is_raised_within_the_hard_one_and_never_lowered(
     monkeypatch: pytest.MonkeyPatch, limits: tuple[int, int], raised: list[tuple[int, int]]
 ) -> None:
@@ -77,7 +79,7 @@ def test_module_form_is_the_command() -> None:
     ended = subprocess.run(
         [sys.executable, "-m", "lichen", "--version"], capture_output=True, check=True
     )
-    assert ended.stdout.decode() == f"lichen {__version__}\n"
+    assert ended.stdout.decode() == f"lichen {__version__}{os.linesep}"
 
 
 def test_broken_pipe_is_silent() -> None:
@@ -95,6 +97,7 @@ def test_broken_pipe_is_silent() -> None:
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="a disk that is always full")
+@pytest.mark.unix("writes to /dev/full")
 def test_output_to_a_full_disk_is_explained() -> None:
     with Path("/dev/full").open("wb") as stdout:
         ended = subprocess.run(

@@ -1,7 +1,6 @@
 """The commands on real data directories: without a running peer, and with two that talk."""
 
 import contextlib
-import fcntl
 import json
 import os
 import signal
@@ -13,9 +12,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from access import expose
+from running_peers import ask_to_stop
 
 from lichen.cli.exits import Exit
 from lichen.feed.identity import encode_secret_file, generate_identity, parse_secret_file
+from lichen.system.permissions import is_exposed
+from lichen.system.processes import widen_pipe
 
 Lichen = Callable[..., Any]
 WAIT_S_MAX = 60.0
@@ -46,8 +49,8 @@ class Running:
         assert self.process.stderr is not None
         raise AssertionError(self.process.stderr.read().decode())
 
-    def stop(self, number: int = signal.SIGTERM) -> tuple[int, bytes]:
-        self.process.send_signal(number)
+    def stop(self) -> tuple[int, bytes]:
+        ask_to_stop(self.process)
         _out, err = self.process.communicate(timeout=WAIT_S_MAX)
         return self.process.returncode, err
 
@@ -76,7 +79,7 @@ def test_a_first_day_without_a_network(lichen: Lichen, tmp_path: Path) -> None:
     home = ("--home", str(tmp_path / "home"))
     own = lichen(*home, "whoami").out.strip()
     assert own.endswith(".ed25519")
-    assert (tmp_path / "home" / "secret").stat().st_mode & 0o077 == 0
+    assert not is_exposed(tmp_path / "home" / "secret")
     key = lichen(*home, "post", "first light").out.strip()
     (reply,) = lichen(*home, "post", "--root", key[:8], "an answer", "--json").lines
     assert reply["message"]["value"]["content"]["root"] == key
@@ -221,7 +224,7 @@ def test_another_network_key_is_refused(lichen: Lichen, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("corrupt", "code"),
     [
-        (lambda home: (home / "secret").chmod(0o644), Exit.REFUSED),
+        (lambda home: expose(home / "secret"), Exit.REFUSED),
         (lambda home: (home / "secret").unlink(), Exit.NO_IDENTITY),
         (lambda home: (home / "log.db").write_bytes(b"not a database" * 100), Exit.DAMAGED),
     ],
@@ -266,9 +269,17 @@ def test_two_peers_follow_each_other_and_hear_what_is_written(
     assert bert.stop() == (0, b"")
     assert anna.wait_for("disconnected")["peer"] == bert.started["id"]
     assert lichen(*b, "log", "--author", anna.started["id"], "--json").lines[-1]["key"] == key
-    assert anna.stop(signal.SIGINT) == (0, b"")
+    assert anna.stop() == (0, b"")
 
 
+@pytest.mark.unix("sends signals")
+def test_an_interrupt_ends_a_peer_in_silence(start: Callable[[str], Running]) -> None:
+    process = start("peer").process
+    process.send_signal(signal.SIGINT)
+    assert (process.communicate(timeout=WAIT_S_MAX)[1], process.returncode) == (b"", Exit.DONE)
+
+
+@pytest.mark.unix("sends signals")
 def test_following_the_log_of_a_running_peer(
     start: Callable[[str], Running], lichen: Lichen, tmp_path: Path
 ) -> None:
@@ -287,13 +298,12 @@ def test_following_the_log_of_a_running_peer(
     assert json.loads(err.splitlines()[-1])["error"] == "interrupted"
 
 
-@pytest.mark.skipif(not hasattr(fcntl, "F_SETPIPE_SZ"), reason="pipes are made small on Linux")
 def test_a_peer_goes_on_when_nobody_reads_what_it_says(
     start: Callable[[str], Running], lichen: Lichen
 ) -> None:
     peer = start("peer")
     assert peer.process.stdout is not None
-    fcntl.fcntl(peer.process.stdout, fcntl.F_SETPIPE_SZ, 4096)
+    widen_pipe(peer.process.stdout.fileno(), 4096)  # which is the default on Windows
     home = ("--home", str(peer.home))
     for number in range(1, POSTS + 1):
         assert lichen(*home, "post", f"number {number}" + " and on" * 100).code == Exit.DONE

@@ -1,8 +1,6 @@
 """A running peer pauses while its folder is repaired, and resumes whatever happens."""
 
 import json
-import os
-import signal
 import subprocess
 import sys
 import time
@@ -13,6 +11,7 @@ from typing import Any
 import apsw
 import orjson
 import pytest
+from running_peers import ask_to_stop
 
 from lichen.api import maintenance_client
 from lichen.cli.exits import Exit
@@ -40,7 +39,7 @@ class Peer:
             [sys.executable, "-m", "lichen", "start", "--home", str(self.home), "--json",
              "--port", "0", "--host", "127.0.0.1", "--no-lan", "--web-port", "0", "--hops", "1"],
             stdout=subprocess.PIPE,
-            text=True,
+            encoding="utf-8",
         )  # fmt: skip
 
     def wait_for(self, topic: str) -> Any:
@@ -52,7 +51,7 @@ class Peer:
         raise AssertionError(f"it ended without {topic}")
 
     def end(self) -> int:
-        self.process.send_signal(signal.SIGTERM)
+        ask_to_stop(self.process)
         self.process.communicate(timeout=WAIT_S_MAX)
         return self.process.returncode
 
@@ -193,7 +192,7 @@ def test_a_peer_comes_back_when_its_repairer_dies(peer: Peer, lichen: Lichen) ->
         assert not is_locked(peer.home), "it stays away although the folder is free"
         assert peer.process.poll() is None
     finally:
-        os.kill(repairer.pid, signal.SIGKILL)
+        repairer.kill()
         repairer.wait()
     peer.wait_for("started")
     assert lichen("post", "on we go", "--home", str(peer.home)).code == Exit.DONE

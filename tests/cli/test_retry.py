@@ -14,6 +14,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.output import AmbiguousId
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.system.shell import join, with_input
 
 Lichen = Callable[..., Any]
 FULL = ApiError("limit", "Nothing was written: disk full.", "Make room on the disk.")
@@ -54,6 +55,7 @@ def shell(text: str, directory: Path) -> tuple[list[str], str]:
 
 @pytest.mark.parametrize("text", TEXTS)
 @pytest.mark.parametrize("is_piped", [True, False])
+@pytest.mark.unix("runs bash")
 def test_a_text_is_given_back_whole(
     lichen: Lichen, client: Any, tmp_path: Path, text: str, is_piped: bool
 ) -> None:
@@ -80,6 +82,7 @@ def test_a_text_that_looks_like_an_option_is_none(lichen: Lichen, client: Any) -
     assert lichen("post", "--json", "--", "-x").fault["again"] == "lichen post -- -x"
 
 
+@pytest.mark.unix("runs bash")
 def test_contents_are_given_back(lichen: Lichen, client: Any, tmp_path: Path) -> None:
     client.answers["lichen.publishMany"] = FULL
     lines = '{"type":"post","text":"it\'s"}\n{"type":"abc","2":1,"a":"grüße"}\n'
@@ -104,7 +107,7 @@ def test_every_command_that_publishes_is_given_back(
     client.answers[method] = FULL
     home = ["--home", str(tmp_path / "my peer")]
     fault = lichen(*line, *home, "--json").fault
-    assert shlex.split(fault["again"]) == ["lichen", *home, *line]
+    assert fault["again"] == join(["lichen", *home, *line])
     assert "again" not in lichen(*line, "--dry-run", "--json").fault
 
 
@@ -121,7 +124,8 @@ def test_a_text_at_fault_itself_comes_back_only_where_it_would_be_lost(
 ) -> None:
     client.answers["social.post"] = TOO_LONG
     assert "again" not in lichen("post", "hello", "--json").fault
-    assert lichen("post", "-", "--json", stdin=b"hello").fault["again"].startswith("lichen post -")
+    again = lichen("post", "-", "--json", stdin=b"hello").fault["again"]
+    assert again == with_input("lichen post -", "hello", is_printable=True)
 
 
 PIPING = {
@@ -134,6 +138,7 @@ PIPING = {
 
 
 @pytest.mark.parametrize("method", PIPING)
+@pytest.mark.unix("runs bash")
 def test_every_piped_text_is_given_back(
     lichen: Lichen, client: Any, tmp_path: Path, method: str
 ) -> None:
@@ -146,6 +151,7 @@ def test_every_piped_text_is_given_back(
     assert shell(again, tmp_path) == ([*home, *line], text)
 
 
+@pytest.mark.unix("expects the syntax of bash")
 def test_only_what_is_needed_again_is_given_back(lichen: Lichen, client: Any) -> None:
     client.answers["social.edit"] = FULL
     line, text = ["edit", "--json", ROOT, "-"], "grüße".encode("cp850")
@@ -165,6 +171,7 @@ def test_only_what_is_needed_again_is_given_back(lichen: Lichen, client: Any) ->
         ["git", "issue", "new", "-m", "-"],
     ],
 )
+@pytest.mark.unix("expects the syntax of bash")
 def test_a_piped_text_is_given_back_before_the_peer_is_asked(
     lichen: Lichen, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: list[str]
 ) -> None:
@@ -173,6 +180,7 @@ def test_a_piped_text_is_given_back_before_the_peer_is_asked(
     assert fault["again"] == f"lichen {shlex.join(line)} <<'TEXT'\na letter\nTEXT"
 
 
+@pytest.mark.unix("expects the syntax of bash")
 def test_a_text_in_an_unknown_encoding_is_given_back_as_bytes(lichen: Lichen) -> None:
     fault = lichen("post", "-", "--json", stdin=b"caf\xe9").fault
     assert fault["again"] == r"printf %s $'caf\xe9' | lichen post -"
@@ -185,6 +193,7 @@ def test_an_invite_is_not_given_back(lichen: Lichen, client: Any) -> None:
     assert "secret" not in ended.err
 
 
+@pytest.mark.unix("expects the syntax of bash")
 def test_candidates_are_listed_beside_the_text(lichen: Lichen, client: Any) -> None:
     client.answers["social.edit"] = AmbiguousId("@Anna", ["one", "two"], [])
     fault = lichen("edit", ROOT, "-", "--json", stdin=b"hello").fault

@@ -36,6 +36,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, str]:
     return "--home", str(tmp_path / "my peer")
 
 
+@pytest.mark.unix("needs systemd or launchd")
 def test_a_service_from_install_to_uninstall(lichen: Any, home: Any, monkeypatch: Any) -> None:
     unit = lichen("service", "install", "--dry-run", "--json", *home).lines[0]
     assert lichen("service", "status", *home).code == 4
@@ -57,6 +58,7 @@ def test_a_service_from_install_to_uninstall(lichen: Any, home: Any, monkeypatch
     assert not Path(unit["path"]).exists()
 
 
+@pytest.mark.unix("needs systemd or launchd")
 def test_installing_again_keeps_the_role_and_the_network(lichen: Any, home: Any) -> None:
     lichen("whoami", *home)
     lichen("service", "install", "--as-ssb-server", *home)
@@ -65,6 +67,7 @@ def test_installing_again_keeps_the_role_and_the_network(lichen: Any, home: Any)
     assert lichen("whoami", *home).code == 0
 
 
+@pytest.mark.unix("needs systemd or launchd")
 def test_the_command_of_the_unit_reports_to_systemd(
     lichen: Any, home: Any, monkeypatch: Any
 ) -> None:

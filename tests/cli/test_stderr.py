@@ -1,7 +1,6 @@
 """A peer whose standard error is not read keeps running, and later reports what it dropped."""
 
 import contextlib
-import fcntl
 import os
 import subprocess
 import sys
@@ -11,13 +10,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from running_peers import ask_to_stop
 
 from lichen.cli.exits import Exit
 from lichen.cli.stderr import NonBlockingStderr
+from lichen.system.processes import widen_pipe
 
-pytestmark = pytest.mark.skipif(
-    not hasattr(fcntl, "F_SETPIPE_SZ"), reason="pipes are made small on Linux"
-)
 WAIT_S_MAX = 30.0
 PIPE_BYTES = 16_384
 LINES = 500
@@ -59,10 +57,10 @@ def test_a_peer_goes_on_when_nobody_reads_its_standard_error(
     )
     try:
         assert peer.stderr is not None
-        fcntl.fcntl(peer.stderr, fcntl.F_SETPIPE_SZ, 4096)
+        widen_pipe(peer.stderr.fileno(), 4096)
         wait_until((home / "said").exists)
         assert lichen("post", "on we go", "--home", str(home)).code == Exit.DONE
-        peer.terminate()
+        ask_to_stop(peer)
         err = peer.stderr.read()
         assert peer.wait(WAIT_S_MAX) == Exit.DONE
     finally:
@@ -76,7 +74,7 @@ class Pipe:
 
     def __init__(self) -> None:
         self.reading, writing = os.pipe()
-        fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
+        widen_pipe(writing, PIPE_BYTES)
         self.stream = os.fdopen(writing, "w", encoding="utf-8")
         self.error = NonBlockingStderr(self.stream)
 
@@ -94,6 +92,7 @@ def pipe() -> Iterator[Pipe]:
         made.stream.close()
 
 
+@pytest.mark.unix("counts on the size of a pipe; Windows has a queue before it")
 def test_what_does_not_fit_is_dropped_and_counted(pipe: Pipe) -> None:
     print("first", file=pipe.error)
     print("ж" * 10_000, file=pipe.error)

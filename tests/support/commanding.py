@@ -19,7 +19,7 @@ def run_command(home: Path, *arguments: str, stdin: str = "") -> subprocess.Comp
         if IS_FULL:
             command = [sys.executable, "-m", "lichen", *arguments]
             return subprocess.run(
-                command, input=stdin, capture_output=True, text=True, check=False, timeout=60
+                command, input=stdin, capture_output=True, encoding="utf-8", check=False, timeout=60
             )
         out, err = io.BytesIO(), io.BytesIO()
         for name, data in {
@@ -27,7 +27,9 @@ def run_command(home: Path, *arguments: str, stdin: str = "") -> subprocess.Comp
             "stdout": out,
             "stderr": err,
         }.items():
-            patch.setattr(sys, name, io.TextIOWrapper(data, "utf-8", write_through=True))
+            patch.setattr(
+                sys, name, io.TextIOWrapper(data, "utf-8", newline="\n", write_through=True)
+            )
         umask = os.umask(0o077)
         try:
             code = run(arguments)

@@ -139,6 +139,28 @@ def author() -> Callable[[int], Author]:
     return Author
 
 
+def ask_to_stop(process: subprocess.Popen[Any]) -> None:
+    """Ask a peer to end: with SIGTERM, or on Windows by closing its window, as taskkill does."""
+    if sys.platform != "win32":
+        process.terminate()
+        return
+    import win32con  # noqa: PLC0415 (not on every system)
+    import win32gui  # noqa: PLC0415
+    import win32process  # noqa: PLC0415
+
+    deadline = time.monotonic() + WAIT_S_MAX
+    while process.poll() is None:
+        assert time.monotonic() < deadline, "it does not end"
+        windows: list[int] = []
+        win32gui.EnumWindows(lambda window, found: found.append(window), windows)
+        for window in windows:
+            _thread, pid = win32process.GetWindowThreadProcessId(window)
+            if pid == process.pid and win32gui.GetWindowText(window) == "Lichen":
+                win32gui.PostMessage(window, win32con.WM_CLOSE, 0, 0)
+                return
+        time.sleep(0.01)
+
+
 class Process:
     """A peer in its own process, started from the command line."""
 
@@ -158,7 +180,7 @@ class Process:
         """Wait for the line with its addresses."""
         deadline = time.monotonic() + WAIT_S_MAX
         while b"\n" not in (told := self.out.read_bytes()):
-            assert self.popen.poll() is None, self.err.read_text()
+            assert self.popen.poll() is None, self.err.read_text("utf-8")
             assert time.monotonic() < deadline, "it does not start"
             time.sleep(0.01)
         self.started = json.loads(told.splitlines()[0])

@@ -1,12 +1,12 @@
 """One-time links and sessions: who is admitted, for how long, and what is stored on disk."""
 
-import stat
 from collections.abc import Callable
 from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
 
 import pytest
+from access import has_mode
 
 from lichen.feed.identity import generate_identity
 from lichen.node.paths import segment_of
@@ -86,10 +86,15 @@ def test_a_link_works_for_a_minute(logins: Logins) -> None:
     assert logins.files() == []
 
 
+def set_home(monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+    for name in ("HOME", "USERPROFILE"):
+        monkeypatch.setenv(name, str(folder))
+
+
 def test_a_file_leads_the_browser_on_and_nobody_else(logins: Logins) -> None:
     link = logins.access.make_link(ORIGIN)
     assert logins.files() == [link.file]
-    assert stat.S_IMODE(link.file.stat().st_mode) == 0o600
+    assert has_mode(link.file, 0o600)
     assert f'content="0;url={link.url}"' in link.file.read_text()
     assert link.url.rpartition("/")[2] not in str(link.file)
     logins.access.use_link(link.url.rpartition("/")[2])
@@ -122,17 +127,17 @@ def test_the_file_is_where_a_browser_from_a_snap_may_read_it(
     folder, home = tmp_path / private, tmp_path / "home"
     folder.mkdir(parents=True)
     home.mkdir(exist_ok=True)
-    monkeypatch.setenv("HOME", str(home))
+    set_home(monkeypatch, home)
     assert folder_for_browsers(folder) == (folder if is_seen else home)
 
 
 def test_without_a_home_of_ones_own_the_file_is_with_the_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("HOME", str(tmp_path / "never-made"))
+    set_home(monkeypatch, tmp_path / "never-made")
     assert folder_for_browsers(tmp_path) == tmp_path
-    monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.setattr("os.getuid", lambda: tmp_path.stat().st_uid + 1)
+    set_home(monkeypatch, tmp_path)
+    monkeypatch.setattr("lichen.web.access.is_own", lambda _path: False)
     assert folder_for_browsers(tmp_path / ".data") == tmp_path / ".data"
 
 

@@ -56,14 +56,14 @@ def shown(text: str, files: FakeFiles) -> str:
             f'<video src="{PATH}" controls preload="metadata" aria-label="a"></video>',
         ),
         (
-            f"![a<b]({BLOB})",
+            f"![a<b&c]({BLOB})",
             "application/pdf",
-            f'<a class="file" href="{PATH}" download="a&lt;b">a&lt;b</a>{SIZE}',
+            f'<a class="file" href="{PATH}" download="a_b&amp;c">a&lt;b&amp;c</a>{SIZE}',
         ),
         (
             f'[a"b]({BLOB})',
             "application/octet-stream",
-            f'<a class="file" href="{PATH}" download="a&quot;b">a"b</a>{SIZE}',
+            f'<a class="file" href="{PATH}" download="a_b">a"b</a>{SIZE}',
         ),
         (f"[a]({BLOB})", "image/png", f'<a href="{PATH}">a</a>'),
     ],

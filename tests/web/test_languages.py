@@ -11,10 +11,12 @@ from urllib.parse import quote, urlsplit
 
 import msgspec
 import pytest
+from access import expose
 from starlette.routing import compile_path
 
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.paths import segment_of
+from lichen.system import features
 from lichen.web.app import WEB_APP
 from lichen.web.frame import FrameBuilder
 from lichen.web.rendering import ngettext
@@ -225,9 +227,12 @@ def jargon_in(html: str) -> list[str]:
 
 async def more_pages(site: Any) -> list[str]:
     """Create a repository, and return its pages with others that have texts in English only."""
-    repo = segment_of((await site.call("git.create", {"name": "Ж1"}))["id"])
+    of_git = []
+    if features.HOSTS_GIT:
+        repo = segment_of((await site.call("git.create", {"name": "Ж1"}))["id"])
+        of_git = [f"/git/{repo}{page}" for page in ("", "/people", "/issues")]
     return [
-        "/git", "/git?kept=1", *(f"/git/{repo}{page}" for page in ("", "/people", "/issues")),
+        "/git", "/git?kept=1", *of_git,
         "/guide", "/publishing", "/activity", "/private", "/groups", "/status?log",
         "/network/invite", "/network/connect", "/settings/data",
         f"/subscribe/people/{segment_of(site.own)}",
@@ -266,7 +271,7 @@ def test_a_device_is_offered_nothing_that_is_closed_to_it(
             return not next((each.is_everyday for each in fitting if each.method == method), True)
 
         monkeypatch.setattr(FrameBuilder, "visit", on_device)
-        site.service.home.secret.chmod(0o644)  # a finding whose remedy names the file
+        expose(site.service.home.secret)  # a finding whose remedy names the file
         found = {}
         for path in (each for each in paths if not is_closed("GET", each)):
             page = (await site.get(path)).text

@@ -6,12 +6,14 @@ from typing import Any
 
 import pytest
 
+from lichen.system import features
 from lichen.web.app import WEB_APP
 from lichen.web.navigation import Tab
 from lichen.web.rendering import Renderer
 from lichen.words import words_for
 
 Play = Callable[[Any], None]
+NEEDS_GIT = pytest.mark.unix("hosts git")
 ALWAYS = ["/", "/private", "/circles", "/people", "/network"]
 
 
@@ -73,6 +75,7 @@ async def menu_of(site: Any, path: str = "/guide") -> list[str]:
     return re.findall('<li(?: class="wide")?><a href="(.*?)"', menu)
 
 
+@NEEDS_GIT
 def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
     async def switch(site: Any, path: str, shown: str) -> int:
         return int((await site.post("/settings/menu", {"place": path, "shown": shown})).status_code)
@@ -91,7 +94,13 @@ def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
     visit(scene)
 
 
-@pytest.mark.parametrize("use", ["offer", "deal", "account", "repository", "private repository"])
+@pytest.mark.parametrize(
+    "use",
+    [
+        *("offer", "deal", "account"),
+        *(pytest.param(each, marks=NEEDS_GIT) for each in ("repository", "private repository")),
+    ],
+)
 def test_a_place_appears_once_the_owner_uses_it(visit: Play, writer: Any, use: str) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
@@ -128,8 +137,9 @@ def test_folded_places_are_tabs_and_keep_their_shortcuts(visit: Play) -> None:
                 assert ('data-watch="gatherings.due"' in tabs) == (paths == home)
         assert re.findall('bar-place" href="(.*?)"', page) == ["/activity", "/settings"]
         keys = dict(re.findall('<li data-key="(.)"><a href="/(.*?)"', page))
-        assert [keys[letter] for letter in "hapcewgminstb"] == [
-            "", "activity", "private", "circles", "people", "write", "gatherings", "market", "git",
+        assert keys.get("i") == ("git" if features.HOSTS_GIT else None)
+        assert [keys[letter] for letter in "hapcewgmnstb"] == [
+            "", "activity", "private", "circles", "people", "write", "gatherings", "market",
             "network", "settings", "status", "bookmarks",
         ]  # fmt: skip
 

@@ -4,9 +4,7 @@ import asyncio
 import http.client
 import json
 import os
-import signal
 import socket
-import stat
 import subprocess
 import sys
 import time
@@ -17,6 +15,8 @@ from typing import Any
 
 import httpx
 import pytest
+from access import has_mode
+from running_peers import ask_to_stop
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
@@ -49,11 +49,6 @@ def serve(tmp_path: Path) -> Iterator[Callable[..., Any]]:
     umask = os.umask(0o077)
     yield run
     os.umask(umask)
-
-
-def mode_of(file: str) -> int | None:
-    path = Path(file)
-    return stat.S_IMODE(path.stat().st_mode) if path.exists() else None
 
 
 def test_a_port_that_is_taken(serve: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,7 +91,7 @@ def test_the_login_link_is_for_local_programs_while_it_runs(serve: Any) -> None:
         async with serve() as (service, server):
             answer: Any = await OfflineClient(service).call("web.open")
             assert answer["url"].startswith(f"{server.origin}/enter/")
-            assert mode_of(answer["file"]) == 0o600
+            assert has_mode(Path(answer["file"]), 0o600)
             async with httpx.AsyncClient(base_url=server.origin) as browser:
                 assert (await browser.get("/people")).status_code == 401
                 assert (await browser.get(answer["url"])).status_code == 200
@@ -107,7 +102,7 @@ def test_the_login_link_is_for_local_programs_while_it_runs(serve: Any) -> None:
             unused: Any = await OfflineClient(service).call("web.open")
             assert "web.open" in service.methods
         assert "web.open" not in service.methods
-        assert mode_of(unused["file"]) is None
+        assert not Path(unused["file"]).exists()  # noqa: ASYNC240
 
     asyncio.run(scene())
 
@@ -232,7 +227,7 @@ def lichen(home: Path, *arguments: str) -> subprocess.CompletedProcess[bytes]:
 
 
 def stop(process: subprocess.Popen[bytes]) -> tuple[int, bytes]:
-    process.send_signal(signal.SIGTERM)
+    ask_to_stop(process)
     began = time.monotonic()
     _out, err = process.communicate(timeout=WAIT_S_MAX)
     assert time.monotonic() - began < WAIT_S_MAX
@@ -260,6 +255,22 @@ def test_open_prints_a_login_link_that_works_once(tmp_path: Path) -> None:
         assert not Path(as_json["file"]).exists()
         with httpx.Client() as stranger, pytest.raises(httpx.ConnectError):
             stranger.get(url)
+    finally:
+        peer.kill()
+        peer.communicate()
+
+
+def test_the_listener_is_kept_across_a_change_of_identity(tmp_path: Path) -> None:
+    peer = start(tmp_path / "peer", "--web-port", "0")
+    try:
+        origin = wait_for(peer, "web")["origin"]
+        assert httpx.get(origin, timeout=WAIT_S_MAX).status_code == 401
+        assert lichen(tmp_path / "peer", "post", "Before the move").returncode == 0
+        moved = lichen(tmp_path / "peer", "identity", "move", "--yes", "--no-claim")
+        assert moved.returncode == 0, moved.stderr
+        assert wait_for(peer, "web")["origin"] == origin
+        assert httpx.get(origin, timeout=WAIT_S_MAX).status_code == 401
+        assert stop(peer)[0] == 0
     finally:
         peer.kill()
         peer.communicate()

@@ -12,6 +12,8 @@ import pytest
 from lichen.system import socket_owner
 from lichen.system.socket_owner import find_owner, is_own
 
+pytestmark = pytest.mark.unix("Windows has no such table")
+UID = os.getuid() if hasattr(os, "getuid") else 0
 PYTHON = shutil.which("python3", path="/usr/bin:/bin") or ""
 CLIENT, SERVER = ("127.0.0.1", 40_000), ("127.0.0.1", 8990)
 HEADER = (
@@ -58,9 +60,9 @@ def test_an_address_of_ipv6_is_found_out(table: Callable[..., Path]) -> None:
 @pytest.mark.parametrize(
     ("uid", "inode", "is_let_in"),
     [
-        (os.getuid(), 1, True),
+        (UID, 1, True),
         (0, 1, True),
-        (os.getuid() + 1, 1, False),
+        (UID + 1, 1, False),
         (0, 0, False),  # closed by its program already
     ],
 )
@@ -75,8 +77,8 @@ def test_whoever_is_not_in_the_table_is_not_let_in(table: Callable[..., Path]) -
 def test_a_line_missed_once_is_found(
     table: Callable[..., Path], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    tables = table(line(*ENDS, os.getuid()))
-    answers: Iterator[list[str]] = iter([[], [line(*ENDS, os.getuid())]])
+    tables = table(line(*ENDS, UID))
+    answers: Iterator[list[str]] = iter([[], [line(*ENDS, UID)]])
     monkeypatch.setattr(socket_owner, "_read_lines", lambda _table: next(answers))
     assert is_own(CLIENT, SERVER, tables) is True
 
@@ -104,7 +106,7 @@ except ConnectionError:
 
 
 @pytest.mark.skipif(
-    not Path("/proc/net/tcp").exists() or os.getuid() != 0 or not PYTHON,
+    not Path("/proc/net/tcp").exists() or UID != 0 or not PYTHON,
     reason="needs Linux, two users, and a Python that both may run",
 )
 @pytest.mark.parametrize("version", ["4", "6"])

@@ -78,9 +78,10 @@ def test_answers_for_two_identities_need_a_choice(tmp_path: Path) -> None:
     request = run("ask").stdout
     assert run("collect", stdin=answers_to(cancelled)[0]).returncode == 12
     true, false = (answers_to(request, each, 2) for each in (OWNER, FRIENDS[4]))
-    codes = [
-        run("collect", "--yes", stdin=each).returncode for each in (true[0], *false[:2], true[1])
-    ]
+    saved = tmp_path / "answer.txt"
+    saved.write_text(true[0], "utf-16", newline="\r\n")  # as PowerShell's > does
+    codes = [run("collect", "--yes", str(saved)).returncode]
+    codes += [run("collect", "--yes", stdin=each).returncode for each in (*false[:2], true[1])]
     assert codes == [3] * 4
     assert run("collect", "--yes", "--id", OWNER.id).returncode == 0
     assert load_identity(Home(tmp_path / "home")) == OWNER

@@ -2,12 +2,10 @@
 
 import json
 import os
-import pty
 import re
 import select
 import subprocess
 import sys
-import termios
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -51,7 +49,9 @@ class Terminal:
 
 @contextmanager
 def on_terminal(home: Path, *arguments: str) -> Iterator[Terminal]:
-    keyboard, device = pty.openpty()
+    import termios  # noqa: PLC0415 (not on every system)
+
+    keyboard, device = os.openpty()
     command = [sys.executable, "-m", "lichen", "--home", str(home), "identity", *arguments]
     with subprocess.Popen(command, stdin=device, stdout=device, stderr=device) as process:
         try:
@@ -102,6 +102,7 @@ def test_wrong_words_are_explained_and_not_repeated(home: Path, tmp_path: Path) 
     assert WORDS[6] not in given.stderr
 
 
+@pytest.mark.unix("needs a pseudo-terminal")
 def test_a_terminal_is_asked_for_three_hidden_words(home: Path) -> None:
     with on_terminal(home, "check") as terminal:
         for _ in range(3):
@@ -111,6 +112,7 @@ def test_a_terminal_is_asked_for_three_hidden_words(home: Path) -> None:
     assert not re.search("[A-Z]{3}", terminal.screen)
 
 
+@pytest.mark.unix("needs a pseudo-terminal")
 def test_the_hidden_prompt_takes_lines_and_has_a_typo_corrected(home: Path) -> None:
     with on_terminal(home, "check", "--words", "-") as terminal:
         terminal.wait_for("Word 1:")

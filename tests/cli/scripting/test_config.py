@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from access import expose, has_mode
 
 from lichen.cli import settings
 from lichen.cli.commands.peer.status import redact
@@ -40,7 +41,7 @@ def test_each_origin_takes_precedence_over_the_one_before(
     assert told(lichen, "hops") == (0, "file")
     assert lichen("hops").out == "0\n"
     lichen("hops", "3")
-    assert file.read_text() == "hops = 3\n"
+    assert file.read_text("utf-8") == "hops = 3\n"
     monkeypatch.setenv("LICHEN_HOPS", "4")
     assert told(lichen, "hops") == (4, "variable")
     assert told(lichen, "hops", "--hops", "5") == (5, "flag")
@@ -77,8 +78,8 @@ def test_a_change_keeps_the_rest_of_the_file(lichen: Lichen, home: Path, encodin
     file = write(home, "# Grüße\r\nWeb-Port = '#'  # why\r\n[x]\r\nport = 1".encode(encoding))
     lichen("config", "set", "web_port", "9000")
     lichen("config", "set", "port", "0")
-    assert file.read_text() == "# Grüße\nWeb-Port = 9000  # why\nport = 0\n[x]\nport = 1\n"
-    assert file.stat().st_mode & 0o777 == 0o600
+    assert file.read_text("utf-8") == "# Grüße\nWeb-Port = 9000  # why\nport = 0\n[x]\nport = 1\n"
+    assert has_mode(file, 0o600)
 
 
 @pytest.mark.parametrize(
@@ -105,7 +106,7 @@ def test_an_error_in_the_file_is_named(
 def test_the_usual_directory_has_one_file_however_it_is_chosen(
     lichen: Lichen, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("platformdirs.user_config_path", lambda name: tmp_path / name)
+    monkeypatch.setattr("platformdirs.user_config_path", lambda name, _author: tmp_path / name)
     (paths,) = lichen("paths", "--json").lines
     assert paths["config"] == str(tmp_path / "lichen" / "config.toml")
     assert lichen("paths", "--json", "--home", paths["data"]).lines == [paths]
@@ -120,7 +121,7 @@ def test_the_list_hides_secrets(lichen: Lichen, home: Path) -> None:
 
 
 def test_every_setting_is_documented() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "reference" / "settings.md").read_text()
+    page = (Path(__file__).parents[3] / "docs" / "reference" / "settings.md").read_text("utf-8")
     assert not [each.name for each in settings.START if f"| `{each.name}` |" not in page]
     assert DEFAULTS["web_port"] == PORT_DEFAULT
 
@@ -136,10 +137,10 @@ def test_quiet_keeps_results_and_the_reason_of_a_failure(lichen: Lichen, client:
 
 def test_a_redacted_report_names_nobody(lichen: Lichen, home: Path) -> None:
     report = lichen("doctor", "--redact").out
-    (home / "secret").chmod(0o644)
+    expose(home / "secret")
     report += lichen("doctor", "--redact", "--json").out
     assert "You are <id>;" in report
-    assert "chmod 600 '<data>/secret'" in report
+    assert "chmod 600 '<data>/secret'" in report or r"icacls \"<data>\\secret\"" in report
     assert "my own" not in report
 
 
@@ -148,7 +149,9 @@ def test_a_redacted_report_names_nobody(lichen: Lichen, home: Path) -> None:
     [
         (f"net:a.example:8008~shs:{KEY}, ws://[::1]:1~shs:{KEY}", "<address>, <address>"),
         ("192.0.2.7 or fe80::1%eth0 at 11:31", "<ip> or <ip> at 11:31"),
-        ("/home/a b/c and '/opt/d e/f' and /srv/g.", "<path> and '<path>' and <path>."),
+        (f"{Path('/home/a b/c')} and '/opt/d e/f' and /srv/g.", "<path> and '<path>' and <path>."),
+        (r"C:\Users\Zoë Li\a.db, \\nas\Li and d:/Li.", "<path>, <path> and <path>."),
+        (r"""'C:\\Users\\Zoë Li' or "E:\Zoë Li": gone""", """'<path>' or "<path>": gone"""),
     ],
 )
 def test_addresses_and_other_paths_are_redacted(text: str, left: str) -> None:
@@ -166,7 +169,7 @@ def test_pasted_values_work_and_a_typo_is_reported_to_scripts(lichen: Lichen, ho
 
 def test_a_choice_that_the_file_cannot_take_gives_a_warning(home: Path, capfdbinary: Any) -> None:
     write(home, b"hops = 1")
-    (home / "config.toml.new").mkdir()
+    (home / "config.new").mkdir()
     session = Session(Output(is_json=False), {"home": home})
     session.save_to_config("hops", 1)
     assert not capfdbinary.readouterr().err
@@ -180,4 +183,4 @@ def test_a_backup_is_restored_beside_a_config_file(lichen: Lichen, home: Path) -
     assert str(file) in lichen("backup", backup).err
     other = write(home.parent / "other", b"port = 8011")
     assert lichen("restore", backup, "--home", str(other.parent)).code == Exit.DONE
-    assert other.read_text() == "port = 8011"
+    assert other.read_text("utf-8") == "port = 8011"

@@ -42,15 +42,24 @@ def test_the_tree_is_completed(lichen: Lichen, home: Path, line: str, words: lis
     assert not home.exists()
 
 
-def test_names_are_completed_and_stay_one_word_in_bash(lichen: Lichen, home: Path) -> None:
+def publish_names(lichen: Lichen) -> None:
     contents = [
         {"type": "contact", "contact": FEED, "following": True},
         {"type": "about", "about": FEED, "name": NAME},
         {"type": "post", "text": "Hello", "channel": "garden"},
     ]
     lichen("publish", stdin=json.dumps(contents).encode())
+
+
+def test_names_are_completed(lichen: Lichen, home: Path) -> None:
+    publish_names(lichen)
     assert offered(lichen, "post --channel ga") == ["garden"]
     assert offered(lichen, "log --author @an") == [f"@{NAME}"]
+
+
+@pytest.mark.unix("runs bash")
+def test_a_name_stays_one_word_in_bash(lichen: Lichen, home: Path) -> None:
+    publish_names(lichen)
     script = lichen("completion", "bash").out
     script += """COMP_LINE='lichen log --author=an' COMP_POINT=22; _lichen "$0" an
         eval "printf '[%s]' $COMPREPLY"

@@ -65,6 +65,7 @@ def test_posts_are_listed_from_a_time_on(
         assert (rest.count("moss"), rest.count("moss old")) == (1, 1), name
 
 
+@pytest.mark.unix("hosts git")
 def test_old_entries_that_came_last_hide_no_new_ones(lichen: Lichen, client: Any) -> None:
     pushes = [
         to_builtins(LoggedPush(f"%{no}", None, "@", 1000 * NOW_S - (no > 3), no, {}, [], 0))

@@ -89,7 +89,7 @@ def test_a_backup_from_the_page_can_be_restored(visit: Any, tmp_path: Path) -> N
         for typed, cause in {
             "stick": "full path",
             f"{stick}/gone": "There is no folder",
-            f"/{'x' * 300}\0": "There is no folder",
+            f"{stick.anchor}{'x' * 300}\0": "There is no folder",
             str(site.service.home.directory): "would be lost",
         }.items():
             answer = await site.post("/settings/data", {"act": "backup", "folder": typed})

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from access import has_mode
 
 from lichen.node import devices
 from lichen.node.errors import ApiError
@@ -49,7 +50,7 @@ def test_pairing_on_the_page_of_the_computer(visit: Any, phones: Any) -> None:
         secret = cookie.partition("=")[2].partition(";")[0]
         stored = [*site.service.devices.folder.iterdir()]
         assert not any(secret in f"{each}{each.read_text()}" for each in stored)
-        assert {each.stat().st_mode & 0o777 for each in stored} == {0o600}
+        assert {has_mode(each, 0o600) for each in stored} == {True}
 
     visit(scene)
 
@@ -176,7 +177,7 @@ def test_the_last_use_is_recorded(visit: Any, phones: Any, later: Any) -> None:
 def test_on_a_full_disk_pairing_fails_and_revoking_works(
     visit: Any, phones: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def full(path: Path) -> None:
+    def full(path: Path, _data: bytes) -> None:
         raise OSError(errno.ENOSPC, "No space left on device", path)
 
     async def scene(site: Any) -> None:
@@ -184,7 +185,7 @@ def test_on_a_full_disk_pairing_fails_and_revoking_works(
         new, pairing = await phones.begin(site)
         number = await new.enter(pairing["code"], "New")
         with monkeypatch.context() as patch:
-            patch.setattr(devices, "new_file", full)
+            patch.setattr(devices, "write_file", full)
             assert (
                 "No space left"
                 in (await site.post(PAGE, {"act": "confirm", "number": number})).text

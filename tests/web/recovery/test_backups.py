@@ -48,6 +48,7 @@ def test_they_are_offered_after_the_check_and_refuse_bad_folders(
     assert not list(tmp_path.rglob(backup_folder.MARKER_FILE))
 
 
+@pytest.mark.unix("reads a table of mounts")
 def test_writable_drives_are_suggested(
     visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
