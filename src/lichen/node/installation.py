@@ -37,7 +37,7 @@ def replaced_error() -> ApiError:
 
 
 def extra_hint(extra: str) -> Phrase:
-    """Say how to get an extra. It names no package: ``lichen`` on PyPI is another project."""
+    """Say how to get an extra. It names no package: Lichen is not on PyPI."""
     return N_(
         "Install Lichen again, and add {extra} to the file or folder in the install command.",
         extra=f"[{extra}]",

@@ -10,8 +10,11 @@ from pathlib import Path
 
 import msgspec
 
+from lichen.system import features
 from lichen.system.processes import ProcessGroup, start_limited
 
+HAS_SHELL = features.HOSTS_GIT
+"""Whether programs can be given shell scripts and inherited pipes, which git hosting needs."""
 MEMORY_BYTES_MAX = 1 << 30
 CPU_S_MAX = 30
 OUTPUT_BYTES_MAX = 64 << 20

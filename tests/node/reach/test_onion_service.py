@@ -345,7 +345,7 @@ def test_no_address_is_given_out_without_its_key_on_disk(
             key = ada.home.directory / ONION_KEY_FILE
             async with kept(ada, tor.control) as states:
                 with monkeypatch.context() as patch:
-                    patch.setattr(onion, "new_file", refuse)
+                    patch.setattr(onion, "write_file", refuse)
                     assert (await states.next()).cause == "key-unsaved"
                 await states.next("tor")
                 assert has_mode(key, 0o600)

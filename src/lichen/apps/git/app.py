@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
+from lichen.node.processes import HAS_SHELL
 from lichen.sdk import App, Kind, NavItem, Opened, Peer, later, log
 from lichen.sdk.web import Visit, Watch, segment_of
-from lichen.system import features
 from lichen.words import N_
 
 LOOK_S = 1.0
@@ -116,6 +116,6 @@ APP = App(
     work=update_repos,
     ties=later("lichen.apps.git.pages.frame:ties_with"),
 )
-if not features.HOSTS_GIT:  # its messages are still passed on, and shown by their titles
+if not HAS_SHELL:  # its messages are still passed on, and shown by their titles
     _UNLINKED = tuple(replace(each, template="", path=None) for each in APP.kinds)
     APP = replace(APP, places=(), work=None, kinds=_UNLINKED, private_path=None)

@@ -5,10 +5,8 @@ import shutil
 from collections.abc import Mapping
 from pathlib import Path
 
-from lichen.node.processes import CPU_S_MAX, OUTPUT_BYTES_MAX, ProcessResult, run_limited
+from lichen.node.processes import CPU_S_MAX, HAS_SHELL, OUTPUT_BYTES_MAX, ProcessResult, run_limited
 from lichen.sdk import ApiError
-from lichen.system import features
-from lichen.system.processes import SHELL
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -31,7 +29,7 @@ def no_git_hosting() -> ApiError:
 
 def find_git() -> str:
     """Return the path of the git executable. Raises ApiError."""
-    if not features.HOSTS_GIT:
+    if not HAS_SHELL:
         raise no_git_hosting()
     found = shutil.which("git")
     if found is None:
@@ -52,7 +50,7 @@ async def run_git(
     command = ["env", "-i", *(f"{name}={value}" for name, value in variables.items())]
     command += [find_git(), f"--git-dir={path}", *_SMALL.split(), *arguments]
     if isinstance(data, Path):
-        command, data = [SHELL, "-c", 'exec "$@" <"$0"', str(data), *command], b""
+        command, data = ["sh", "-c", 'exec "$@" <"$0"', str(data), *command], b""
     return await run_limited(
         command, data=data, folder=path, cpu_s=cpu_s, output_bytes=output_bytes
     )

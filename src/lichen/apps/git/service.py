@@ -20,8 +20,8 @@ from lichen.apps.git.repos.status import encode_phrases, progress_of, warnings_o
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
+from lichen.node.processes import HAS_SHELL
 from lichen.sdk import EVERYTHING, ApiError, Peer, link_of, method_table
-from lichen.system import features
 from lichen.words import N_
 
 PROGRESS_S = 1.0
@@ -237,5 +237,5 @@ def _refuse(_call: object) -> NoReturn:
     raise no_git_hosting()
 
 
-if not features.HOSTS_GIT:
+if not HAS_SHELL:
     METHODS = {name: replace(each, run=_refuse) for name, each in METHODS.items()}

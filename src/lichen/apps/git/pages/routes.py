@@ -8,8 +8,8 @@ from lichen.apps.git.issues import pages as issues
 from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
 from lichen.apps.git.process import no_git_hosting
+from lichen.node.processes import HAS_SHELL
 from lichen.sdk.web import Page, Visit, Watch, everyday
-from lichen.system import features
 
 _FOR_GIT = (
     Page("/git/{repo}.git/info/refs", code.advertise, is_fetch=True),
@@ -50,5 +50,5 @@ async def _refuse(_visit: Visit) -> NoReturn:
     raise no_git_hosting()
 
 
-if not features.HOSTS_GIT:
+if not HAS_SHELL:
     PAGES = tuple(replace(each, function=_refuse) for each in PAGES)
