@@ -213,7 +213,17 @@ campaign-full: ## all of `make test`, with the large tests at their full size
 
 .PHONY: campaign-marked
 campaign-marked: setup js chromium archives ## every test that is marked `campaign`
-	$(BIN)/pytest -m campaign --timeout 0
+	$(BIN)/pytest -m campaign --timeout 0 --ignore tests/browser
+	$(BIN)/pytest -m campaign --timeout 0 tests/browser
+
+WINE := $(BIN)/python tests/windows/wine.py
+ON_WINDOWS := store feed wire gossip node api library cli web system windows/inside
+
+.PHONY: campaign-windows
+campaign-windows: setup js chromium ## the wheel in a Windows Python under Wine: unit tests, then a user's story
+	$(WINE) --install
+	$(WINE) --wheel -m pytest -p no:cacheprovider --numprocesses 2 --dist loadfile $(addprefix tests/,$(ON_WINDOWS)); \
+		units=$$?; $(BIN)/pytest -m campaign --timeout 1800 tests/windows/story && exit $$units
 
 .PHONY: bench-git
 bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run

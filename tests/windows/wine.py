@@ -1,23 +1,27 @@
 """A Windows Python under Wine, in ``build/windows``, with Lichen's wheel installed.
 
-    python tests/windows/wine.py --install          # prepare it, and install the wheel again
-    python tests/windows/wine.py -m lichen --help   # run it with the source of this checkout
+    python tests/windows/wine.py --install                 # prepare it, and install the wheel
+    python tests/windows/wine.py -m lichen --help          # run it with the source of this checkout
+    python tests/windows/wine.py --wheel -m lichen --help  # run it with the installed wheel
 
 Wine and MinGW are Debian's, Python is conda-forge's for win-64, and the libraries are the wheels
 for win_amd64 in the locked versions.
 """
 
+import hashlib
 import os
 import re
 import shutil
 import subprocess
 import sys
-from pathlib import Path
+from pathlib import Path, PureWindowsPath
 
 PROJECT = Path(__file__).resolve().parents[2]
 FOLDER = (PROJECT / "build" / "windows").resolve()
 PYTHON = FOLDER / "python" / "python.exe"
 LICHEN = PYTHON.parent / "Scripts" / "lichen.exe"
+DRIVE_C = FOLDER / "prefix" / "drive_c"
+GUARD = PROJECT / "tests" / "support" / "guard"
 COMPILER = "x86_64-w64-mingw32-gcc"
 PACKAGES = ("wine", "wine64", "gcc-mingw-w64-x86-64-win32")
 
@@ -31,6 +35,8 @@ __declspec(dllexport) BOOL WINAPI ProcessPrng(PBYTE data, SIZE_T size) {
 """
 # Newer Pythons ask WMI for the name of the system, which crashes Wine 8.
 WITHOUT_WMI = "import sys; sys.modules['_wmi'] = None\n"
+# The peer learns of a log-off through a window. Wine's usual driver makes none without a screen.
+WINDOWS_WITHOUT_SCREEN = (r"HKCU\Software\Wine\Drivers", "/v", "Graphics", "/d", "null")
 
 
 def environment(**more: str) -> dict[str, str]:
@@ -43,7 +49,9 @@ def environment(**more: str) -> dict[str, str]:
 
 def windows_path(path: Path) -> str:
     """Return how a program under Wine names a file of this machine."""
-    return "Z:" + str(path.resolve()).replace("/", "\\")
+    path = path.resolve()
+    drive, root = ("C:", DRIVE_C) if path.is_relative_to(DRIVE_C) else ("Z:", path.anchor)
+    return str(PureWindowsPath(drive, "/", path.relative_to(root)))
 
 
 def run(*command: object, **variables: str) -> int:
@@ -81,7 +89,7 @@ def prepare() -> None:
     )
     shutil.rmtree(PYTHON.parent / "lib", ignore_errors=True)  # Windows would take it for Lib
     _call("wine", "winecfg", "-v", "win10")
-    library = FOLDER / "prefix/drive_c/windows/system32/bcryptprimitives.dll"
+    library = DRIVE_C / "windows/system32/bcryptprimitives.dll"
     _call(COMPILER, "-shared", "-xc", "-", "-o", library, "-ladvapi32", text=RANDOM_NUMBERS)
     (PYTHON.parent / "Lib/site-packages/without_wmi.pth").write_text(WITHOUT_WMI)
     if run(PYTHON, "-m", "ensurepip"):
@@ -90,30 +98,40 @@ def prepare() -> None:
 
 
 def install() -> None:
-    """Build the wheel, and install it with Windows' pip, along with what the tests need."""
+    """Build the wheel; if it has changed, install it and what the tests need with Windows' pip."""
     for old in FOLDER.glob("*.whl"):
         old.unlink()
     build = ("wheel", "--quiet", "--no-deps", "--no-build-isolation", "--wheel-dir", FOLDER)
     _call(sys.executable, "-m", "pip", *build, PROJECT)
-    wheel, pins = windows_path(next(FOLDER.glob("*.whl"))), FOLDER / "pins.txt"
+    built, pins, installed = next(FOLDER.glob("*.whl")), FOLDER / "pins.txt", FOLDER / "installed"
     locked = re.findall(r"(?m)^\S+==[^\\\n]+", (PROJECT / "requirements-dev.lock").read_text())
     pins.write_text("\n".join(locked))
-    pip = (PYTHON, "-m", "pip", "install", "--quiet", "--no-warn-script-location")
+    digest = hashlib.sha256(built.read_bytes() + pins.read_bytes()).hexdigest()
+    if installed.exists() and installed.read_text() == digest:
+        return
+    installed.unlink(missing_ok=True)
+    run("reg", "add", *WINDOWS_WITHOUT_SCREEN, "/f")
+    wheel = windows_path(built)
+    pip = (PYTHON, "-m", "pip", "install", "--quiet", "--no-compile", "--no-warn-script-location")
     for arguments in (
         ("--only-binary", ":all:", "--constraint", windows_path(pins), f"{wheel}[test]"),
         ("--no-deps", "--force-reinstall", wheel),
     ):
         if run(*pip, *arguments):
             sys.exit("The wheel cannot be installed under Wine.")
+    installed.write_text(digest)
 
 
 def _call(*command: object, text: str = "") -> None:
-    subprocess.run([*map(str, command)], input=text, text=True, env=environment(), check=True)
+    variables = environment() if command[0] == "wine" else None
+    subprocess.run([*map(str, command)], input=text, text=True, env=variables, check=True)
 
 
 if __name__ == "__main__":
     prepare()
     if sys.argv[1:] == ["--install"]:
         install()
+    elif sys.argv[1:2] == ["--wheel"]:
+        sys.exit(run(PYTHON, *sys.argv[2:]))
     else:
         sys.exit(run(PYTHON, *sys.argv[1:], PYTHONPATH=windows_path(PROJECT / "src")))
