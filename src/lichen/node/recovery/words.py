@@ -4,7 +4,6 @@ Words are read as people type or paste them. An error can reach a log, so its me
 only positions. Suggestions come close to the secret, and are kept apart in ``Mistyped``.
 """
 
-import difflib
 import re
 import secrets
 import unicodedata
@@ -170,6 +169,8 @@ def _refuse_count(found: list[str]) -> None:
 
 def _similar(word: str) -> list[str]:
     """Return the words of the list that may be meant, the likeliest first."""
+    import difflib  # noqa: PLC0415 (not for an idle peer)
+
     begun = _spellings().get(word[:LETTERS_MIN])
     close = difflib.get_close_matches(word, _english().wordlist)
     return list(dict.fromkeys([begun, *close] if begun else close))
