@@ -68,9 +68,9 @@ def lichen(data: Path) -> Iterator[Lichen]:
 def test_the_shortcut_starts_the_peer_and_is_removed(
     lichen: Lichen, data: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    browser, shown = tmp_path / "browser.bat", tmp_path / "shown"
-    browser.write_text(f'@echo %1>"{shown}"\n')
-    monkeypatch.setenv("BROWSER", str(browser))
+    browser, shown = tmp_path / "browser.py", tmp_path / "browser.py.json"
+    browser.write_text(RECORDER)
+    monkeypatch.setenv("BROWSER", f"'{sys.executable}' '{browser}' %s")
     installed = lichen("desktop", "install", "--at-login", *LOCAL)
     assert (installed["isInMenu"], installed["startsAtLogin"]) == (True, True)
     assert "pythonw.exe" in windows.read_value(COMMAND_KEY)
