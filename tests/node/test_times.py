@@ -159,6 +159,7 @@ def test_tz_is_read_as_posix_says(
     assert winter_and_summer() == meant
 
 
+@pytest.mark.unix("Windows has no zone file")
 def test_a_copied_zone_file_counts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     copy = tmp_path / "localtime"
     copy.write_bytes(files("tzdata").joinpath("zoneinfo/Europe/Berlin").read_bytes())

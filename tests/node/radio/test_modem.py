@@ -60,7 +60,7 @@ class Server:
 
     def _bind(self, address: Any) -> socket.socket:
         sock = socket.socket()
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+        sock.setsockopt(socket.SOL_SOCKET, getattr(socket, "SO_REUSEPORT", socket.SO_REUSEADDR), 1)
         sock.bind(address)
         return sock
 
@@ -110,8 +110,17 @@ async def running(
 
 def take(far: Terminal | Server) -> bytes:
     with suppress(BlockingIOError):
-        return os.read(far.fileno(), 1 << 16)
+        number = far.fileno()
+        return far.sockets[1].recv(1 << 16) if isinstance(far, Server) else os.read(number, 1 << 16)
     return b""
+
+
+def give(far: Terminal | Server, data: bytes) -> None:
+    number = far.fileno()
+    if isinstance(far, Server):
+        far.sockets[1].send(data)
+    else:
+        os.write(number, data)
 
 
 @pytest.fixture(autouse=True)
@@ -195,7 +204,7 @@ def test_frames_pass_both_ways_with_and_without_call_signs(far: Any, until: Any)
             modem.send(frame)
             expected = kiss.encode_frame(kiss.encode_header("N0CALL-7") + frame)
             assert await until(lambda: take(far)) == expected
-            os.write(far.fileno(), b"noise" + expected + kiss.encode_frame(b"bare"))
+            give(far, b"noise" + expected + kiss.encode_frame(b"bare"))
             await until(lambda: len(modem.heard) == 2)
             assert modem.heard == [(frame, "N0CALL-7"), (b"bare", "")]
         assert modem.changes == [None]
@@ -214,7 +223,7 @@ def test_a_modem_resumes_without_the_frames_that_it_missed(far: Any, until: Any)
                 await until(lambda: modem.is_ready and modem.changes[-1] is None)
                 modem.send(b"sent")
                 assert await until(lambda: take(far)) == kiss.encode_frame(b"sent")
-                os.write(far.fileno(), kiss.encode_frame(b"whole") + b"\x00cut of")
+                give(far, kiss.encode_frame(b"whole") + b"\x00cut of")
                 assert await until(lambda: modem.heard) == [(b"whole", "")]
                 modem.heard.clear()
                 far.unplug()
@@ -282,7 +291,7 @@ def test_a_flood_is_read_one_frame_in_a_turn_of_the_loop(far: Any, until: Any) -
         far.plug()
         async with running(far.device) as modem:
             await until(lambda: modem.is_ready)
-            os.write(far.fileno(), kiss.encode_frame(b"x") * 1000)
+            give(far, kiss.encode_frame(b"x") * 1000)
             while (before := len(modem.heard)) < 20:
                 await asyncio.sleep(0)
                 assert len(modem.heard) <= before + 1
@@ -309,6 +318,7 @@ def test_a_port_has_one_user_until_it_is_closed(terminal: Terminal, until: Any) 
     asyncio.run(run())
 
 
+@pytest.mark.unix("Windows reports no cause")
 def test_a_file_is_no_serial_port(tmp_path: Path, fault_of: Any) -> None:
     (file := tmp_path / "notes").write_text("kept")
     assert asyncio.run(fault_of(str(file))) == "This is not a serial port."

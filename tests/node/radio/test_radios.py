@@ -266,7 +266,7 @@ def test_own_messages_from_the_air_raise_the_guard_and_never_lift_it(
 def test_nothing_is_sent_while_the_airtime_cannot_be_saved(
     open_peer: Any, air: Air, plug: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def full(_path: Path) -> None:
+    def full(_path: Path, _data: bytes) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
     async def run() -> None:
@@ -276,7 +276,7 @@ def test_nothing_is_sent_while_the_airtime_cannot_be_saved(
             await plug(a)
             await plug(b)
             with monkeypatch.context() as patch:
-                patch.setattr(ledger, "new_file", full)
+                patch.setattr(ledger, "write_file", full)
                 await a.publish([ALLOW])
                 await until(lambda: a.radios.modems()[0].fault)
                 assert "cannot be saved (disk full)" in (await modem_of(a))["fault"]

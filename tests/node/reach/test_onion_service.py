@@ -337,7 +337,7 @@ def test_the_usual_places_are_tried_in_turn(
 def test_no_address_is_given_out_without_its_key_on_disk(
     open_peer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def refuse(_path: Path) -> None:
+    def refuse(_path: Path, _data: bytes) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
     async def run() -> None:
