@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 from pathlib import Path
 from typing import Any
 
@@ -57,6 +57,8 @@ class Server:
         self.port = self.holder.getsockname()[1]
         self.device = f"127.0.0.1:{self.port}"
         self.sockets: list[socket.socket] = []
+        if not hasattr(socket, "SO_REUSEPORT"):
+            self.holder.close()
 
     def _bind(self, address: Any) -> socket.socket:
         sock = socket.socket()
@@ -65,7 +67,7 @@ class Server:
         return sock
 
     def plug(self) -> None:
-        self.sockets = [self._bind(self.holder.getsockname())]
+        self.sockets = [self._bind(("127.0.0.1", self.port))]
         self.sockets[0].listen()
 
     def unplug(self) -> None:
@@ -139,7 +141,7 @@ def terminal(tmp_path: Path) -> Iterator[Terminal]:
 @pytest.fixture
 def server() -> Iterator[Server]:
     made = Server()
-    with made.holder:
+    with closing(made.holder):
         yield made
         made.unplug()
 

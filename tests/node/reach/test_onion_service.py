@@ -38,13 +38,13 @@ Reader, Writer = asyncio.StreamReader, asyncio.StreamWriter
 @pytest.fixture(autouse=True)
 def _no_usual_controls(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """Keep every test away from a Tor of this machine, and shorten the waits."""
-    monkeypatch.setattr(onion, "USUAL_CONTROLS", (str(tmp_path / "none"),))
+    monkeypatch.setattr(onion, "USUAL_CONTROLS", (f"/{tmp_path.name}/none",))
     monkeypatch.setattr(onion, "RETRY_S_MIN", 0.01)
     monkeypatch.setattr(onion, "RETRY_S_MAX", 0.05)
 
 
 def offer(methods: str, cookie: Path | None = None) -> bytes:
-    named = f' COOKIEFILE="{cookie}"' if cookie else ""
+    named = f' COOKIEFILE="{cookie.as_posix()}"' if cookie else ""
     return f"250-PROTOCOLINFO 1\r\n250-AUTH METHODS={methods}{named}\r\n".encode() + OK
 
 

@@ -165,9 +165,7 @@ def test_a_proxy_leaves_only_the_onion(tmp_path: Path, way: StandIn) -> None:
                 with pytest.raises(ApiError, match="With a proxy"):
                     await switch(service, name)
             assert not (await switch(service, "introducer", False))["isChosen"]
-            assert (await switch(service, "onion", control=str(tmp_path / "no")))[
-                "cause"
-            ] == "no-tor"
+            assert (await switch(service, "onion", control="127.0.0.1:1"))["cause"] == "no-tor"
         async with opened(tmp_path / "peer") as service:
             await asyncio.sleep(0.01)
             assert way.steps == ["begun", "ended"]

@@ -217,7 +217,7 @@ class _Tcp:
             ("TCP_KEEPINTVL", KEEPALIVE_S),
             ("TCP_USER_TIMEOUT", WRITE_S_MAX * 1000),
         ):
-            if hasattr(socket, name):
+            with suppress(AttributeError, OSError):  # not every system has each
                 self._socket.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), int(value))
 
     async def read(self) -> bytes:
