@@ -353,4 +353,4 @@ asyncio.run(run())
 print([name for name in sys.modules if "radio" in name or "packing" in name or "kiss" in name])
 """
     command = [sys.executable, "-c", program, str(tmp_path / "peer")]
-    assert subprocess.run(command, capture_output=True, check=True).stdout == b"[]\n"
+    assert subprocess.run(command, capture_output=True, check=True).stdout.strip() == b"[]"
