@@ -39,6 +39,7 @@ from lichen.node.readonly import ReadOnlyService
 from lichen.node.service import Service
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
+from lichen.system import features
 from lichen.web import server as web
 from lichen.web.access import feed_url
 from lichen.wire.connection import Connection
@@ -291,7 +292,8 @@ def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
         async def read(addresses: set[str], token: str = "") -> str:
             headers = {"authorization": f"Bearer {token}"}
             answers = [await site.get(address, headers) for address in addresses]
-            assert [each.url for each in answers if each.is_server_error] == []
+            served = [each for each in answers if features.HOSTS_GIT or each.status_code != 501]
+            assert [each.url for each in served if each.is_server_error] == []
             return "".join(each.text for each in answers)
 
         public, _ = await create_token(local, "public", 0, ["read"])
