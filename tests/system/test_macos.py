@@ -33,6 +33,7 @@ def mac(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv(variable, raising=False)
 
 
+@pytest.mark.unix("Lichen does not use truststore on Windows")
 def test_the_system_judges_certificates(mac: None) -> None:
     async def dial() -> None:
         own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -122,10 +122,10 @@ def is_same_user(stream: socket.socket) -> bool:
 def client_tls() -> ssl.SSLContext:
     """Return a TLS context that trusts what the system trusts, or what OpenSSL's variables name.
 
-    Python from python.org has no root certificates on macOS, and Windows fetches them on demand.
+    Python from python.org has no root certificates on macOS. On Windows it reads the system's.
     """
     is_chosen = os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR")
-    if is_chosen or sys.platform not in {"darwin", "win32"}:
+    if is_chosen or sys.platform != "darwin":
         return ssl.create_default_context()
     import truststore  # noqa: PLC0415 (slow)
 

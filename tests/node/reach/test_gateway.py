@@ -48,6 +48,7 @@ def test_the_default_gateways_are_read_in_the_order_of_preference() -> None:
 
 
 @pytest.mark.parametrize(("own", "found"), [("192.168.2.9", "192.168.2.1"), ("10.8.0.2", "")])
+@pytest.mark.unix("the routing tables of Linux")
 def test_a_gateway_counts_only_if_the_internet_is_reached_through_its_network(
     own: str, found: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
