@@ -61,3 +61,16 @@ def test_named_certificates_count_on_every_system(
         monkeypatch.setenv("SSL_CERT_FILE", file)
         names = [str(each["subject"]) for each in sockets.client_tls().get_ca_certs()]
     assert any("trustme" in name for name in names)
+
+
+def test_this_system_refuses_an_unknown_authority() -> None:
+    own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    trustme.CA().issue_cert("room.example").configure_cert(own)
+    there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
+    server = own.wrap_bio(there, back, server_side=True)
+    client = sockets.client_tls().wrap_bio(back, there, server_hostname="room.example")
+    for side in (client, server):
+        with pytest.raises(ssl.SSLWantReadError):
+            side.do_handshake()
+    with pytest.raises(ssl.SSLCertVerificationError):
+        client.do_handshake()
