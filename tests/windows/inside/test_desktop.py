@@ -38,6 +38,7 @@ def wait_for(file: Path) -> str:
 def open_link(link: str) -> None:
     """Open a link. Unlike Windows, Wine does not merge the user's classes into the root key."""
     key, line = r"ssb\shell\open\command", windows.read_value(COMMAND_KEY)
+    assert len(line) < 256, "Wine 8 reads no longer command for links"
     winreg.SetValue(winreg.HKEY_CLASSES_ROOT, key, winreg.REG_SZ, line)
     try:
         os.startfile(link)
@@ -107,6 +108,7 @@ def test_the_service_is_a_shortcut_in_the_startup_folder(lichen: Lichen, data: P
 
 
 def test_a_link_stays_behind_the_options(tmp_path: Path, data: Path) -> None:
+    data = Path(data.anchor, data.name)  # shorter, and never opened
     recorder = tmp_path / "recorder.py"
     recorder.write_text(RECORDER)
     entry = windows.Shortcut("test", "Test", (sys.executable, str(recorder), str(data)), {}, LOGO)
