@@ -1,6 +1,7 @@
 """A peer with a wrong clock: what it publishes, how its log is read, what the doctor finds."""
 
 import asyncio
+import threading
 import time
 from collections.abc import Callable
 from typing import Any
@@ -97,6 +98,40 @@ def test_a_claim_from_the_future_is_not_believed_for_a_receipt_from_the_future(
             assert shown_ms <= clock.real() * 1000
             found = await calls.call("social.search", {"query": "x"})
             assert found["count"] == 1, "the index has the time that is shown"
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("method", ["createLogStream", "createFeedStream", "social.search"])
+def test_reading_waits_for_the_correction_while_the_writer_is_busy(
+    method: str,
+    open_peer: OpenPeer,
+    open_calls: OpenCalls,
+    clock: Clock,
+    author: Callable[[int], Any],
+) -> None:
+    async def run() -> None:
+        async with open_peer() as peer, open_calls() as calls:
+
+            async def is_shown() -> bool:
+                if method == "social.search":
+                    return (await calls.call(method, {"query": "x"}))["count"] == 1
+                (item,) = [item async for item in calls.source(method)]
+                return item["timestamp"] <= clock.real() * 1000
+
+            clock.ahead_s = 2 * YEAR_S
+            claimed_ms = (clock.real() + YEAR_S) * 1000
+            await asyncio.wrap_future(peer.store.ingest([written(author(1), claimed_ms)]))
+            await is_shown()
+            await asyncio.wrap_future(peer.store.wait_folded())
+            is_free = threading.Event()
+            peer.store._submit(is_free.wait)
+            clock.ahead_s = 0
+            asyncio.get_running_loop().call_later(0.1, is_free.set)
+            try:
+                assert await is_shown()
+            finally:
+                is_free.set()
 
     asyncio.run(run())
 

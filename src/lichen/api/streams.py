@@ -96,7 +96,7 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
 async def _stream(call: OwnCall, fetch: Fetch, *, is_folded: bool) -> AsyncIterator[Item]:
     """Yield the stored messages in pages, then new ones as they arrive."""
     flags = _parse_flags(call.options())
-    call.service.store.follow_clock()
+    await call.service.context.follow_clock()
     page = _bounds(call)
     if not flags.old:
         page = LogPage(after=call.service.store.log.last_no)

@@ -7,6 +7,7 @@ all parts.
 import asyncio
 from collections import defaultdict
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Protocol
 
 from lichen.feed.canonical import JsonValue
@@ -21,6 +22,7 @@ from lichen.node.keyring import Keyring
 from lichen.node.net.transports.route import Route
 from lichen.node.shell import Shell
 from lichen.node.tasks import wait_at_most
+from lichen.store.errors import StoreError
 from lichen.store.ingest import IngestResult
 from lichen.store.log import Stored
 from lichen.store.store import Store
@@ -75,6 +77,12 @@ class Context:
             await asyncio.sleep(0)
         else:
             await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(newest))
+
+    async def follow_clock(self) -> None:
+        """Wait briefly for the correction of receive times, if the clock went back."""
+        if correcting := self.store.follow_clock():
+            with suppress(StoreError):  # a full disk must not prevent reading
+                await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(correcting))
 
     async def ingest(
         self, batch: Sequence[Candidate], *, verifies_all: bool = False

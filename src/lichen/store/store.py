@@ -286,11 +286,12 @@ class Store:
         """Return why and since when writing fails, None while it works."""
         return self.health.now
 
-    def follow_clock(self) -> None:
-        """Correct receive times if the clock went back, even without new messages."""
+    def follow_clock(self) -> Future[None] | None:
+        """Correct receive times if the clock went back, and return the future of that work."""
         now_ms, log = self._clock_ms(), self._log_writer
-        if log.is_ahead(now_ms):
-            self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
+        if not log.is_ahead(now_ms):
+            return None
+        return self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
 
     def compact(self) -> Future[None]:
         """Return the free pages of log and views to the disk. Other writes wait meanwhile."""
@@ -318,9 +319,10 @@ class Store:
 
     def wait_newest(self, *names: str) -> Future[None]:
         """Return a future for when they cover the newest messages, whatever else is pending."""
-        self.follow_clock()
+        is_correcting = self.follow_clock() is not None
         last_no = self.log.last_no
-        return self._folding.wait_for(names, (max(1, last_no - NEWEST_ROWS + 1), last_no))
+        newest = (max(1, last_no - NEWEST_ROWS + 1), last_no)
+        return self._folding.wait_for(names, newest, after_jobs=is_correcting)
 
     def add_view(self, view: View, file: str | None = None) -> Future[None]:
         """Add a late view (``views/rows.py``) to views.db, or to an extra file."""

@@ -63,10 +63,13 @@ class FoldCoordinator:
         """Add a late view to an extra file, or to views.db if ``file`` is None."""
         (self._first() if file is None else self.extra[file]).add(view)
 
-    def wait_for(self, names: Collection[str], interval: Interval) -> Future[None]:
+    def wait_for(
+        self, names: Collection[str], interval: Interval, *, after_jobs: bool = False
+    ) -> Future[None]:
         """Return a future for when these views, or all of views.db, cover an interval.
 
         Extra files and late views can take long, so they are awaited only by name.
+        ``after_jobs`` first lets the writer do its queued jobs, which may fold messages again.
         """
         if self._names is None:
             self._names = [
@@ -76,7 +79,7 @@ class FoldCoordinator:
         others = set(names).difference(*self._names)
         assert all(name.startswith(LATE) for name in others), f"unknown views: {sorted(others)}"
         wanted = Wanted(frozenset(names) or self._names[0], interval, Future())
-        if self._is_shown(wanted):
+        if not after_jobs and self._is_shown(wanted):
             resolve(wanted.future)
         else:
             self._submit(lambda: self._wait(wanted))

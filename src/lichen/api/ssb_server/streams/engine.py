@@ -64,7 +64,7 @@ async def stream(
     ``ready`` waits for the index of ``old``, again after an empty page: it may have been emptied.
     """
     store = call.service.store
-    store.follow_clock()
+    await call.service.context.follow_clock()
     last, left = store.log.last_no, flow.limit
     if flow.old and left:
         if ready is not None:
