@@ -56,6 +56,12 @@ def test_a_command_warns_once(beside: Any, unreported: None, command: str) -> No
     assert "Ctrl-C" in told
 
 
+def test_a_second_start_says_that_the_first_needs_a_restart(beside: Any, unreported: None) -> None:
+    ended = beside("start", "--host", "127.0.0.1", "--port", "0", "--no-lan", "--no-pubs")
+    assert "Lichen 0.1.0 is running" in ended.stderr
+    assert "is in use by" in ended.stderr
+
+
 def test_a_script_is_warned_and_gets_its_answer(
     beside: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -140,6 +140,8 @@ def test_an_update_beside_a_running_release_loses_nothing(computer: Computer, re
         computer.update(SOURCES["wheel"])
         (warning,) = computer.warnings("whoami")
         assert f"Lichen 0.1.0 is running, but Lichen {__version__} is installed" in warning
+        second = computer.lichen("start", "--host", "127.0.0.1", "--port", "0", *flags, code=11)
+        assert warning in " ".join(second.stderr.split())
         missing = computer.lichen("identity", "backups", "--json", code=1).stderr.splitlines()[-1]
         assert json.loads(missing)["hint"].startswith("Restart it")
     with computer.peer("--no-pubs") as again:
@@ -156,6 +158,13 @@ def test_a_release_without_a_web_app_cannot_import_its_methods(computer: Compute
     with computer.peer("--no-pubs", "--no-web"):
         computer.update(SOURCES["wheel"])
         assert "Restart it" in computer.lichen("whoami", code=5).stderr
+
+
+def test_a_replaced_peer_without_a_web_app_can_be_stopped(computer: Computer) -> None:
+    computer.tool("install", SOURCES["wheel"])
+    with computer.peer("--no-pubs", "--no-web"):
+        computer.update(SOURCES["wheel"] + "[radio]")
+        assert json.loads(computer.lichen("stop", "--json").stdout) == {"wasRunning": True}
 
 
 def test_adding_an_extra_beside_a_running_peer_asks_for_a_restart(computer: Computer) -> None:

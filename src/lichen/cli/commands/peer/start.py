@@ -16,6 +16,7 @@ from lichen.cli import settings
 from lichen.cli.command import command
 from lichen.cli.commands.peer.browser import open_file
 from lichen.cli.commands.peer.events import EventPrinter
+from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
 from lichen.cli.session import Session, log_to_stderr
@@ -24,11 +25,14 @@ from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.autostart import Autostart
+from lichen.node.errors import ApiError
 from lichen.node.values import pause_json
 from lichen.system.sockets import duplicate
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
+
+ANSWER_S_MAX = 5
 
 
 @command(
@@ -75,17 +79,35 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     chosen = msgspec.structs.replace(
         session.settings, has_lan=True, has_pubs=True, ssb_folder=folder
     )
-    with redirect_stderr(NonBlockingStderr(sys.stderr)):
-        log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
-        return run_service(
-            session.home,
-            chosen,
-            apps,
-            announce=run.printer.announce,
-            on_ready=run.ready,
-            frontend=run.frontend if given.get("web", True) else nullcontext,
-            on_wait=lambda words: session.out.info(WORDS.translate(words)),
-        )
+    try:
+        with redirect_stderr(NonBlockingStderr(sys.stderr)):
+            log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
+            return run_service(
+                session.home,
+                chosen,
+                apps,
+                announce=run.printer.announce,
+                on_ready=run.ready,
+                frontend=run.frontend if given.get("web", True) else nullcontext,
+                on_wait=lambda words: session.out.info(WORDS.translate(words)),
+            )
+    except ApiError as error:
+        if error.slug == Exit.LOCKED.slug:
+            asyncio.run(_warn_if_outdated(session))
+        raise
+
+
+async def _warn_if_outdated(session: Session) -> None:
+    """Warn if the peer that holds the directory needs a restart."""
+    from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
+
+    try:
+        async with asyncio.timeout(ANSWER_S_MAX), running_peer(session.home) as peer:
+            await session.check_version(peer)
+    except ApiError as error:
+        session.out.alert(" ".join(error.translate(WORDS)))
+    except TimeoutError:
+        pass
 
 
 def _save_flags(session: Session) -> None:
