@@ -1,5 +1,6 @@
 """The files of the menu entries of all systems. Scripts take the place of Apple's programs."""
 
+import errno
 import os
 import plistlib
 import subprocess
@@ -11,6 +12,7 @@ import pytest
 from PIL import Image
 
 from lichen.node.autostart import LOGO
+from lichen.system import files
 from lichen.system.desktop import macos, windows, xdg
 
 pytestmark = pytest.mark.unix("shell scripts, and quotes in file names")
@@ -74,6 +76,27 @@ def test_links_return_to_the_program_that_had_them(user: Path) -> None:
     first.remove()
     second.remove()
     assert (user / "dotfile").read_text() == before
+
+
+def test_a_full_disk_leaves_the_programs_for_links_as_they_were(
+    user: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail(_descriptor: int) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    real, link = user / "dotfiles", user / ".config" / "mimeapps.list"
+    real.write_text("[Default Applications]\ntext/html=browser.desktop;\n")
+    link.parent.mkdir()
+    link.symlink_to(real)
+    entry = entry_of(xdg.DesktopFile)
+    entry.install()
+    installed = real.read_text()
+    assert link.is_symlink()
+    assert "lichen.desktop" in installed
+    monkeypatch.setattr(files, "flush", fail)
+    with pytest.raises(OSError, match="mimeapps"):
+        entry.remove()
+    assert real.read_text() == installed
 
 
 def test_the_bundle_of_macos(user: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,6 +1,5 @@
 """An entry in the applications menu that also opens ``ssb:`` links: what all systems share."""
 
-import os
 import shlex
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
@@ -10,7 +9,7 @@ from pathlib import Path
 
 import platformdirs
 
-from lichen.system.desktop.session import Program
+from lichen.system.desktop.session import Program, write_text
 
 SCHEME = "ssb"
 
@@ -69,4 +68,4 @@ class Entry(ABC):
             if name.isascii() and name.isidentifier()
         )
         text = f'#!/bin/sh\n{"".join(exports)}exec {shlex.join(self.command)} -- "$@"\n'
-        path.write_bytes(os.fsencode(text))
+        write_text(path, text)

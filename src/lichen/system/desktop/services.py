@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import platformdirs
 
-from lichen.system.desktop.session import OPEN_FILES, Program, log_path
+from lichen.system.desktop.session import OPEN_FILES, Program, log_path, write_text
 
 LASTING_VARIABLE = "LICHEN_LASTING_EXITS"
 """The exit codes that the program must report as 0, because launchd restarts after any other."""
@@ -94,13 +94,12 @@ class Unit(NamedTuple):
 
     def write(self) -> None:
         """Write the service's file."""
-        self.path.parent.mkdir(parents=True, exist_ok=True)
         if self.shortcut:
             from lichen.system.desktop import windows  # noqa: PLC0415 (only there)
 
             windows.write_shortcut(self.path, self.shortcut)
         else:
-            self.path.write_bytes(os.fsencode(self.text))
+            write_text(self.path, self.text)
 
 
 def unit_of(job: Job) -> Unit:

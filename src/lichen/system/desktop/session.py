@@ -1,4 +1,4 @@
-"""The user's login session: its screen, and programs that run in it without a terminal."""
+"""The login session: its screen, its files, and programs that run in it without a terminal."""
 
 import os
 import subprocess
@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import platformdirs
+
+from lichen.system.files import atomic_file
 
 Program = tuple[str, ...]
 
@@ -37,6 +39,17 @@ def log_path(name: str) -> Path:
     if sys.platform == "darwin":
         return Path.home() / "Library" / "Logs" / f"{name}.log"
     return platformdirs.user_state_path("lichen-desktop", appauthor=False) / f"{name}.log"
+
+
+def write_text(path: Path, text: str) -> None:
+    """Write a file of the session in one step. A link to it stays a link."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        with atomic_file(path.resolve()) as file:
+            file.write(os.fsencode(text))
+    except OSError as error:
+        error.filename = path  # instead of the temporary one
+        raise
 
 
 def start_detached(command: Sequence[str]) -> "subprocess.Popen[bytes]":

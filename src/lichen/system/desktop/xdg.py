@@ -9,6 +9,7 @@ from pathlib import Path
 import platformdirs
 
 from lichen.system.desktop.entry import SCHEME, Entry
+from lichen.system.desktop.session import write_text
 
 _TYPE = f"x-scheme-handler/{SCHEME}"
 _DEFAULTS = "[Default Applications]"
@@ -42,8 +43,7 @@ class DesktopFile(Entry):
         self._write_script(script)
         values = {"title": self.title, "icon": str(icon), "script": _quoted(str(script))}
         text = _TEXT.format(type=_TYPE, **{key: _escaped(each) for key, each in values.items()})
-        self.path.parent.mkdir(parents=True, exist_ok=True)
-        self.path.write_bytes(os.fsencode(text))
+        write_text(self.path, text)
         self._register(is_default=True)
 
     def remove(self) -> None:
@@ -60,8 +60,7 @@ class DesktopFile(Entry):
         file = platformdirs.user_config_path() / "mimeapps.list"
         text = os.fsdecode(file.read_bytes()) if file.exists() else ""
         if is_default or self.path.name in text:
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_bytes(os.fsencode(_with_default(text, self.path.name, is_default)))
+            write_text(file, _with_default(text, self.path.name, is_default))
 
 
 def _with_default(text: str, program: str, is_default: bool) -> str:
