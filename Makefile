@@ -222,7 +222,8 @@ ON_WINDOWS := store feed wire gossip node api library cli web system windows/ins
 .PHONY: campaign-windows
 campaign-windows: setup js chromium ## the wheel in a Windows Python under Wine: unit tests, then a user's story
 	$(WINE) --install
-	$(WINE) --wheel -m pytest -p no:cacheprovider --numprocesses 2 --dist loadfile $(addprefix tests/,$(ON_WINDOWS)); \
+	$(WINE) --wheel -m pytest -p no:cacheprovider -o faulthandler_timeout=280 --numprocesses 2 --dist loadfile \
+		$(addprefix tests/,$(ON_WINDOWS)); \
 		units=$$?; $(BIN)/pytest -m campaign --timeout 1800 tests/windows/story && exit $$units
 
 .PHONY: bench-git

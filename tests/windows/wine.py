@@ -11,6 +11,7 @@ for win_amd64 in the locked versions.
 import hashlib
 import os
 import re
+import select
 import shutil
 import subprocess
 import sys
@@ -66,9 +67,15 @@ def run(*command: object, **variables: str) -> int:
         umask=0o077,  # Wine derives the permissions of a new file from it, not from its folder
     ) as process:
         process.stdin.close()
-        while data := process.stdout.read1():
-            sys.stdout.buffer.write(data)
-            sys.stdout.flush()
+        # Not to the end of the pipe: a peer that a failed test has left behind keeps it open.
+        while True:
+            if select.select([process.stdout], [], [], 1)[0]:
+                if not (data := os.read(process.stdout.fileno(), 65536)):
+                    break
+                sys.stdout.buffer.write(data)
+                sys.stdout.flush()
+            elif process.poll() is not None:
+                break
     return process.returncode
 
 

@@ -1,4 +1,4 @@
-"""The numbers of TCP options."""
+"""Options and buffers of TCP connections."""
 
 import socket
 import sys
@@ -12,3 +12,12 @@ def tcp_option(name: str) -> int:
     if sys.platform == "linux" and name in _LINUX:
         return _LINUX[name]
     return int(getattr(socket, name))
+
+
+def release_buffer(transport: object) -> None:
+    """Free the read buffer of a transport whose connection is lost.
+
+    On Windows it has 64 KiB, and a reference cycle keeps it until the next garbage collection.
+    """
+    if sys.platform == "win32" and isinstance(getattr(transport, "_data", None), bytearray):
+        vars(transport)["_data"] = bytearray()

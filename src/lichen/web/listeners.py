@@ -20,6 +20,7 @@ from uvicorn.server import ServerState
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.system.sockets import bind_reason
+from lichen.system.tcp import release_buffer
 from lichen.web import limits
 from lichen.words import N_
 
@@ -93,6 +94,11 @@ class HttpProtocol(H11Protocol):
         """Read data unless the connection is closing."""
         if not self.transport.is_closing():
             super().data_received(data)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """End the request, and free the buffer."""
+        super().connection_lost(exc)
+        release_buffer(self.transport)
 
 
 class _Http(HttpProtocol):

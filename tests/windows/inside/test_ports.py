@@ -1,9 +1,11 @@
 """Without Unix sockets, every user of the computer can connect to the peer's ports."""
 
 import asyncio
+import gc
 import json
 import os
 import socket
+import tracemalloc
 from contextlib import suppress
 from http import HTTPStatus
 
@@ -105,6 +107,27 @@ def test_listeners_outlive_clients_that_reset(user: User) -> None:
     assert httpx.get(origin, trust_env=False).status_code == HTTPStatus.UNAUTHORIZED
     user.call("lichen.stop")
     assert b"Traceback" not in user.await_end()
+
+
+def test_a_lost_connection_frees_its_buffer() -> None:
+    async def scene() -> int:
+        async with await asyncio.start_server(lambda _, it: it.close(), HOST, 0) as server:
+            loop, address = asyncio.get_running_loop(), server.sockets[0].getsockname()
+            clients = [SocketClient() for _ in range(50)]
+            before, _ = tracemalloc.get_traced_memory()
+            for client in clients:
+                await loop.create_connection(lambda client=client: client.link, *address)
+                client.settled.clear()
+                await client.settled.wait()
+                assert client.link.is_lost
+            gc.collect()  # the server's side
+            return (tracemalloc.get_traced_memory()[0] - before) // len(clients)
+
+    tracemalloc.start()
+    try:
+        assert asyncio.run(scene()) < 16 * 1024
+    finally:
+        tracemalloc.stop()
 
 
 def test_a_listener_outlives_a_failed_accept(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,7 +11,7 @@ from typing import Protocol, cast
 
 from lichen.feed.message import FeedId
 from lichen.node import limits
-from lichen.system.tcp import tcp_option
+from lichen.system.tcp import release_buffer, tcp_option
 from lichen.wire.connection import Connection
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
 from lichen.wire.events import (
@@ -162,6 +162,7 @@ class Link(asyncio.Protocol):
         if self._timer is not None:
             self._timer.cancel()
         self.is_lost = True
+        release_buffer(self._transport)
         self.owner.lost(self, self._reason or ("connection-reset" if exc else "closed-by-peer"))
 
     def pause_writing(self) -> None:

@@ -12,6 +12,8 @@ from wsproto.connection import ConnectionState
 from wsproto.frame_protocol import CloseReason
 from wsproto.utilities import ProtocolError
 
+from lichen.system.tcp import release_buffer
+
 READ_BYTES = 16 * 1024  # parsed at a time, so that tiny frames cannot block the loop
 MESSAGE_BYTES_MAX = 32 * 1024  # per message: other programs buffer and limit messages
 
@@ -86,6 +88,7 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._decided.set()
+        release_buffer(self._socket)
         self._protocol.connection_lost(exc)
 
     def pause_writing(self) -> None:
