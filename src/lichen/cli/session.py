@@ -131,22 +131,16 @@ class Session:
         ):
             yield client
 
-    async def check_version(self, client: object) -> None:
-        """Warn once if a client's peer needs a restart. Raises ApiError if it cannot answer."""
+    @asynccontextmanager
+    async def checking(self, client: object) -> AsyncIterator[None]:
+        """Warn once if a client's peer needs a restart, and add that hint to the block's errors."""
         from lichen.api.socket_client import SocketClient  # noqa: PLC0415 (not for --help)
-        from lichen.cli.outdated import find_outdated  # noqa: PLC0415
+        from lichen.cli.outdated import explain, find_outdated  # noqa: PLC0415
 
         if self._outdated is None and isinstance(client, SocketClient):
             self._outdated = await find_outdated(client, self.home)
             if self._outdated is not None:
                 self.out.alert(" ".join(self._outdated.translate(WORDS)))
-
-    @asynccontextmanager
-    async def checking(self, client: object) -> AsyncIterator[None]:
-        """Check the version of a client's peer, and add the remedy to the block's errors."""
-        from lichen.cli.outdated import explain  # noqa: PLC0415 (not for --help)
-
-        await self.check_version(client)
         try:
             yield
         except ApiError as error:

@@ -102,8 +102,12 @@ async def _warn_if_outdated(session: Session) -> None:
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     try:
-        async with asyncio.timeout(ANSWER_S_MAX), running_peer(session.home) as peer:
-            await session.check_version(peer)
+        async with (
+            asyncio.timeout(ANSWER_S_MAX),
+            running_peer(session.home) as peer,
+            session.checking(peer),
+        ):
+            pass
     except ApiError as error:
         session.out.alert(" ".join(error.translate(WORDS)))
     except TimeoutError:
