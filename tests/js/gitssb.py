@@ -13,6 +13,10 @@ from working import Work
 
 import install
 
+CRASH_AT_CLOSE = "git-remote-ssb:61\n"
+"""git-ssb sometimes throws there as it leaves its own server. Git then discards the refs."""
+FETCHES_MAX = 4
+
 
 def server_settings() -> dict[str, Any]:
     """Return the settings of a legacy peer that git-ssb can use."""
@@ -53,5 +57,9 @@ def push(work: Work, *arguments: str) -> None:
 def fetch(work: Work, url: str) -> None:
     """Fetch all refs into a bare repository with git-ssb, and check that they are complete."""
     work.git("init", "-q", "--bare", "--template=")
-    print(work.run("git", "fetch", "-q", "--prune", url, "+refs/*:refs/*").stderr.decode()[-2000:])
+    for _ in range(FETCHES_MAX):
+        said = work.run("git", "fetch", "-q", "--prune", url, "+refs/*:refs/*").stderr.decode()
+        print(said[-2000:])
+        if CRASH_AT_CLOSE not in said:
+            break
     work.git("fsck")
