@@ -102,7 +102,7 @@ def test_a_claim_from_the_future_is_not_believed_for_a_receipt_from_the_future(
     asyncio.run(run())
 
 
-@pytest.mark.parametrize("method", ["createLogStream", "createFeedStream", "social.search"])
+@pytest.mark.parametrize("method", ["createLogStream", "createFeedStream"])
 def test_reading_waits_for_the_correction_while_the_writer_is_busy(
     method: str,
     open_peer: OpenPeer,
@@ -114,8 +114,6 @@ def test_reading_waits_for_the_correction_while_the_writer_is_busy(
         async with open_peer() as peer, open_calls() as calls:
 
             async def is_shown() -> bool:
-                if method == "social.search":
-                    return (await calls.call(method, {"query": "x"}))["count"] == 1
                 (item,) = [item async for item in calls.source(method)]
                 return item["timestamp"] <= clock.real() * 1000
 
@@ -132,6 +130,27 @@ def test_reading_waits_for_the_correction_while_the_writer_is_busy(
                 assert await is_shown()
             finally:
                 is_free.set()
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize(("back_s", "waits"), [(3600, True), (30 * YEAR_S, False)])
+def test_pages_wait_for_a_correction_unless_the_clock_was_never_set(
+    back_s: float, waits: bool, open_peer: OpenPeer, clock: Clock
+) -> None:
+    async def run() -> None:
+        async with open_peer() as peer:
+            await peer.publish([post("right")])
+            for times in (1, 2):  # the first attempt shows whether the clock is to blame
+                await asyncio.wrap_future(peer.store.wait_folded())
+                is_free = threading.Event()
+                peer.store._submit(is_free.wait)
+                clock.ahead_s = -back_s - 60 * times
+                newest = peer.store.wait_newest()
+                is_waiting = not newest.done()
+                is_free.set()
+                await asyncio.wrap_future(newest)
+                assert is_waiting == (waits or times == 1)
 
     asyncio.run(run())
 

@@ -287,11 +287,16 @@ class Store:
         return self.health.now
 
     def follow_clock(self) -> Future[None] | None:
-        """Correct receive times if the clock went back, and return the future of that work."""
+        """Correct receive times if the clock went back; return a future if readers should wait.
+
+        They need not while the clock itself is wrong, which can last for days.
+        """
         now_ms, log = self._clock_ms(), self._log_writer
         if not log.is_ahead(now_ms):
             return None
-        return self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
+        is_futile = log.is_clock_wrong
+        done = self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
+        return None if is_futile else done
 
     def compact(self) -> Future[None]:
         """Return the free pages of log and views to the disk. Other writes wait meanwhile."""

@@ -61,12 +61,14 @@ CUT_NO_MAX = 1_000_000_000
 class LogWriter:
     """Writes the log and updates the ``Log``'s in-memory state. Writer thread only."""
 
-    __slots__ = ("_db", "_last_ms", "_log", "_states")
+    __slots__ = ("_db", "_last_ms", "_log", "_states", "is_clock_wrong")
 
     def __init__(self, db: apsw.Connection, log: Log) -> None:
         self._db = db
         self._log = log
         self._states: dict[FeedId, FeedState] = {}
+        self.is_clock_wrong = False
+        """Whether the last ``follow_clock`` blamed the clock, not the log. From any thread."""
         cut_no = db.execute("SELECT value FROM meta WHERE name = 'last_no'").get or 0
         is_sound = is_possible(log.last_no, log.count(), cut_no)
         if not is_sound or not all(is_feed_id(feed) for feed, _ in log._feeds.values()):
@@ -173,9 +175,11 @@ class LogWriter:
         full.
         """
         if not self.is_ahead(now_ms):
+            self.is_clock_wrong = False
             return
         log, own = self._log, self.meta("own")
         found = correct_receive_times(log, None if own is None else FeedId(own.decode()), now_ms)
+        self.is_clock_wrong = found is None
         if found is not None:
             first, ahead = found
             fold_again((first, log.last_no))
