@@ -153,7 +153,8 @@ def test_rebuilding_empties_and_folds_again(open_peer: OpenPeer, tmp_path: Path)
             await peer.publish([POST] * 30)
             await asyncio.wrap_future(peer.store.wait_folded())
             database = peer.store._engine._db
-            peer.store._submit(lambda: database.execute("UPDATE messages SET type = 'x'")).result()
+            spoil = "UPDATE message_types SET type = 'x'"
+            peer.store._submit(lambda: database.execute(spoil)).result()
             assert peer.store.views.read("SELECT DISTINCT type FROM messages") == [("x",)]
             records = [r async for r in OfflineClient(peer).source("lichen.rebuild", {})]
             assert records[-1]["done"]

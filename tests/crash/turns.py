@@ -50,6 +50,9 @@ class Turns:
             if self._fold() is None:
                 return
 
+    def fold_when_calm(self) -> None:
+        """Do nothing: the test decides when to fold."""
+
     def close(self) -> None:
         """Take no more work."""
         self._work()

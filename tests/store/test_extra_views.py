@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from sizes import sized
 
 from lichen.store.errors import DAMAGED, StoreClosed, StoreReadFailed
-from lichen.store.log import Log
+from lichen.store.log import Log, LogWriter
 from lichen.store.store import Store
 from lichen.store.views import FoldRow, View, base_views
 from lichen.store.views import order as order_module
@@ -134,7 +134,7 @@ class Peer:
         self.boxes.asked.clear()
         self.waiting.clear()
         first = FoldEngine(self.directory / "views.db", self.log, base_views(), str)
-        self.folding = FoldCoordinator(lambda: first, self._do)
+        self.folding = FoldCoordinator(lambda: first, self._do, self._do, lambda: None)
         file = ViewsFile(FILE, (Opened(), Texts()), self.boxes)
         self.engines = (first, self.folding.open(self.directory, file, self.log, str, repr))
 
@@ -166,7 +166,7 @@ class Peer:
         return [
             {
                 name: sorted(engine._db.execute(f"SELECT * FROM {name}").fetchall())
-                for name in ("messages", "links", *more)
+                for name in ("message_types", "messages", "links", *more)
             }
             for engine, more in zip(self.engines, (("contacts",), ("texts",)), strict=True)
         ]
@@ -185,6 +185,7 @@ def folded_at_once(log: Log, keys: frozenset[int]) -> list[dict[str, list[Any]]]
                 types = getattr(view, "types", None)
                 view.fold(db, [row for row in rows if types is None or row.type in types])
             names = db.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall()
+            names.append(("messages",))
             found.append(
                 {name: sorted(db.execute(f"SELECT * FROM {name}").fetchall()) for (name,) in names}
             )
@@ -269,6 +270,23 @@ def test_rows_come_late_and_keys_later(open_store: OpenStore, author: MakeAuthor
     assert opened_views.read("SELECT count(*) FROM messages") == [(10,)], "shown meanwhile"
     boxes.answer_until(store.wait_folded("opened", "texts"))
     assert opened_views.read("SELECT count(*) FROM messages") == [(20,)]
+
+
+def test_reading_again_first_flushes_the_log_and_tells_readers(
+    open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    boxes, steps = Boxes(0), []
+    store = open_store(**extra_files(boxes))
+    store.ingest(talk(author)).result(10)
+    boxes.answer_until(store.wait_folded(*OPENED))
+    views = store.extra_views[FILE]
+    monkeypatch.setattr(LogWriter, "flush", lambda _self: steps.append("flushed"))
+
+    def note(_db: apsw.Connection) -> None:
+        steps.append((views.rewinds("opened"), views.shows("opened", store.log.last_no)))
+
+    store.read_again(FILE, [store.log.last_no], note).result(10)
+    assert steps == ["flushed", (1, False)]
 
 
 def test_rows_asked_for_before_a_cut_are_not_taken(

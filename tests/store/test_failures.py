@@ -1,6 +1,8 @@
 """Failing writes: nothing is half written or applied, and the next batch works."""
 
+import threading
 from collections.abc import Callable
+from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
 
@@ -8,8 +10,10 @@ import apsw
 import pytest
 
 from lichen.feed.message import Reason
+from lichen.store import schema
 from lichen.store.errors import StoreReadFailed, StoreWriteFailed
 from lichen.store.store import Store
+from lichen.store.views.tables import VIEWS_SCHEMA
 
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
@@ -76,7 +80,8 @@ def test_full_disk_of_the_views_is_reported_and_waited_for(
     db = store._engine._db
     limit = db.pragma("max_page_count")
     db.pragma("max_page_count", db.pragma("page_count"))
-    store.ingest(author(1).posts(500)).result(10)
+    ada = author(1)
+    store.ingest(ada.write(*[{"type": "post", "about": ada.id}] * 500)).result(10)
     future = store.wait_folded()
     assert "disk full" in notices.get(timeout=30)
     with pytest.raises(TimeoutError):
@@ -85,6 +90,26 @@ def test_full_disk_of_the_views_is_reported_and_waited_for(
     store._submit(lambda: db.pragma("max_page_count", limit))
     future.result(10)
     assert {p.folded for p in store.views.progress()} == {500}
+
+
+def test_overlapping_readers_do_not_let_a_write_ahead_log_grow(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(schema, "CHECKPOINT_BYTES", 200_000)
+    monkeypatch.setattr(schema, "CHECKPOINT_WAIT_MS_MAX", 30_000)
+    db = schema.open_for_writing(tmp_path / "views.db", VIEWS_SCHEMA)
+    schema.bound_write_ahead_log(db)
+    db.execute("CREATE TABLE pages(data BLOB)")
+    reader = schema.connect(tmp_path / "views.db")
+    for _ in range(20):
+        reader.execute("BEGIN; SELECT count(*) FROM pages").fetchall()
+        ending = threading.Timer(0.02, reader.execute, ["COMMIT"])
+        ending.start()
+        db.execute("INSERT INTO pages VALUES(zeroblob(100000))")
+        ending.join()
+    assert (tmp_path / "views.db-wal").stat().st_size < 500_000
+    reader.close()
+    db.close()
 
 
 def test_drafts_wait_in_order_for_disk_space(open_store: Callable[..., Store]) -> None:

@@ -1,6 +1,7 @@
 """Reading a data directory that somebody else holds, or that nobody can write."""
 
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,14 @@ from lichen.store.views.queries import LogPage
 
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
+
+
+class Late:
+    name, version = "late_numbers", 1
+    schema = "CREATE TABLE late_numbers(received_no INTEGER PRIMARY KEY)"
+
+    def fold(self, db: apsw.Connection, rows: Any) -> None:
+        db.executemany("REPLACE INTO late_numbers VALUES(?)", [(r.received_no,) for r in rows])
 
 
 def look(directory: Path, *, is_writable: bool = True) -> ReadOnlyStore:
@@ -87,15 +96,47 @@ def test_the_log_stays_as_it_was_and_the_holder_goes_on(store: Store, author: Ma
     assert store.log.last_no == 7
 
 
+def test_complete_views_are_read_in_place(store: Store, author: MakeAuthor, scratch: Path) -> None:
+    ada = author(1)
+    store.ingest(ada.posts(3)).result(10)
+    store.wait_folded().result(10)
+    with closing(look(store.directory)) as beside:
+        store.ingest(ada.posts(2)).result(10)
+        store.wait_folded().result(10)
+        assert [m.sequence for m in beside.views.by_type("post", LogPage())] == [3, 2, 1]
+        assert beside.views.behind() is None
+        with closing(apsw.Connection(str(next(scratch.glob("*/views.db"))))) as own:
+            assert own.execute("SELECT 1 FROM sqlite_schema WHERE name = 'links'").get is None
+        beside.add_view(Late()).result(10)
+        beside.wait_folded(Late.name).result(10)
+        assert beside.views.read("SELECT count(*) FROM late_numbers") == [(3,)]
+    assert store.views.read("SELECT 1 FROM sqlite_schema WHERE name = 'late_numbers'") == []
+
+
+@pytest.mark.usefixtures("scratch")
+def test_views_that_lag_are_completed_for_the_reader(store: Store, author: MakeAuthor) -> None:
+    store.ingest(author(1).posts(3)).result(10)
+    store.wait_folded().result(10)
+    store.hold_folding()
+    store.local.set_setting("hops", 3).result(10)
+    store.ingest(author(2).posts(2)).result(10)
+    with closing(look(store.directory)) as beside:
+        beside.wait_folded().result(10)
+        assert len(beside.views.by_type("post", LogPage())) == 5
+    assert len(store.views.by_type("post", LogPage())) == 3
+
+
 @pytest.mark.usefixtures("scratch")
 def test_where_nothing_can_be_written_that_is_the_trouble(
     open_store: OpenStore, author: MakeAuthor
 ) -> None:
     store = open_store()
     store.ingest(author(1).posts(1)).result(10)
+    store.wait_folded().result(10)
     store.close()
     beside = look(store.directory, is_writable=False)
     trouble = beside.trouble
+    assert len(beside.views.by_type("post", LogPage())) == 1
     beside.close()
     assert trouble is not None
     assert "read-only" in trouble.reason

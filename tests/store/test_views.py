@@ -2,7 +2,7 @@
 
 import random
 from collections.abc import Callable, Sequence
-from itertools import pairwise
+from itertools import pairwise, product
 from pathlib import Path
 from typing import Any
 
@@ -331,7 +331,19 @@ def test_folding_can_be_held_but_contacts_are_complete(
 
 def test_reading_views_cannot_change_them(store: Store) -> None:
     with pytest.raises(Exception, match="read-only"):
-        store.views.read("DELETE FROM messages")
+        store.views.read("DELETE FROM links")
+
+
+def test_pages_of_a_type_begin_and_end_anywhere(store: Store, author: MakeAuthor) -> None:
+    kinds = ["rare" if n in {62, 63, 126, 250} else "post" if n % 3 else "vote" for n in range(260)]
+    store.ingest(author(1).write(*({"type": kind} for kind in kinds[1:]))).result(10)
+    store.wait_folded().result(10)
+    edges = (0, 1, 61, 62, 63, 64, 125, 126, 127, 259, 260)
+    for kind, after, before, limit in product({*kinds}, edges, edges, (1, 2, 70)):
+        numbers = [n for n in range(after + 1, before) if kinds[n] == kind]
+        for is_newest in (False, True):
+            found = store.views.by_type(kind, LogPage(limit, after, before, is_newest))
+            assert [m.received_no for m in found] == sorted(numbers, reverse=is_newest)[:limit]
 
 
 def test_half_a_character_is_in_no_table(store: Store, author: MakeAuthor) -> None:

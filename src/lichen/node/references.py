@@ -25,6 +25,7 @@ PROOFS = ("branch", "vote.link", "quote", "tangles.group.previous", "tangles.mem
 """The key paths of a reply, a reaction, a quote, and the newest messages known in a group."""
 BATCH = 200
 """Own messages whose references are read at once."""
+_PROVING_MEMBERS = frozenset(path.partition(".")[0] for path in PROOFS)
 _PUBLIC_PROOFS = orjson.dumps([*map(kept_path, PROOFS)]).decode()
 
 
@@ -69,7 +70,9 @@ class ReferencesView:
 
 def _proved_by(row: FoldRow) -> set[str]:
     """Return the ids that a message proves. A group's root is known from the invitation."""
-    links = [] if isinstance(row.content, str) else [*links_in(row.content)]
+    if isinstance(row.content, str) or _PROVING_MEMBERS.isdisjoint(row.content):
+        return set()
+    links = links_in(row.content)
     roots = {target for target, path in links if path == "tangles.group.root"}
     return {target for target, path in links if path in PROOFS} - roots
 

@@ -113,12 +113,13 @@ class Statements:
 
     def _refresh(self, files: Sequence[tuple[StatementsView, Views]]) -> bool:
         """Drop what is outdated from the cache; return whether the views have no inner gaps."""
+        resets = [self._peer.log.cuts, *(views.rewinds(view.name) for view, views in files)]
         folded = {view.name: views.folded(view.name) for view, views in files}
-        basis = (folded, [views.changes(view.name) for view, views in files], self._peer.log.cuts)
+        basis = (folded, [views.changes(view.name) for view, views in files], resets)
         is_unbroken = all(map(_is_unbroken, folded.values()))
         if basis != self._basis or not is_unbroken:
             self._groups = groups_read(files[1][1]) if files[1:] else set()
-            epoch = (self._groups, self._peer.log.cuts, is_unbroken)
+            epoch = (self._groups, resets, is_unbroken)
             if epoch != self._epoch or len(self._cache) > SUBJECTS_CACHED_MAX:
                 self._cache = {}
             for view, views in files if self._cache else ():

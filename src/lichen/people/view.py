@@ -13,7 +13,7 @@ from lichen.people.abouts import parse_about
 from lichen.people.confusables import keys_of, name_shape
 from lichen.people.rules import NAME_CHARACTERS_MAX, name_skeleton
 from lichen.store.log import feed_mark
-from lichen.store.views import FoldRow
+from lichen.store.views.rows import FoldRow, Values
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -70,19 +70,28 @@ class NamesView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Store the values that are newer than the stored ones."""
+        self.write_rows(db, self.prepare_rows(rows))
+
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[Values, Values]:
+        """Return the fields, and the keys of names."""
         fields = [
             (about.subject, field, row.author, row.sequence, value, *_shapes(field, value))
             for row in rows
             if (about := parse_about(row.content)) is not None
             for field, value in about.fields
         ]
-        db.executemany(_SET_FIELD, fields)
         keys = [
             (key, feed_mark(subject), feed_mark(author), is_whole)
             for subject, field, author, _, value, *_ in fields
             if field == "name" and value is not None and is_feed_id(subject)
             for key, is_whole in keys_of(value).items()
         ]
+        return fields, keys
+
+    def write_rows(self, db: apsw.Connection, prepared: tuple[Values, Values]) -> None:
+        """Store fields and keys."""
+        fields, keys = prepared
+        db.executemany(_SET_FIELD, fields)
         db.executemany("INSERT OR IGNORE INTO name_keys VALUES (?, ?, ?, ?)", keys)
 
 

@@ -14,7 +14,7 @@ import apsw
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.store.maintenance.files import VIEWS_FILE
-from lichen.store.schema import connect
+from lichen.store.schema import checkpoint, connect
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system.files import enable_full_fsync
 from lichen.words import N_
@@ -76,4 +76,4 @@ def _vacuum(path: Path) -> bool:
 def _empty_write_ahead_log(db: apsw.Connection) -> None:
     """Checkpoint and truncate, unless a long read (a backup) or a full disk prevents it."""
     with suppress(apsw.BusyError, apsw.FullError):
-        db.wal_checkpoint(mode=apsw.SQLITE_CHECKPOINT_TRUNCATE)
+        checkpoint(db, "TRUNCATE")

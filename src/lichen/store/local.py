@@ -144,6 +144,8 @@ class Local:
         self._clocks: dict[FeedId, Mapping[FeedId, int]] = {}
         self._unsaved: dict[tuple[str, str | float], tuple[str | float, ...]] = {}
         """Statements that could not be written yet, in order, keyed by their subject."""
+        self.changes = 0
+        """A number that grows whenever a setting, a read mark or other local data has changed."""
         write = partial(self._write, is_fact=False)
         self.drafts, self.read_marks = Drafts(db, write), ReadMarks(db, write, submit)
         self.on_setting: Callable[[str, JsonValue], None] = lambda _name, _value: None
@@ -371,6 +373,7 @@ class Local:
                     raise NotSaved(error) from error
                 raise
 
+        self.changes += 1
         written = self._submit(put)
         note_write(written, is_fact=is_fact)
         return written

@@ -1,8 +1,8 @@
 """A read-only store, for a directory that another process holds or that cannot be written.
 
-The log is read in place. local.db and the views are copied to a temporary folder, and the copied
-views are brought up to date. So answers are complete, and nothing in the directory is created,
-migrated or repaired.
+The log is read in place, and so are the views if they are complete. local.db and incomplete views
+are copied to a temporary folder, where the views are brought up to date. So answers are complete,
+and nothing in the directory is created, migrated or repaired.
 """
 
 import tempfile
@@ -49,6 +49,7 @@ from lichen.store.store import Store
 from lichen.store.views.engine import FoldEngine
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import View
+from lichen.store.views.sharing import share_views
 from lichen.words import N_
 
 
@@ -75,7 +76,7 @@ class ReadOnlyStore(Store):
         with ExitStack() as opened:
             with opening(Path(tempfile.gettempdir())):
                 scratch = opened.enter_context(tempfile.TemporaryDirectory(prefix="lichen-"))
-            store._look(Path(scratch), views, opened)
+            store._look(Path(scratch), views, opened, is_writable=is_writable)
             store._writer.start()
             opened.callback(store._writer.close)
             store._opened = opened.pop_all()
@@ -100,7 +101,9 @@ class ReadOnlyStore(Store):
     def follow_clock(self) -> None:
         """Do nothing: receive times were corrected when the log was opened."""
 
-    def _look(self, scratch: Path, views: Sequence[View], opened: ExitStack) -> None:
+    def _look(
+        self, scratch: Path, views: Sequence[View], opened: ExitStack, *, is_writable: bool
+    ) -> None:
         directory = self.directory
         with opening(directory / LOG_FILE):
             self._own = self._read_own()
@@ -117,17 +120,24 @@ class ReadOnlyStore(Store):
             self.local = Local(db, local_readers, self._submit, lambda: LogEnd(0, ""))
         self._is_copy = origin.is_copy(directory, self.local, adopts=False)
         self.blobs = _ReadOnlyBlobs(directory / BLOBS_FOLDER)
-        with suppress(apsw.Error, StoreError):  # views that cannot be copied are rebuilt
-            if not is_absent(directory / VIEWS_FILE):
-                copy_database(directory / VIEWS_FILE, scratch / VIEWS_FILE)
+        original, own, shared = directory / VIEWS_FILE, scratch / VIEWS_FILE, None
+        with suppress(apsw.Error, StoreError):  # views that cannot be read are rebuilt
+            if not is_absent(original):
+                if correct_receive_times(self.log, self._own, self._clock_ms()) is None:
+                    shared = share_views(original, own, views, self.log, is_writable=is_writable)
+                if shared is None:
+                    copy_database(original, own)
+                    # Views that are ahead of the log would be rebuilt from nothing.
+                    self.log = _LogSnapshot(directory / LOG_FILE, readers=readers)
         with opening(scratch):
             self._engine = FoldEngine(
-                scratch / VIEWS_FILE,
+                own,
                 self.log,
                 views,
                 lambda _notice: None,  # it concerns only the temporary copy
                 self.own,
                 self.health.note_error,
+                readers=shared,
             )
             opened.callback(self._engine.close)
             found = correct_receive_times(self.log, self._own, self._clock_ms())

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import quote
 
 import apsw
@@ -42,8 +42,16 @@ READ_CACHE_KIB = 8_192
 
 SQLite's default of 2 MB makes a page of people three times as slow there.
 """
-CHECKPOINT_BYTES = 16 * 1024 * 1024
-"""Size of the write-ahead log that triggers a checkpoint; large, for fewer flushes in a sync."""
+CHECKPOINT_BYTES = 32 * 1024 * 1024
+"""Size of the write-ahead log that triggers a checkpoint.
+
+It is large, because a sync rewrites most index pages many times, and only the last is copied.
+"""
+CHECKPOINT_WAIT_MS_MAX = 500
+"""How long a checkpoint waits for readers: longer than a page's query, shorter than a backup."""
+WARM_READERS = 2
+"""Idle connections of a file that keep their page cache."""
+
 
 FORMAT_MAX = 1_000
 """A higher format number means damage, not a newer version."""
@@ -103,6 +111,37 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
         db.wal_autocheckpoint(CHECKPOINT_BYTES // schema.page_bytes)
         opened.pop_all()
     return db
+
+
+def bound_write_ahead_log(db: apsw.Connection) -> None:
+    """Make checkpoints wait briefly for readers.
+
+    SQLite's own checkpoints do not wait, so the log grows for as long as reads overlap.
+    """
+    pages_max, tried_at = CHECKPOINT_BYTES // db.pragma("page_size"), 0
+
+    def after_commit(db: apsw.Connection, _name: str, pages: int) -> int:
+        nonlocal tried_at
+        if pages < tried_at:
+            tried_at = 0
+        if pages >= tried_at + pages_max:
+            tried_at = pages
+            db.set_busy_timeout(CHECKPOINT_WAIT_MS_MAX)
+            with suppress(apsw.Error):  # the commit has succeeded in any case
+                tried_at = 0 if checkpoint(db, "RESTART") else pages
+            db.set_busy_timeout(BUSY_WAIT_MS_MAX)
+        return apsw.SQLITE_OK
+
+    db.set_wal_hook(after_commit)
+
+
+def checkpoint(db: apsw.Connection, mode: Literal["RESTART", "TRUNCATE"]) -> bool:
+    """Copy the write-ahead log into its file; return False if readers prevented that.
+
+    In older versions of apsw, ``wal_checkpoint`` holds the GIL while it waits for those readers.
+    """
+    [(is_busy, _, _)] = db.execute(f"PRAGMA wal_checkpoint({mode})")
+    return not is_busy
 
 
 def refuse_newer(path: Path, schema: Schema) -> None:
@@ -201,6 +240,11 @@ class Readers:
         self._is_closed = False
         self._opening = threading.Lock()
 
+    @property
+    def path(self) -> Path:
+        """The file."""
+        return self._path
+
     def lend(self) -> "_Loan":
         """Lend a connection; database errors within become ``StoreReadFailed``."""
         return _Loan(self)
@@ -247,7 +291,7 @@ class Readers:
         with self._opening:
             if self._is_closed:
                 raise apsw.ConnectionClosedError
-            db = connect(self._path)
+            db = connect(self._path, apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI)
             db.pragma("cache_size", -READ_CACHE_KIB)
             self._all.add(db)
         return db
@@ -278,8 +322,11 @@ class _Loan:
         readers = self._readers
         if readers._is_closed or self._generation != readers._generation:
             readers._close(self._db)
-        else:
+        elif len(readers._idle) < WARM_READERS:
             readers._idle.append((self._generation, self._db))
+        else:
+            self._db.release_memory()
+            readers._idle.appendleft((self._generation, self._db))
         if isinstance(error, apsw.Error | UnicodeDecodeError):
             with readers.reporting_errors():
                 raise error

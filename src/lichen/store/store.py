@@ -9,6 +9,7 @@ import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future, wait
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Literal
 
@@ -106,16 +107,23 @@ class Store:
         self._verifies_all = self._is_deciding = self._is_copy = False
         self._log_writer: LogWriter
         self._engine: FoldEngine
-        self._folding = FoldCoordinator(lambda: self._engine, self._submit)
         self._threads: SignatureThreads
         self._auditor: Auditor
         self._publishing = Lane(self._publish, weight_max=TOGETHER_MAX)
         self._last_publication: tuple[Future[list[Message]], ...] = ()
+        self._awaiting = Lane(do_jobs, weight_max=TOGETHER_MAX)
         self._ingesting = Lane(self._ingest, weight_max=TOGETHER_MAX)
         self._auditing = Lane(do_jobs, weight_max=1)
         self._noting = Lane(do_jobs, weight_max=TOGETHER_MAX)
         self._writer = Writer(
-            (self._publishing, self._ingesting, self._auditing, self._noting), self._folding.fold
+            (self._publishing, self._awaiting, self._ingesting, self._auditing, self._noting),
+            lambda: self._folding.fold(),  # noqa: PLW0108 (it is made below)
+        )
+        self._folding: FoldCoordinator = FoldCoordinator(
+            lambda: self._engine,
+            self._submit,
+            partial(self._writer.submit, self._awaiting),
+            self._writer.fold_when_calm,
         )
 
     @classmethod
@@ -147,6 +155,7 @@ class Store:
         store.health = TroubleWatch(clock_ms, on_trouble)
         store._verifies_all = verify == "all"
         with ExitStack() as opened:
+            store.chainer = Chainer(formats[OWN_FORMAT], binding.hmac_key, on_notice=on_notice)
             store._open_files(binding, views, extra_files, on_notice or _drop_notice, opened)
             store._threads = SignatureThreads(signature_threads)
             opened.callback(store._threads.close)
@@ -165,7 +174,6 @@ class Store:
             store._auditor = Auditor(store.log, formats, register)
             opened.callback(store._auditor.close)
             store._auditor.start()
-            store.chainer = Chainer(formats[OWN_FORMAT], binding.hmac_key, on_notice=on_notice)
             opened.callback(store.chainer.close)
             store._opened = opened.pop_all()
         return store
@@ -262,6 +270,10 @@ class Store:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
         return self.local.read_marks.read_to(thread)
 
+    def changes(self) -> object:
+        """Return a value that stays equal while log, views and local data stay the same."""
+        return self.log.last_no, self.log.cuts, self.local.changes, self._folding.changes()
+
     def own(self) -> FeedId | None:
         """Return the feed that this directory is bound to, None before ``bind_own``."""
         return self._own
@@ -341,7 +353,12 @@ class Store:
         self, file: str, numbers: Iterable[int], note: Note | None = None
     ) -> Future[None]:
         """Fold these ``received_no`` into an extra file again; ``note`` records why there."""
-        return self._submit(lambda: self._folding.read_again(file, numbers, note))
+
+        def work() -> None:
+            self._log_writer.flush()  # see ``FoldEngine.fold_again``
+            self._folding.read_again(file, numbers, note)
+
+        return self._submit_write(work)
 
     def hold_folding(self, is_held: bool = True) -> None:
         """Pause folding except for what is awaited, or resume it."""
@@ -458,7 +475,9 @@ class Store:
                 self.local.note_replaced_log()
             # Damage in views.db is repaired automatically, so an error here is the log's.
             self._engine = FoldEngine(
-                directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_error
+                *(directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_error),
+                worker=self.chainer,
+                on_rows=self._folding.fold_soon,
             )
             opened.callback(self._engine.close)
             for file in extra_files:

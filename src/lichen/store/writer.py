@@ -1,9 +1,9 @@
 """The writer thread, which performs all writes in order of priority.
 
-Publishing goes first (a person is waiting), then received messages, then local state; views are
-folded when nothing else is queued. Work that has waited ``WAIT_S_MAX`` goes next, so nothing
-starves. Queued work of one kind is taken together, to share a transaction. Closing finishes all
-accepted work; unfolded messages are folded in the next run.
+Publishing and the folding that a page awaits go first, then received messages, then local state;
+views are folded when nothing else is queued. Work that has waited ``WAIT_S_MAX`` goes next, so
+nothing starves. Queued work of one kind is taken together, to share a transaction. Closing finishes
+all accepted work; unfolded messages are folded in the next run.
 """
 
 import threading
@@ -130,6 +130,8 @@ class Writer:
         self._is_closing = False
         self._fold_at: float | None = time.monotonic()
         self._unfolded_since: float | None = self._fold_at
+        self._calm_at = 0.0
+        self._is_woken = False
         self._thread = threading.Thread(target=self._run, name="store-writer", daemon=True)
 
     def start(self) -> None:
@@ -145,6 +147,12 @@ class Writer:
             lane.put(task)
             self._changed.notify()
         return task.future
+
+    def fold_when_calm(self) -> None:
+        """Note that there is something to fold, which need not delay incoming messages."""
+        with self._changed:
+            self._is_woken = True
+            self._changed.notify()
 
     def close(self) -> None:
         """Finish all accepted work and end the thread."""
@@ -178,7 +186,7 @@ class Writer:
         """Schedule folding after a short idle time, or at once if a job may be waiting for it."""
         now = time.monotonic()
         calm_s = 0.0 if is_awaited else min(FOLD_CALM_S, FOLD_CALM_WORKS * (now - since))
-        self._fold_at = now + calm_s
+        self._fold_at = self._calm_at = now + calm_s
         if self._unfolded_since is None:
             self._unfolded_since = now
 
@@ -201,6 +209,9 @@ class Writer:
         return since is not None and since < time.monotonic() - FOLD_WAIT_S_MAX
 
     def _is_fold_due(self) -> bool:
+        if self._is_woken:
+            self._is_woken, self._fold_at = False, self._calm_at
+            self._unfolded_since = self._unfolded_since or time.monotonic()
         is_calm = self._fold_at is not None and self._fold_at <= time.monotonic()
         return is_calm or self._is_fold_overdue()
 

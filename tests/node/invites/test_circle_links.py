@@ -16,10 +16,12 @@ from lichen.lab.world.peers import lab_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.invites import circle_links
 from lichen.node.invites.circle_links import CircleLinks
+from lichen.node.keyring import Keyring
 from lichen.node.paths import segment_of
 from lichen.node.service import Service
 from lichen.people.network import FOLLOWS
 from lichen.sdk.testing import peers
+from lichen.store.views.private import PRIVATE_FILE
 
 
 @pytest.fixture
@@ -123,6 +125,22 @@ def test_a_member_invites_while_the_steward_is_away(
             async with peer("ana") as ana:
                 await link_up(ana, ben)
                 await until(lambda: circles(ana).get(circle.id).applicants() == [cy.keyring.id])
+
+    asyncio.run(scene())
+
+
+def test_a_circle_appears_when_a_new_key_opens_it(peer: Any, until: Any) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana:
+            store, group = ana.store, await ana.groups.create()
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setattr(Keyring, "unseal", lambda *_: None)
+                (first,) = await ana.publish([{"type": "circle", "name": "A", "recps": [group.id]}])
+                await until(circles(ana).is_complete)
+                assert circles(ana).get(first.key) is None
+            await asyncio.wrap_future(store.read_again(PRIVATE_FILE, [store.log.last_no]))
+            await until(circles(ana).is_complete)
+            assert circles(ana).get(first.key).name == "A"
 
     asyncio.run(scene())
 

@@ -12,8 +12,8 @@ import pytest
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import Candidate, ChainedMessage, Message, RawMessage
-from lichen.store.verification import chainer as chaining
-from lichen.store.verification.chainer import COMMAND, Chainer
+from lichen.store.verification.chainer import Chainer
+from lichen.store.verification.process import COMMAND
 from lichen.store.verification.worker import VERIFIED_ONE_IN, chain_block, chain_texts
 
 MakeAuthor = Callable[[int], Any]
@@ -229,7 +229,7 @@ def test_idle_process_is_stopped_and_comes_again(
     for _ in range(2):
         ready(chainer)
         with monkeypatch.context() as patch:
-            patch.setattr(chaining, "IDLE_S", 0.05)
+            patch.setattr("lichen.store.verification.process.IDLE_S", 0.05)
             with chainer._changed:
                 chainer._changed.notify_all()
             until(lambda: chainer._process is None)

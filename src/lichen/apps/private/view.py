@@ -10,11 +10,13 @@ the owner's chats are found without reading any request.
 """
 
 from collections.abc import Sequence
+from functools import cache
 
 import apsw
 import orjson
 
 from lichen.apps.private.rules import conversation_id, parse_people
+from lichen.feed.message import FeedId
 from lichen.sdk import FoldRow, believable_ms, feed_mark
 from lichen.sdk.private_posts import listed_type
 from lichen.words import N_
@@ -51,18 +53,21 @@ class ConversationsView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add messages to their conversations."""
-        conversations, messages = [], []
+        newest: dict[tuple[frozenset[FeedId], str, int], int] = {}
+        messages, id_of = [], cache(conversation_id)
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
-            people, type_ = parse_people(content, row.author), listed_type(content)
-            if type_ is not None and people is not None and row.group is None:
-                conversation = conversation_id(people)
-                listed = orjson.dumps(sorted(people)).decode()
+            type_ = listed_type(content) if row.group is None else None
+            if type_ is not None and (people := parse_people(content, row.author)):
                 author, at_ms = feed_mark(row.author), believable_ms(row.timestamp, row.received_ms)
-                conversations.append((conversation, listed, row.received_no, type_, author))
+                key = people, type_, author
+                newest[key] = max(newest.get(key, 0), row.received_no)
                 messages.append(
-                    (conversation, row.received_no, author, row.timestamp, type_, int(at_ms))
+                    (id_of(people), row.received_no, author, row.timestamp, type_, int(at_ms))
                 )
-        if messages:
-            db.executemany(_ADD_CONVERSATION, conversations)
-            db.executemany(_ADD_MESSAGE, messages)
+        conversations = [
+            (id_of(people), orjson.dumps(sorted(people)).decode(), last_no, type_, author)
+            for (people, type_, author), last_no in newest.items()
+        ]
+        db.executemany(_ADD_CONVERSATION, conversations)
+        db.executemany(_ADD_MESSAGE, messages)

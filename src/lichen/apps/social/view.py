@@ -15,6 +15,7 @@ message, and are in no thread.
 """
 
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 import apsw
 
@@ -40,6 +41,7 @@ NO_REPLIES = frozenset({"vote", "position", CIRCLE, MEMBER, CLOSE})
 """Types that are in no thread even with a ``root``: hundreds of them would hide its discussion."""
 
 _InChannel = tuple[str, int, bytes, int]
+_Values = list[tuple[Any, ...]]
 _ADD_START = "INSERT INTO social_starts VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
 _SET_NEWEST = """
 INSERT INTO social_channel_names(channel, newest_no) VALUES (?, ?)
@@ -73,41 +75,42 @@ WHERE excluded.sequence > sequence
 class ThreadsView:
     """Maps each thread to its messages. A post that names no thread starts its own.
 
-    The partial indexes serve the timelines: one feed's latest posts, everybody's latest posts, and
-    the threads that a feed started. ``social_starts`` also has types that no app knows, so that
-    installing an app needs no new fold.
+    The partial indexes serve the timelines: one feed's latest roots or replies, and everybody's
+    latest posts. ``social_starts`` also has types that no app knows, so that installing an app
+    needs no new fold.
     """
 
     name = "social_threads"
     title = N_("Threads")
-    version = 6
+    version = 7
     schema = """
     CREATE TABLE social_threads(
         thread BLOB NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
         role INTEGER NOT NULL, is_post INTEGER NOT NULL,
         PRIMARY KEY (thread, received_no)) STRICT, WITHOUT ROWID;
-    CREATE INDEX social_threads_by_feed ON social_threads(feed, received_no)
+    CREATE INDEX social_threads_by_feed ON social_threads(feed, role, received_no)
         WHERE is_post = 1 AND role < 2;
     CREATE INDEX social_threads_newest ON social_threads(received_no)
         WHERE is_post = 1 AND role < 2;
-    CREATE INDEX social_threads_begun ON social_threads(feed, received_no)
-        WHERE is_post = 1 AND role = 0;
     CREATE TABLE social_starts(
         type TEXT NOT NULL, feed INTEGER NOT NULL, received_no INTEGER NOT NULL,
         thread BLOB NOT NULL, PRIMARY KEY (type, feed, received_no)) STRICT, WITHOUT ROWID;
+    CREATE INDEX social_starts_newest ON social_starts(received_no);
     CREATE INDEX social_starts_by_thread ON social_starts(thread);
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add messages to their threads."""
+        self.write_rows(db, self.prepare_rows(rows))
+
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[_Values, _Values]:
+        """Return the places of messages in threads, and the starts that are no posts."""
         places = [
             (message_mark(thread), row.received_no, feed_mark(row.author), role, row.type == "post")
             for row in rows
-            if isinstance(row.content, dict) and row.type not in NO_REPLIES
+            if row.type not in NO_REPLIES and isinstance(row.content, dict)
             for thread, role in _places(row, row.content)
         ]
-        if places:
-            db.executemany(_ADD_PLACE, places)
         starts = [
             (row.type, feed_mark(row.author), row.received_no, message_mark(row.key))
             for row in rows
@@ -116,8 +119,13 @@ class ThreadsView:
             and row.content.get("root") is None
             and row.content.get("partial") is not True  # a push is shown by its last message
         ]
-        if starts:
-            db.executemany(_ADD_START, starts)
+        return places, starts
+
+    def write_rows(self, db: apsw.Connection, prepared: tuple[_Values, _Values]) -> None:
+        """Store places and starts."""
+        places, starts = prepared
+        db.executemany(_ADD_PLACE, places)
+        db.executemany(_ADD_START, starts)
 
 
 class ChannelsView:
@@ -146,17 +154,29 @@ class ChannelsView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add posts to their channels, remove deleted ones, and store subscriptions."""
+        for row in rows:
+            if row.original is not None:
+                _fold_deletion(db, row.original)
+        self.write_rows(db, self.prepare_rows(rows))
+
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[list[_InChannel], _Values]:
+        """Return the posts in channels, and the subscriptions."""
         found: list[_InChannel] = []
+        subscriptions: _Values = []
         for row in rows:
             if row.type == "channel":
-                _fold_subscription(db, row)
-            elif row.original is not None:
-                _fold_deletion(db, row.original)
+                subscriptions += _subscription_in(row)
             elif isinstance(row.content, dict) and (channels := _channels_in(row.content)):
                 root = parse_place({"root": row.content.get("root")}).root
                 thread, feed = message_mark(root or row.key), feed_mark(row.author)
                 found += [(channel, row.received_no, thread, feed) for channel in channels]
-        if found := _not_deleted(db, found):
+        return found, subscriptions
+
+    def write_rows(self, db: apsw.Connection, prepared: tuple[list[_InChannel], _Values]) -> None:
+        """Store the posts that are not deleted, and the subscriptions."""
+        found, subscriptions = prepared
+        db.executemany(_SET_SUBSCRIPTION, subscriptions)
+        if found := found and _not_deleted(db, found):
             db.executemany(_ADD_TO_CHANNEL, found)
             db.executemany(_SET_NEWEST, dict(sorted(each[:2] for each in found)).items())
 
@@ -177,6 +197,10 @@ class VotesView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Store each vote unless a later one is already stored."""
+        self.write_rows(db, self.prepare_rows(rows))
+
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> _Values:
+        """Return the votes."""
         votes = []
         for row in rows:
             vote = parse_vote(row.content)
@@ -184,14 +208,18 @@ class VotesView:
                 expression = vote.expression[:EXPRESSION_CHARACTERS_MAX]
                 target, author = message_mark(vote.link), feed_mark(row.author)
                 votes.append((target, author, row.sequence, vote.value, expression))
-        if votes:
-            db.executemany(_SET_VOTE, votes)
+        return votes
+
+    def write_rows(self, db: apsw.Connection, votes: _Values) -> None:
+        """Store votes."""
+        db.executemany(_SET_VOTE, votes)
 
 
-def _fold_subscription(db: apsw.Connection, row: FoldRow) -> None:
+def _subscription_in(row: FoldRow) -> _Values:
     match row.content:
         case {"channel": str(text), "subscribed": bool(is_on)} if name := channel_meant(text):
-            db.execute(_SET_SUBSCRIPTION, (feed_mark(row.author), name, row.sequence, is_on))
+            return [(feed_mark(row.author), name, row.sequence, is_on)]
+    return []
 
 
 def _fold_deletion(db: apsw.Connection, post: FoldRow) -> None:

@@ -465,6 +465,14 @@ class Log:
         """Close the reading connections."""
         self._readers.close()
 
+    def _catch_up(self, ahead: tuple[Ahead, ...]) -> None:
+        """Learn what ``between`` needs in a process that does not write: new feeds and times."""
+        self._ahead, known = ahead, next(reversed(self._feeds), 0)
+        with self._readers.lend() as db:
+            sql = "SELECT feed_no, feed, format FROM feeds WHERE feed_no > ? ORDER BY feed_no"
+            for number, feed, name in db.execute(sql, (known,)):
+                self._feeds[number] = (FeedId(feed), name)
+
     def _select(self, where: str, bindings: tuple[object, ...]) -> list[Stored]:
         with self._readers.lend() as db:
             rows = db.execute(f"SELECT {_COLUMNS} FROM messages m {where}", bindings)

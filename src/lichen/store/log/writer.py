@@ -182,6 +182,7 @@ class LogWriter:
         self.is_clock_wrong = found is None
         if found is not None:
             first, ahead = found
+            self.flush()  # see ``FoldEngine.fold_again``
             fold_again((first, log.last_no))
             self.set_meta(ahead=encode_ahead(ahead))
             log._ahead = ahead

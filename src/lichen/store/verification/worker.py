@@ -1,15 +1,17 @@
-"""The worker process, and its work: chaining messages and verifying some signatures.
+"""The worker process, and its work: chaining messages, verifying some, and preparing view rows.
 
 Run as ``python -m lichen.store.verification.worker``, it answers requests from standard input. A
 request is its length (four bytes, little endian), a letter and a body; an answer is its length and
 a body, in request order. The first request carries the network's HMAC key, if any, and its answer
 signals readiness. The process exits at the end of its input, and so with the peer, however that
-ends. It opens no file and logs nothing.
+ends. It writes no file and logs nothing.
 """
 
 import gc
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import redirect_stdout
+from importlib import import_module
 from typing import BinaryIO, Final
 
 import msgspec
@@ -29,6 +31,9 @@ LEFT_ONE_IN: Final = 3
 It has no peers to serve meanwhile, so this balances the two processes.
 """
 
+OBJECTS_NEW_MAX: Final = 100_000
+"""Reference cycles are rare here, and looking for them as usual costs a tenth of the time."""
+
 BEGIN: Final = b"B"
 """The body is the HMAC key or empty, the answer empty."""
 TEXTS: Final = b"T"
@@ -39,6 +44,8 @@ LINES: Final = b"L"
 """The body is a block of lines, the answer ``Chained``."""
 RECORDS: Final = b"R"
 """The body is a list of records of ssb-db2, the answer ``Chained``."""
+PREPARE: Final = b"P"
+"""Body and answer are those of ``views/preparation.py``."""
 LENGTH_BYTES: Final = 4
 
 _read_texts = msgspec.msgpack.Decoder(list[bytes]).decode
@@ -129,6 +136,8 @@ def serve(requests: BinaryIO, answers: BinaryIO) -> None:
         if kind == BEGIN:
             feed_format = ClassicFormat(body or None)
             answer = b""
+        elif kind == PREPARE:
+            answer = import_module("lichen.store.views.preparation").answer(body)
         else:
             answer = _write(work[kind](body))
         answers.write(len(answer).to_bytes(LENGTH_BYTES, "little"))
@@ -138,6 +147,7 @@ def serve(requests: BinaryIO, answers: BinaryIO) -> None:
 
 if __name__ == "__main__":
     ignore_stop_requests()  # the peer decides when this process exits
-    # Nothing here creates reference cycles, and collecting them costs a tenth of the time.
-    gc.disable()
-    serve(sys.stdin.buffer, sys.stdout.buffer)
+    gc.set_threshold(OBJECTS_NEW_MAX)
+    pipe = sys.stdout.buffer
+    with redirect_stdout(sys.stderr):  # an app's view may print
+        serve(sys.stdin.buffer, pipe)

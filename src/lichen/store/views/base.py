@@ -1,15 +1,17 @@
 """The views of every peer: messages by type, links, contacts, edits and deletions."""
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Sequence
 
 import apsw
+import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
 from lichen.feed.refs import is_link
 from lichen.feed.revisions import DELETION, EDIT
 from lichen.store.log import feed_mark, link_mark
-from lichen.store.views.rows import FoldRow, View, delete_rows
+from lichen.store.views.rows import FoldRow, Values, View, delete_rows
 from lichen.words import N_
 
 PRIVATE = ""
@@ -18,48 +20,76 @@ REL_CHARACTERS_MAX = 200
 """The longest key path stored with a link; real ones have a dozen characters."""
 PATHS = ("vote.link", "root", "branch", "mentions.link", "contact", "about", "fork", "image.link")
 """The most common paths, stored as their index here. Only append to this."""
+BLOCK = 63
+"""Consecutive ``received_no`` whose types share a row: the bits of a positive integer."""
 _NUMBERS = {path: number for number, path in enumerate(PATHS)}
 
 
 class IndexView:
     """Every message by type (``PRIVATE``: a box), and every link in its content.
 
-    Everything else about a message is read from the log by its number. A link is a string that is
-    exactly the id of a feed, message or blob, and is stored as its mark (``store/log/marks.py``).
-    ``rel`` is the path of keys to it, without list indexes: ``root``, ``branch``, ``vote.link``.
+    A type has one bit for each of its messages; ``messages`` shows them as rows. Everything else
+    about a message is read from the log by its number.
+
+    A link is a string that is exactly the id of a feed, message or blob, and is stored as its mark
+    (``store/log/marks.py``). ``rel`` is the path of keys to it, without list indexes: ``root``,
+    ``branch``, ``vote.link``.
     """
 
     name = "index"
     title = N_("Message types and links")
-    version = 3
-    schema = """
-        CREATE TABLE messages(
-            type TEXT NOT NULL, received_no INTEGER NOT NULL,
-            PRIMARY KEY(type, received_no)) WITHOUT ROWID;
+    version = 4
+    schema = f"""
+        CREATE TABLE message_types(
+            type TEXT NOT NULL, block INTEGER NOT NULL, bits INTEGER NOT NULL,
+            PRIMARY KEY(type, block)) STRICT, WITHOUT ROWID;
+        CREATE VIEW messages AS SELECT t.type, block * {BLOCK} + place.value AS received_no
+            FROM message_types t CROSS JOIN json_each('{[*range(BLOCK)]}') place
+            WHERE bits >> place.value & 1;
         CREATE TABLE links(
             target INTEGER NOT NULL, received_no INTEGER NOT NULL, rel ANY NOT NULL,
             PRIMARY KEY(target, received_no, rel)) STRICT, WITHOUT ROWID;
-        """
+        """  # noqa: S608 (constants of this program)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Index each message and its links."""
+        self.write_rows(db, self.prepare_rows(rows))
+
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[Values, Values]:
+        """Return the blocks of types, and the links."""
+        bits: defaultdict[tuple[str, int], int] = defaultdict(int)
+        for row in rows:
+            bits[row.type or PRIVATE, row.received_no // BLOCK] |= 1 << row.received_no % BLOCK
+        links: Values = [
+            (link_mark(target), row.received_no, _NUMBERS.get(path, path))
+            for row in rows
+            if not isinstance(row.content, str)
+            for target, path in links_in(row.content)
+        ]
+        return [(*place, held) for place, held in bits.items()], links
+
+    def write_rows(self, db: apsw.Connection, prepared: tuple[Values, Values]) -> None:
+        """Store blocks and links."""
+        blocks, links = prepared
         db.executemany(
-            "INSERT OR IGNORE INTO messages VALUES(?,?)",
-            [(row.type or PRIVATE, row.received_no) for row in rows],
+            "INSERT INTO message_types VALUES(?,?,?)"
+            " ON CONFLICT DO UPDATE SET bits = bits | excluded.bits",
+            blocks,
         )
-        db.executemany(
-            "INSERT OR IGNORE INTO links VALUES(?,?,?)",
-            [
-                (link_mark(target), row.received_no, kept_path(rel))
-                for row in rows
-                if not isinstance(row.content, str)
-                for target, rel in links_in(row.content)
-            ],
-        )
+        db.executemany("INSERT OR IGNORE INTO links VALUES(?,?,?)", links)
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove messages and their links, by a full scan."""
-        delete_rows(db, numbers, "messages", "links")
+        gone: defaultdict[int, int] = defaultdict(int)
+        for number in numbers:
+            gone[number // BLOCK] |= 1 << number % BLOCK
+        db.execute(
+            "UPDATE message_types SET bits = bits & ~gone.value FROM json_each(?) gone"
+            " WHERE block = CAST(gone.key AS INTEGER)",
+            (orjson.dumps(gone, option=orjson.OPT_NON_STR_KEYS).decode(),),
+        )
+        db.execute("DELETE FROM message_types WHERE bits = 0")
+        delete_rows(db, numbers, "links")
 
 
 class ContactsView:
@@ -85,12 +115,19 @@ class ContactsView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Store the contacts that are newer than the stored ones."""
-        contacts = [
+        self.write_rows(db, self.prepare_rows(rows))
+
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> Values:
+        """Return the contacts."""
+        return [
             (feed_mark(each.source), each.target, each.value, each.sequence, row.received_no)
             for row in rows
             if not isinstance(row.content, str)
             and (each := contact_of(row.author, row.sequence, row.content)) is not None
         ]
+
+    def write_rows(self, db: apsw.Connection, contacts: Values) -> None:
+        """Store contacts."""
         db.executemany(
             "INSERT INTO contacts VALUES(?,?,?,?,?) ON CONFLICT DO UPDATE SET"
             " value = excluded.value, sequence = excluded.sequence,"
@@ -141,17 +178,28 @@ def kept_path(path: str) -> int | str:
     return _NUMBERS.get(path, path)
 
 
-def links_in(content: dict[str, JsonValue]) -> Iterator[tuple[str, str]]:
-    """Yield each link in a content with its path of keys."""
-    waiting: list[tuple[str, JsonValue]] = list(content.items())
-    while waiting:
-        path, value = waiting.pop()
-        if isinstance(value, str):
+def numbers_in(block: int, bits: int) -> list[int]:
+    """Return the ``received_no`` in a row of ``message_types``, lowest first."""
+    numbers = []
+    while bits:
+        lowest = bits & -bits
+        numbers.append(block * BLOCK + lowest.bit_length() - 1)
+        bits ^= lowest
+    return numbers
+
+
+def links_in(content: dict[str, JsonValue]) -> list[tuple[str, str]]:
+    """Return each link in a content with its path of keys."""
+    found = []
+    members: list[tuple[str, JsonValue]] = [*content.items()]
+    for path, value in members:  # nested members are appended
+        if type(value) is str:
             # Nearly all texts are ruled out by their length.
             if 52 <= len(value) <= 53 and is_link(value):
-                yield value, path[:REL_CHARACTERS_MAX]
-        elif isinstance(value, dict):
+                found.append((value, path[:REL_CHARACTERS_MAX]))
+        elif type(value) is dict:
             for key, item in value.items():
-                waiting.append((f"{path}.{key}", item))
-        elif isinstance(value, list):
-            waiting.extend((path, item) for item in value)
+                members.append((f"{path}.{key}", item))
+        elif type(value) is list:
+            members += [(path, item) for item in value]
+    return found

@@ -16,21 +16,31 @@ from lichen.store.views.order import Wanted, stretches_of
 from lichen.store.views.rows import LATE, View, ViewsFile
 from lichen.store.writer import resolve
 
+HURRIED_SLICES_MAX = 8
+"""Slices folded ahead of queued messages: those requested earlier, and the awaited ones."""
+
 
 class FoldCoordinator:
     """The engines of a store; ``first`` returns that of views.db, once it is open.
 
-    ``submit`` runs a job in the writer thread. ``wait_for``, ``fold_soon`` and ``is_behind`` are
-    thread-safe; all other methods are for the writer.
+    ``submit`` runs a job in the writer thread, which then folds at once. ``hurry`` runs one before
+    the queued messages, and ``wake`` has the writer fold when none arrive. ``wait_for``,
+    ``fold_soon``, ``changes`` and ``is_behind`` are thread-safe; the others are for the writer.
     """
 
-    __slots__ = ("_first", "_is_held", "_names", "_submit", "_waiting", "extra")
+    __slots__ = ("_first", "_hurry", "_is_held", "_names", "_submit", "_waiting", "_wake", "extra")
 
     def __init__(
-        self, first: Callable[[], FoldEngine], submit: Callable[[Callable[[], None]], Future[None]]
+        self,
+        first: Callable[[], FoldEngine],
+        submit: Callable[[Callable[[], None]], Future[None]],
+        hurry: Callable[[Callable[[], None]], Future[None]],
+        wake: Callable[[], None],
     ) -> None:
         self._first = first
         self._submit = submit
+        self._hurry = hurry
+        self._wake = wake
         self._is_held = False
         self._names: list[frozenset[str]] | None = None
         self._waiting: list[Wanted] = []
@@ -81,6 +91,8 @@ class FoldCoordinator:
         wanted = Wanted(frozenset(names) or self._names[0], interval, Future())
         if not after_jobs and self._is_shown(wanted):
             resolve(wanted.future)
+        elif wanted.is_short and not after_jobs:
+            self._hurry(lambda: self._fold_for(wanted))
         else:
             self._submit(lambda: self._wait(wanted))
         return wanted.future
@@ -88,7 +100,16 @@ class FoldCoordinator:
     def fold_soon(self, _news: object) -> None:
         """Wake the writer to fold, because rows arrived or damage was found."""
         with suppress(StoreClosed):
-            self._submit(lambda: None)
+            if self._is_hurried():
+                self._hurry(self._fold_for)
+            elif self._waiting:
+                self._submit(lambda: None)
+            else:
+                self._wake()
+
+    def changes(self) -> int:
+        """Return a number that grows whenever the rows of any view may have changed."""
+        return sum(engine.changes() for engine in self._engines())
 
     def is_behind(self) -> bool:
         """Return whether there is something to fold now."""
@@ -151,6 +172,17 @@ class FoldCoordinator:
         for engine in self._engines():
             engine.rests_until = 0.0
         self._answer()
+
+    def _is_hurried(self) -> bool:
+        return any(each.is_short and not each.future.done() for each in self._waiting)
+
+    def _fold_for(self, *wanted: Wanted) -> None:
+        """Fold until the short waits are over, or need rows that have not arrived."""
+        for each in wanted:
+            self._wait(each)
+        for _ in range(HURRIED_SLICES_MAX):
+            if not self._is_hurried() or self.fold() != 0.0:
+                return
 
     def _answer(self) -> None:
         for wanted in self._waiting:

@@ -51,13 +51,14 @@ class ViewProgress(msgspec.Struct, frozen=True):
 class Cursor:
     """A view and the parts of the log that it covers.
 
-    ``folded`` is what readers see; ``reached`` also includes uncommitted intervals. ``changes``
-    grows whenever the visible rows may have changed.
+    ``folded`` is what readers see; ``reached`` also includes uncommitted intervals, and ``planned``
+    also those whose rows were requested. ``changes`` grows whenever the visible rows may have
+    changed, and ``rewinds`` whenever a part is to be folded again.
     """
 
     __slots__ = (
-        *("_has_new", "_keys", "_loose", "_samples", "changes", "folded", "is_early", "reached"),
-        *("title", "types", "view"),
+        *("_has_new", "_keys", "_loose", "_samples", "_stored", "changes", "folded", "is_early"),
+        *("planned", "reached", "rewinds", "title", "types", "view"),
     )
 
     def __init__(self, view: View) -> None:
@@ -67,19 +68,25 @@ class Cursor:
         self.is_early: bool = self.types is not None and getattr(view, "is_early", False)
         self.folded: tuple[Interval, ...] = ()
         self.reached: tuple[Interval, ...] = ()
-        self.changes = 0
+        self.planned: tuple[Interval, ...] = ()
+        self.changes = self.rewinds = 0
         self._has_new = False
+        self._stored: tuple[Interval, ...] = ()
         self._loose: tuple[Interval, ...] = ()  # invalidated, but their rows still exist
         self._keys: dict[int, bytes] = {}
         self._samples: tuple[tuple[float, int, int], ...] = ()
 
     def restart(self, intervals: tuple[Interval, ...] = (), keys: Keys | None = None) -> None:
         """Begin with these intervals; ``keys`` are those of their ends."""
-        self.folded = self.reached = intervals
+        self._stored = self.folded = self.reached = self.planned = intervals
         self._loose = ()
         self.changes += 1
         self._keys = dict(keys or {})
         self._samples = ()
+
+    def plan(self, interval: Interval) -> None:
+        """Note that the rows of an interval were requested."""
+        self.planned = with_interval(self.planned, interval)
 
     def reach(self, interval: Interval, keys: Keys, *, has_rows: bool) -> None:
         """Note that an interval was folded; ``keys`` are those of its ends."""
@@ -89,19 +96,24 @@ class Cursor:
         self._loose = without_interval(self._loose, interval)
 
     def invalidate(self, interval: Interval, keys: Keys) -> None:
-        """Mark an interval to be folded again; ``keys`` are those just outside its ends."""
+        """Mark an interval to be folded again; ``keys`` are those just outside its ends.
+
+        Readers lose it before the commit, which may tell them of a key that its rows lack.
+        """
+        self.folded = without_interval(self.folded, interval)
+        self.rewinds += 1
         self._keys.update(keys)
-        self.reached = without_interval(self.reached, interval)
+        self.reached = self.planned = without_interval(self.reached, interval)
         self._loose = with_interval(self._loose, interval)
 
     def roll_back(self) -> None:
         """Forget the uncommitted intervals after a rollback."""
-        self.reached = self.folded
+        self.folded = self.reached = self.planned = self._stored
 
     def write(self, db: apsw.Connection) -> None:
         """Record the folded intervals, in the transaction that holds their rows."""
         name = self.view.name
-        gone, come = set(self.folded) - set(self.reached), set(self.reached) - set(self.folded)
+        gone, come = {*self._stored} - {*self.reached}, {*self.reached} - {*self._stored}
         db.executemany(
             "DELETE FROM view_folded WHERE view = ? AND first = ?",
             [(name, first) for first, _ in gone],
@@ -113,7 +125,7 @@ class Cursor:
 
     def written(self, total: int) -> None:
         """Expose the committed progress to readers; the log has ``total`` messages."""
-        self.folded = self.reached
+        self._stored = self.folded = self.reached
         self.changes += self._has_new
         self._has_new = False
         ends = {end for interval in self.folded for end in interval}

@@ -2,17 +2,21 @@
 
 Rows and progress are committed together, so a crash loses only that transaction. It spans several
 slices: each is short, so that other writes wait little, and pages touched by many slices are
-written once. A view is rebuilt if its version changed, its file is damaged, or its progress
-disagrees with the log (after a power cut or a replacement). A message that makes a fold fail is set
-aside with the error's class, and folding continues. The traceback is reported without the error's
-text, which may quote a private message.
+written once. Where another thread or process supplies the rows, it works a few slices ahead.
+
+A view is rebuilt if its version changed, its file is damaged, or its progress disagrees with the
+log (after a power cut or a replacement). A message that makes a fold fail is set aside with the
+error's class, and folding continues. The traceback is reported without the error's text, which may
+quote a private message.
 """
 
 import time
+from collections import deque
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
+from typing import cast
 
 import apsw
 import msgspec
@@ -20,13 +24,26 @@ import msgspec
 from lichen.feed.boxes.hidden import traceback_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import msg_key_bytes
+from lichen.feed.revisions import REVISES
 from lichen.store.errors import StoreError, reason_of
 from lichen.store.log import Log
-from lichen.store.schema import durable, immediate, open_for_writing
+from lichen.store.schema import bound_write_ahead_log, durable, immediate, open_for_writing
+from lichen.store.verification.process import WorkerProcess
 from lichen.store.views.cursors import Cursor, ViewProgress
-from lichen.store.views.intervals import Interval, first_gap
+from lichen.store.views.intervals import Interval, count, first_gap
 from lichen.store.views.order import Order, Slice, Wanted, near_feeds
-from lichen.store.views.rows import FoldRow, Source, UnfoldingView, View, log_rows
+from lichen.store.views.preparation import Prepared, prepare
+from lichen.store.views.rows import (
+    FoldRow,
+    PreparingView,
+    Source,
+    UnfoldingView,
+    View,
+    decode_rows,
+    log_rows,
+    rows_for,
+    types_of,
+)
 from lichen.store.views.tables import (
     VIEWS_SCHEMA,
     Opener,
@@ -42,13 +59,21 @@ COMMIT_ROWS = 20_000
 """Messages folded in one transaction at most: some 0.5 s of work that a crash would cost."""
 COMMIT_S = 1.0
 """How long folded rows may stay uncommitted, and so invisible to readers."""
-CACHE_KIB = 65_536
-"""Page cache while folding, which touches pages everywhere; released afterwards."""
-CHECKPOINT_PAGES = 16_384
-"""Pages of the write-ahead log (64 MiB) that trigger a checkpoint.
+COMMIT_FILE_BYTES = 16 * 1024 * 1024
+COMMIT_FACTOR_MAX = 6
+"""Both limits grow with a file beyond that size, up to this factor.
 
-Heavy folding rewrites most pages several times, and only the last version is copied.
+Keys are hashes, so a commit of a few thousand messages writes nearly every page of their tables.
 """
+CACHE_KIB = 32_768
+"""Page cache while folding, which touches pages everywhere; released afterwards."""
+AHEAD_SLICES = 6
+"""Slices requested at once from a source that answers later, so that it never waits.
+
+While the worker process owes all of them, the writer prepares another slice itself.
+"""
+WORKER_ROWS_MIN = 5_000
+"""The backlog from which the worker process pays for its start."""
 _FOLD_ERRORS = (
     apsw.SQLError,
     apsw.ConstraintError,
@@ -72,6 +97,14 @@ class SetAside(msgspec.Struct, frozen=True):
     fault: str
 
 
+class _Asked(msgspec.Struct, frozen=True):
+    """A slice and the future of its rows; ``is_delayed`` if they did not come at once."""
+
+    chosen: Slice
+    answer: Future[list[FoldRow]] | Future[Prepared]
+    is_delayed: bool
+
+
 class _FoldError(Exception):
     """A fold failed outside a savepoint, so the whole transaction must be rolled back."""
 
@@ -80,9 +113,10 @@ class FoldEngine:
     """Owns one file of views. Only ``changes``, ``progress`` and ``shows`` are thread-safe.
 
     ``own`` returns the owner; ``near`` returns the nearby feeds if another file has the contacts.
-    ``source`` supplies the rows. ``on_rows`` is called from any thread when delayed rows arrive,
-    and ``on_written`` from the writer thread after a commit. Any thread may set ``damage``, which
-    the writer then handles. ``rests_until`` is when to retry after a read or write error.
+    ``source`` supplies the rows, unless ``worker`` prepares them from the log. ``on_rows`` is
+    called from any thread when delayed rows arrive, and ``on_written`` from the writer thread after
+    a commit. Any thread may set ``damage``, which the writer then handles. ``rests_until`` is when
+    to retry after a read or write error.
     """
 
     def __init__(
@@ -96,31 +130,40 @@ class FoldEngine:
         *,
         near: Callable[[], list[list[FeedId]]] | None = None,
         source: Source = log_rows,
+        worker: WorkerProcess | None = None,
         on_rows: Callable[[object], None] | None = None,
         on_written: Callable[[], None] | None = None,
+        readers: ViewReaders | None = None,
     ) -> None:
         self._log = log
         self._on_notice = on_notice
         self._on_error = on_error
         self._own = own
         self._source = source
+        self._worker = worker
         self._on_rows = on_rows
         self._on_written = on_written
         self._cursors = {view.name: Cursor(view) for view in views}
         assert len(self._cursors) == len(views), "two views share a name"
         cursors = tuple(self._cursors.values())
         self._order = Order(cursors, log, near or self.near_feeds)
-        self._asked: tuple[Slice, Future[list[FoldRow]]] | None = None
+        self._asked: deque[_Asked] = deque()
         self._reported_places: set[tuple[str, ...]] = set()
         self._is_careful = False
         self._unwritten = 0
         self._started_at = 0.0
+        self._factor = 1.0
         self._is_cache_full = False
         self.rests_until = 0.0
         self.damage = ""
         self._opener = Opener(path, _connect, log, cursors, on_notice)
         self._db = self._opener.open()
-        self.readers = ViewReaders(path)
+        self.readers = readers or ViewReaders(path)
+
+    @property
+    def names(self) -> Collection[str]:
+        """The names of the views. From any thread."""
+        return self._cursors.keys()
 
     def add(self, view: View) -> None:
         """Add a late view, resuming where an earlier run left it."""
@@ -153,9 +196,15 @@ class FoldEngine:
         with self.readers.lend() as db:
             return [SetAside(*row) for row in db.execute(sql) if row[0] in self._cursors]
 
-    def changes(self, name: str) -> int:
-        """Return a number that grows whenever a view's rows may have changed."""
+    def changes(self, name: str | None = None) -> int:
+        """Return a number that grows whenever the rows of a view, or of any, may have changed."""
+        if name is None:
+            return sum(cursor.changes for cursor in self._cursors.values())
         return self._cursors[name].changes
+
+    def rewinds(self, name: str) -> int:
+        """Return a number that grows whenever a view is to fold older messages again."""
+        return self._cursors[name].rewinds
 
     def folded(self, name: str) -> tuple[Interval, ...]:
         """Return which parts of the log readers see in a view."""
@@ -167,7 +216,7 @@ class FoldEngine:
         return [] if own is None or "contacts" not in self._cursors else near_feeds(self._db, own)
 
     def fold_slice(self, waiting: Sequence[Wanted], *, is_held: bool) -> float | None:
-        """Fold one slice; return the seconds until the next, None if done or awaiting rows.
+        """Fold one slice; return the seconds until the next, None if there is nothing to do.
 
         With ``is_held``, only awaited intervals are folded.
         """
@@ -178,15 +227,18 @@ class FoldEngine:
             with self._recreating_if_damaged():
                 if self.damage:
                     self._recreate(self.damage)
-                if self._asked is None:
-                    self._ask(self._order.next(waiting, is_held=is_held))
+                self._ask_ahead(waiting, is_held=is_held)
+                is_done = not self._asked
                 is_folded = self._fold_asked()
-                if not is_folded or self._is_writing_due(waiting):
+                if is_done or self._is_writing_due(waiting):
                     self._write()
-                if not is_folded and self._is_cache_full:
+                if is_done and self._is_cache_full:
                     self._db.release_memory()
                     self._is_cache_full = False
-                return 0.0 if is_folded else None
+                if is_folded:
+                    return 0.0
+                until_commit_s = self._started_at + COMMIT_S * self._factor - time.monotonic()
+                return max(0.0, until_commit_s) if self._db.in_transaction else None
         except _FoldError:
             # Use savepoints from now on, so that a failing message costs only one rollback.
             self._roll_back()
@@ -215,7 +267,11 @@ class FoldEngine:
                     make_view(self._db, cursor)
 
     def fold_again(self, *intervals: Interval, note: Note | None = None) -> None:
-        """Fold intervals again, because their rows in the log or the source will change."""
+        """Fold intervals again, because their rows in the log or the source will change.
+
+        Flush the log first. The old rows stay while no cursor names their messages, so the next
+        start would not notice that a power cut has taken these from the log.
+        """
         self._drop_asked()
         try:
             with self._recreating_if_damaged():
@@ -295,43 +351,83 @@ class FoldEngine:
         self.rests_until = time.monotonic() + RETRY_S
         return RETRY_S
 
-    def _ask(self, chosen: Slice | None) -> None:
-        if chosen is None:
-            return
-        types: set[str] | None = set()
+    def _ask_ahead(self, waiting: Sequence[Wanted], *, is_held: bool) -> None:
+        asked = self._asked
+        if urgent := self._order.urgent(waiting):
+            asked.appendleft(self._ask(urgent, may_use_worker=False))
+        while not asked or (asked[-1].is_delayed and len(asked) < AHEAD_SLICES):
+            chosen = self._order.next(waiting, is_held=is_held)
+            if chosen is None:
+                return
+            backlog = self._log.last_no - count(chosen.cursors[0].planned)
+            asked.append(self._ask(chosen, may_use_worker=backlog >= WORKER_ROWS_MIN))
+        is_worker_behind = self._worker is not None and not asked[0].answer.done()
+        if is_worker_behind and (chosen := self._order.next(waiting, is_held=is_held)):
+            asked.appendleft(self._ask(chosen, may_use_worker=False))
+
+    def _ask(self, chosen: Slice, *, may_use_worker: bool) -> _Asked:
+        views = [cursor.view for cursor in chosen.cursors]
+        answer: Future[list[FoldRow]] | Future[Prepared] | None = None
+        if self._worker is not None and may_use_worker and not self._is_careful:
+            answer = prepare(self._worker, self._log, chosen.interval, views)
+        if answer is None:
+            types = types_of(views)
+            answer = self._source(
+                self._log, chosen.interval, None if types is None else sorted(types)
+            )
         for cursor in chosen.cursors:
-            types = None if types is None or cursor.types is None else types | cursor.types
-        rows = self._source(self._log, chosen.interval, None if types is None else sorted(types))
-        self._asked = (chosen, rows)
-        if self._on_rows is not None and not rows.done():
-            rows.add_done_callback(self._on_rows)
+            cursor.plan(chosen.interval)
+        is_delayed = not answer.done()
+        if self._on_rows is not None and is_delayed:
+            answer.add_done_callback(self._on_rows)
+        return _Asked(chosen, answer, is_delayed)
 
     def _drop_asked(self) -> None:
-        """Cancel the pending request for rows, which would be stale."""
-        if self._asked is not None:
-            self._asked[1].cancel()
-            self._asked = None
+        """Cancel the pending requests for rows, which would be stale."""
+        while self._asked:
+            self._asked.pop().answer.cancel()
+        for cursor in self._cursors.values():
+            cursor.planned = cursor.reached
 
     def _fold_asked(self) -> bool:
-        """Fold the requested rows; return False if none were requested or have arrived."""
-        if self._asked is None or not self._asked[1].done():
+        """Fold the oldest requested rows; return False if none were requested or have arrived."""
+        if not self._asked or not self._asked[0].answer.done():
             return False
-        (chosen, answer), self._asked = self._asked, None
-        rows = answer.result()
+        asked = self._asked.popleft()
+        chosen, answer = asked.chosen, asked.answer.result()
+        if isinstance(answer, Prepared):
+            size, prepared = answer.count, answer.rows
+            rows = decode_rows(self._log, self._log.at_numbers(answer.left))
+        else:
+            size, prepared, rows = len(answer), {}, answer
         keys = self._keys_at(chosen.interval)
         if not self._db.in_transaction:
-            self._db.execute("BEGIN IMMEDIATE")
-            self._started_at = time.monotonic()
-        wanted = {
-            cursor: rows if of is None else [row for row in rows if row.type in of]
-            for cursor, of in ((cursor, cursor.types) for cursor in chosen.cursors)
-        }
-        for cursor, its_rows in wanted.items():
-            self._fold_view(cursor.view, its_rows)
-        for cursor, its_rows in wanted.items():
-            cursor.reach(chosen.interval, keys, has_rows=bool(its_rows))
-        self._unwritten += max(len(rows), 1)
+            self._begin()
+        for cursor in chosen.cursors:
+            view = cursor.view
+            its_rows = rows_for(view, rows)
+            if view.name in prepared:
+                self._write_prepared(cast("PreparingView", view), prepared[view.name])
+                its_rows = [row for row in its_rows if row.type in REVISES]
+            self._fold_view(view, its_rows)
+            cursor.reach(chosen.interval, keys, has_rows=bool(its_rows) or view.name in prepared)
+        self._unwritten += max(size, 1)
         return True
+
+    def _begin(self) -> None:
+        self._db.execute("BEGIN IMMEDIATE")
+        self._started_at = time.monotonic()
+        pages = self._db.pragma("page_count") - self._db.pragma("freelist_count")
+        factor = pages * VIEWS_SCHEMA.page_bytes / COMMIT_FILE_BYTES
+        self._factor = min(max(factor, 1.0), COMMIT_FACTOR_MAX)
+
+    def _write_prepared(self, view: PreparingView, prepared: object) -> None:
+        try:
+            view.write_rows(self._db, prepared)
+        except Exception as error:
+            if _is_disk_error(error):
+                raise
+            raise _FoldError from error
 
     def _has(self, wanted: Wanted, held: Callable[[Cursor], tuple[Interval, ...]]) -> bool:
         first, last = wanted.interval
@@ -342,7 +438,8 @@ class FoldEngine:
         )
 
     def _is_writing_due(self, waiting: Sequence[Wanted]) -> bool:
-        if self._unwritten >= COMMIT_ROWS or time.monotonic() - self._started_at >= COMMIT_S:
+        open_s = time.monotonic() - self._started_at
+        if max(self._unwritten / COMMIT_ROWS, open_s / COMMIT_S) >= self._factor:
             return True
         return any(
             self._has(wanted, lambda cursor: cursor.reached) and not self.shows(wanted)
@@ -364,6 +461,7 @@ class FoldEngine:
             self._on_written()
 
     def _roll_back(self) -> None:
+        self._drop_asked()
         # A full disk may have ended the transaction already; a damaged file is deleted anyway.
         if not self.damage and self._db.in_transaction:
             self._db.execute("ROLLBACK")
@@ -379,8 +477,7 @@ class FoldEngine:
             with savepoint(self._db) if self._is_careful else nullcontext():
                 view.fold(self._db, rows)
         except Exception as error:
-            # An app's fold may fail on any content, but a disk error is not caused by a message.
-            if isinstance(error, apsw.Error) and not isinstance(error, _FOLD_ERRORS):
+            if _is_disk_error(error):
                 raise
             if not self._is_careful:
                 raise _FoldError from error
@@ -412,10 +509,15 @@ class FoldEngine:
         return {number: msg_key_bytes(found[number]) if number in found else b"" for number in ends}
 
 
+def _is_disk_error(error: Exception) -> bool:
+    """Return whether no message caused an error. An app's fold may fail on any content."""
+    return isinstance(error, apsw.Error) and not isinstance(error, _FOLD_ERRORS)
+
+
 def _connect(path: Path) -> apsw.Connection:
     """Open a file with the memory that folding a whole log needs, and without temporary files."""
     db = open_for_writing(path, VIEWS_SCHEMA)
     db.pragma("temp_store", "memory")
     db.pragma("cache_size", -CACHE_KIB)
-    db.wal_autocheckpoint(CHECKPOINT_PAGES)
+    bound_write_ahead_log(db)
     return db

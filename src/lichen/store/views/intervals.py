@@ -1,19 +1,21 @@
 """Sorted, merged intervals of ``received_no``, which record what a view has folded."""
 
+from bisect import bisect_left, bisect_right
+from operator import itemgetter
+
 Interval = tuple[int, int]
 """The first and the last number, inclusive."""
+_first, _last = itemgetter(0), itemgetter(1)
 
 
 def with_interval(intervals: tuple[Interval, ...], added: Interval) -> tuple[Interval, ...]:
     """Add an interval, merging it with those that it overlaps or touches."""
     first, last = added
-    apart: list[Interval] = []
-    for other_first, other_last in intervals:
-        if other_last + 1 < first or last + 1 < other_first:
-            apart.append((other_first, other_last))
-        else:
-            first, last = min(first, other_first), max(last, other_last)
-    return tuple(sorted([*apart, (first, last)]))
+    start = bisect_left(intervals, first - 1, key=_last)
+    end = bisect_right(intervals, last + 1, key=_first)
+    if start < end:
+        first, last = min(first, intervals[start][0]), max(last, intervals[end - 1][1])
+    return (*intervals[:start], (first, last), *intervals[end:])
 
 
 def without_interval(intervals: tuple[Interval, ...], taken: Interval) -> tuple[Interval, ...]:
@@ -33,9 +35,7 @@ def first_gap(intervals: tuple[Interval, ...], last_no: int, first_no: int = 1) 
     """Return the oldest run of numbers from ``first_no`` to ``last_no`` that is not folded."""
     start = first_no
     end = last_no
-    for first, last in intervals:
-        if last < start:
-            continue
+    for first, last in intervals[bisect_left(intervals, start, key=_last) :]:
         if start < first:
             end = min(first - 1, last_no)
             break
@@ -47,9 +47,7 @@ def last_gap(intervals: tuple[Interval, ...], last_no: int, first_no: int = 1) -
     """Return the newest run of numbers from ``first_no`` to ``last_no`` that is not folded."""
     start = first_no
     end = last_no
-    for first, last in reversed(intervals):
-        if end < first:
-            continue
+    for first, last in reversed(intervals[: bisect_right(intervals, end, key=_first)]):
         if last < end:
             start = max(last + 1, first_no)
             break
@@ -59,4 +57,5 @@ def last_gap(intervals: tuple[Interval, ...], last_no: int, first_no: int = 1) -
 
 def count(intervals: tuple[Interval, ...]) -> int:
     """Return how many messages are folded."""
-    return sum(last - first + 1 for first, last in intervals)
+    total: int = sum(map(_last, intervals)) - sum(map(_first, intervals))
+    return total + len(intervals)

@@ -48,6 +48,11 @@ class Wanted(msgspec.Struct, frozen=True, eq=False):
     interval: Interval
     future: Future[None]
 
+    @property
+    def is_short(self) -> bool:
+        """Whether one slice covers it, so that it can go before all other work."""
+        return self.interval[1] - self.interval[0] < SLICE_ROWS
+
 
 class Slice(msgspec.Struct, frozen=True):
     """What to fold next: an interval of the log, into some views that all lack it."""
@@ -77,13 +82,18 @@ class Order:
         """Choose slices for one more view."""
         self._cursors = (*self._cursors, cursor)
 
+    def urgent(self, waiting: Iterable[Wanted]) -> Slice | None:
+        """Return a slice that a short wait needs, if there is one."""
+        needed = (self._needed(wanted) for wanted in waiting if wanted.is_short)
+        return next(filter(None, needed), None)
+
     def next(self, waiting: Iterable[Wanted], *, is_held: bool) -> Slice | None:
         """Return what to fold next, None if nothing is left; ``is_held``: only what is awaited."""
         for wanted in sorted(waiting, key=_is_late):
-            cursors = [each for each in self._cursors if each.view.name in wanted.names]
-            if wanted.interval[0] == 1 and len(cursors) == len(self._cursors) and not is_held:
+            is_for_all = all(each.view.name in wanted.names for each in self._cursors)
+            if wanted.interval[0] == 1 and is_for_all and not is_held:
                 continue  # any order serves a wait for everything
-            if found := _oldest(cursors, *wanted.interval):
+            if found := self._needed(wanted):
                 return found
         last_no = self._log.last_no
         if is_held or last_no == 0:
@@ -94,6 +104,10 @@ class Order:
             return found
         return self._near(last_no) or _newest(self._cursors, 1, last_no)
 
+    def _needed(self, wanted: Wanted) -> Slice | None:
+        cursors = [each for each in self._cursors if each.view.name in wanted.names]
+        return _oldest(cursors, *wanted.interval)
+
     def _early(self, early: Sequence[Cursor], last_no: int) -> Slice | None:
         """Return a slice for the early views, while the backlog is large enough to matter."""
         found = _oldest(early, 1, last_no)
@@ -101,7 +115,7 @@ class Order:
 
     def _missing(self, last_no: int) -> int:
         """Return the length of the log from the first gap in any view to its end."""
-        gaps = [first_gap(each.reached, last_no) for each in self._cursors]
+        gaps = [first_gap(each.planned, last_no) for each in self._cursors]
         return last_no + 1 - min((gap[0] for gap in gaps if gap), default=last_no + 1)
 
     def _near(self, last_no: int) -> Slice | None:
@@ -162,7 +176,7 @@ def stretches_of(numbers: Iterable[int]) -> list[Interval]:
 
 def _oldest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | None:
     """Return the oldest missing slice, for all views that lack it."""
-    gaps = [(each, first_gap(each.reached, last_no, first_no)) for each in cursors]
+    gaps = [(each, first_gap(each.planned, last_no, first_no)) for each in cursors]
     found = [(each, gap) for each, gap in gaps if gap is not None]
     if not found:
         return None
@@ -173,7 +187,7 @@ def _oldest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | N
 
 def _newest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | None:
     """Return a slice of the newest incomplete range, its oldest part first."""
-    gaps = [(each, last_gap(each.reached, last_no, first_no)) for each in cursors]
+    gaps = [(each, last_gap(each.planned, last_no, first_no)) for each in cursors]
     found = [(each, gap) for each, gap in gaps if gap is not None]
     if not found:
         return None

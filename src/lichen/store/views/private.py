@@ -54,6 +54,7 @@ Open = Callable[[Stored], Unsealed | None]
 REFUSALS: Final = frozenset({"market/cancel", "market/account-limit"})
 """Types with which a proposal is declined. They do not count as writing to somebody."""
 
+_BOXED = "WHERE received_no BETWEEN ? AND ? AND instr(data, ?) ORDER BY received_no"
 _BLOB = re.compile(rf"&{KEY_PATTERN}\.sha256")
 
 
@@ -75,8 +76,9 @@ class PrivateView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Index each message."""
-        db.executemany(
-            "INSERT OR IGNORE INTO private_messages VALUES(?)", [(row.received_no,) for row in rows]
+        numbers = orjson.dumps([row.received_no for row in rows]).decode()
+        db.execute(
+            "INSERT OR IGNORE INTO private_messages SELECT value FROM json_each(?)", (numbers,)
         )
         db.executemany(
             "INSERT OR IGNORE INTO private_contacts VALUES(?,?)",
@@ -173,13 +175,17 @@ class PrivateReadersView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add the readers of each message outside groups."""
+        direct = {
+            (row.author, frozenset(_readers(row)))
+            for row in rows
+            if row.group is None and row.type not in REFUSALS
+        }
         db.executemany(
             "INSERT OR IGNORE INTO private_readers VALUES(?,?)",
             [
-                (feed_mark(row.author), readers_mark(readers))
-                for row in rows
-                if row.group is None and row.type not in REFUSALS
-                for readers in (_readers(row), _readers(row) - {row.author})
+                (feed_mark(author), readers_mark(each))
+                for author, readers in direct
+                for each in (readers, readers - {author})
             ],
         )
 
@@ -233,7 +239,7 @@ class PrivateRows:
 
     def _rows(self, log: Log, interval: Interval) -> list[FoldRow]:
         open_message = self._open.result()
-        boxed = [each for each in log.between(*interval) if BOXED_MARK in each.data]
+        boxed = log._select(_BOXED, (*interval, BOXED_MARK))
         return [
             _with_original(log, open_message, row) if row.type in REVISES else row
             for row in self._open_shared(boxed, open_message)

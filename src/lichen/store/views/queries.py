@@ -6,6 +6,7 @@ Results are paged in order of receipt. A page continues after (or, newest first,
 
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
 from collections.abc import Callable, Collection, Mapping, Sequence
+from itertools import islice
 from typing import TypeVar
 
 import apsw
@@ -16,7 +17,7 @@ from lichen.feed.content import Contact
 from lichen.feed.message import FeedId
 from lichen.store.errors import ForeignTable, StoreReadFailed
 from lichen.store.log import Log, Stored, link_mark
-from lichen.store.views.base import PATHS, kept_path
+from lichen.store.views.base import BLOCK, PATHS, kept_path, numbers_in
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine, SetAside
 from lichen.store.views.intervals import Interval, first_gap
@@ -108,7 +109,7 @@ class Views:
 
     def behind(self, *names: str) -> Behind | None:
         """Return the backlog of the named views, or all in this file; None if up to date."""
-        wanted = names or {each.name for each in self._engine.progress()}
+        wanted = names or self._engine.names
         lagging = [each for each in self.progress() if each.behind and each.name in wanted]
         if not lagging:
             return None
@@ -122,6 +123,13 @@ class Views:
         unchanged.
         """
         return self._engine.changes(name)
+
+    def rewinds(self, name: str) -> int:
+        """Return a number that grows whenever a view is to fold older messages again.
+
+        That happens when a new key decrypts them. Take this number before ``folded``.
+        """
+        return self._engine.rewinds(name)
 
     def folded(self, name: str) -> tuple[Interval, ...]:
         """Return the intervals of ``received_no`` that a view covers."""
@@ -174,11 +182,19 @@ class Views:
 
     def by_type(self, kind: str, page: LogPage) -> list[Stored]:
         """Return a page of the public messages with the content type ``kind``."""
-        return self._stored(
-            "SELECT received_no FROM messages WHERE type = ? AND received_no > ?"
-            f" AND received_no < ? ORDER BY received_no {_direction(page)} LIMIT ?",
-            (kind, page.after, page.before, page.limit),
+        blocks = self.read(
+            "SELECT block, bits FROM message_types WHERE type = ? AND block BETWEEN ? AND ?"
+            f" ORDER BY block {_direction(page)} LIMIT ?",
+            # Each block has a message, but that of the first may lie outside the page.
+            (kind, page.after // BLOCK, page.before // BLOCK, page.limit + 1),
         )
+        numbers = (
+            number
+            for block, bits in blocks
+            for number in numbers_in(_int(block), _int(bits))[:: -1 if page.newest_first else 1]
+            if page.after < number < page.before
+        )
+        return self._log.at_numbers([*islice(numbers, page.limit)])
 
     def by_author(self, feed: FeedId, page: LogPage, *, kind: str | None = None) -> list[Stored]:
         """Return a page of one author's messages, only of the type ``kind`` if given."""
@@ -255,9 +271,9 @@ class Views:
         return {
             _int(number)
             for (number,) in self.read(
-                "SELECT received_no FROM json_each(?) n CROSS JOIN messages"
-                " ON messages.type = ? AND received_no = n.value",
-                (orjson.dumps(numbers).decode(), kind),
+                "SELECT n.value FROM json_each(?1) n CROSS JOIN message_types t"
+                " ON t.type = ?2 AND block = n.value / ?3 WHERE bits >> (n.value % ?3) & 1",
+                (orjson.dumps(numbers).decode(), kind, BLOCK),
             )
         }
 

@@ -6,7 +6,7 @@ messages first, resume after a crash, and rebuild a view at any time.
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
@@ -26,6 +26,8 @@ LATE = "late_"
 
 A run that does not add it keeps its tables and folds nothing into them.
 """
+Values = list[tuple[Any, ...]]
+"""The bindings of a statement for many rows."""
 # In canonical text, the only escapes with these digits are lone surrogates.
 _LONE_SURROGATE = re.compile(rb"(?<!\\)((?:\\\\)*)\\ud[89a-f][0-9a-f]{2}")
 
@@ -76,8 +78,9 @@ class View(Protocol):
 
     Any object with these members is a view. It may also have ``types``, a frozenset of the content
     types that it wants; ``title``, a name for people; ``is_early``, with ``types``, to be folded
-    first; and ``unfold(db, numbers)``, which removes the rows of deleted messages and so avoids a
-    rebuild.
+    first; ``unfold(db, numbers)``, which removes the rows of deleted messages and so avoids a
+    rebuild; and the two halves of its fold, ``prepare_rows(rows)`` and ``write_rows(db,
+    prepared)``, of which the first can then run in another process.
     """
 
     @property
@@ -106,6 +109,28 @@ class UnfoldingView(View, Protocol):
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove everything that the messages with these ``received_no`` contributed."""
+
+
+class PreparingView(View, Protocol):
+    """A view whose fold is ``write_rows(db, prepare_rows(rows))``. It must be picklable."""
+
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> Any:
+        """Compute what to write, as values that ``marshal`` takes, from the rows alone."""
+
+    def write_rows(self, db: apsw.Connection, prepared: Any, /) -> None:
+        """Write a result of ``prepare_rows``."""
+
+
+def types_of(views: Iterable[View]) -> frozenset[str] | None:
+    """Return the content types that some views want; None for all."""
+    wanted = [getattr(view, "types", None) for view in views]
+    return None if None in wanted else frozenset().union(*filter(None, wanted))
+
+
+def rows_for(view: View, rows: Sequence[FoldRow]) -> Sequence[FoldRow]:
+    """Return the rows of the types that a view wants."""
+    types = getattr(view, "types", None)
+    return rows if types is None else [row for row in rows if row.type in types]
 
 
 def delete_rows(db: apsw.Connection, numbers: Sequence[int], *tables: str) -> None:
@@ -192,9 +217,14 @@ def log_rows(log: Log, interval: Interval, types: Sequence[str] | None) -> Futur
     """Return the messages as they are stored, at once. This is the source of views.db."""
     rows: Future[list[FoldRow]] = Future()
     # Read first: the traceback of a decoding error would keep the connection borrowed.
-    read = [decode_row(stored) for stored in list(log.between(*interval, types))]
-    rows.set_result([_with_original(log, row) if row.type in REVISES else row for row in read])
+    rows.set_result(decode_rows(log, list(log.between(*interval, types))))
     return rows
+
+
+def decode_rows(log: Log, messages: Iterable[Stored]) -> list[FoldRow]:
+    """Decode stored messages, each revision with its original."""
+    rows = map(decode_row, messages)
+    return [_with_original(log, row) if row.type in REVISES else row for row in rows]
 
 
 def _with_original(log: Log, row: FoldRow) -> FoldRow:

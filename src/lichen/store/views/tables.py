@@ -28,6 +28,8 @@ VIEWS_SCHEMA = Schema(
         """,
     ),
 )
+RECORDS = ("view_tables", "view_folded", "view_faults", "view_versions")
+"""The tables that describe the views."""
 
 
 def create_tables(db: apsw.Connection, view: View) -> None:
@@ -51,7 +53,7 @@ def drop_tables(db: apsw.Connection, name: str) -> None:
     for table, kind in kinds:
         if table in _tables(db):
             db.execute(f'DROP {kind} "{table}"')
-    for notes in ("view_tables", "view_folded", "view_faults", "view_versions"):
+    for notes in RECORDS:
         db.execute(f"DELETE FROM {notes} WHERE view = ?", (name,))  # noqa: S608 (fixed names)
 
 

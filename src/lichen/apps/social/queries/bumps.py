@@ -41,8 +41,8 @@ WHERE type IN (SELECT value FROM json_each(?)) AND feed IN (SELECT value FROM js
     AND received_no > ? AND received_no < ? ORDER BY received_no DESC LIMIT ?
 """
 _STARTED = """
-SELECT thread, received_no FROM social_threads INDEXED BY social_threads_begun
-WHERE feed = ? AND is_post = 1 AND role = 0
+SELECT thread, received_no FROM social_threads INDEXED BY social_threads_by_feed
+WHERE feed = ? AND is_post = 1 AND role < 2 AND role = 0
     AND received_no > ? AND received_no < ? ORDER BY received_no DESC LIMIT ?
 """
 _BUMPED_LATER = """
@@ -72,15 +72,16 @@ def bumped_threads(
     store: Records, sources: BumpSources, before: int | None, after: int = 0
 ) -> Iterator[Found]:
     """Yield the threads that were last bumped between two ``received_no`` values."""
-    feeds, types = as_numbers(sources.feeds), as_list(store.home_types())
     channels = (as_list(sources.channels), sources.besides)
     runs = [_chunks(store, _IN_CHANNELS, channels, before, after)] if sources.channels else []
     if sources.feeds:
         runs.append(chain.from_iterable(_parts(store, sources.feeds, before, after)))
-        runs.append(_chunks(store, _STARTS, (types, feeds), before, after))
+        runs.append(_starts(store, sources.feeds, before, after))
     found = _merged(*runs)
     if before is None:
         yield from found
+        return
+    feeds, types = as_numbers(sources.feeds), as_list(store.home_types())
     while some := dict(islice(found, CHECKED_AT_ONCE)):
         later = store.views.read(_BUMPED_LATER, (as_hex(some), before, feeds, types, *channels))
         yield from (each for each in some.items() if each[:1] not in later)
@@ -113,6 +114,25 @@ def _chunks(
         if len(rows) < limit:
             return
         end = _found(rows[-1])[1]
+
+
+def _starts(
+    store: Records, feeds: frozenset[int], before: int | None, after: int
+) -> Iterator[Found]:
+    """Yield the threads that these feeds started with other types than posts.
+
+    The newest of everybody usually suffice, and cost less than a lookup for each type and feed.
+    """
+    types = store.home_types()
+    rows = store.views.read(
+        "SELECT thread, received_no, feed, type FROM social_starts INDEXED BY social_starts_newest"
+        " WHERE received_no > ? AND received_no < ? ORDER BY received_no DESC LIMIT ?",
+        (after, store.log.last_no + 1 if before is None else before, ROWS_FIRST),
+    )
+    yield from (_found(row[:2]) for row in rows if row[2] in feeds and row[3] in types)
+    if len(rows) == ROWS_FIRST:
+        end = _found(rows[-1][:2])[1]
+        yield from _chunks(store, _STARTS, (as_list(types), as_numbers(feeds)), end, after)
 
 
 def _parts(
@@ -153,8 +173,8 @@ def _posts(store: Records, feeds: Collection[int], first: int, end: int) -> Iter
     rows = store.views.read(
         "SELECT thread, max(received_no) AS newest FROM json_each(?) f"
         " CROSS JOIN social_threads INDEXED BY social_threads_by_feed ON feed = f.value"
-        " WHERE is_post = 1 AND role < 2 AND received_no >= ? AND received_no < ?"
-        " GROUP BY thread ORDER BY newest DESC",
+        " WHERE is_post = 1 AND role < 2 AND role IN (0, 1)"
+        " AND received_no >= ? AND received_no < ? GROUP BY thread ORDER BY newest DESC",
         (as_numbers(feeds), first, end),
     )
     return map(_found, rows)

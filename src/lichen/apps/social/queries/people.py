@@ -7,6 +7,7 @@ depend on the number of people. The other lists are built whole and paged by pos
 
 from collections.abc import Collection, Iterator, Mapping
 from itertools import chain, islice
+from typing import cast
 
 import msgspec
 
@@ -44,6 +45,8 @@ NEARBY_SPAN = 10_000
 """The range of the log that is searched first; it usually has a few hundred contacts."""
 NEARBY_GROWTH = 4
 """The factor by which each next range grows."""
+NEARBY_ROWS_MAX = 1_000
+"""The contacts read at once: a first sync stores those of a pub side by side."""
 FOLLOWERS_LOOKED_AT = 20
 """The newest followers of a person that are searched for people whom the viewer follows."""
 PEOPLE_PAGE_MAX = 200
@@ -222,13 +225,14 @@ def _nearby(
     seen: set[FeedId] = set(network.mine | network.hidden)
     while end > 0:
         introduced: dict[FeedId, tuple[int, list[FeedId]]] = {}
-        for target, source, number in store.views.read(
+        rows = store.views.read(
             "SELECT target, source, received_no FROM json_each(?) f"
             " CROSS JOIN contacts INDEXED BY contacts_by_source ON source = f.value"
             " WHERE contacts.value = 1 AND received_no >= ? AND received_no < ?"
-            " ORDER BY received_no DESC",
-            (network.follows_marked, end - span, end),
-        ):
+            " ORDER BY received_no DESC LIMIT ?",
+            (network.follows_marked, end - span, end, NEARBY_ROWS_MAX),
+        )
+        for target, source, number in rows:
             assert isinstance(number, int), "the column holds integers"
             if target not in seen:
                 _, by = introduced.setdefault(FeedId(str(target)), (number, []))
@@ -239,7 +243,10 @@ def _nearby(
         for feed, (number, by) in introduced.items():
             if feed not in earlier:
                 yield feed, number, tuple(by[:FEEDS_NAMED_MAX])
-        end, span = end - span, span * NEARBY_GROWTH
+        if len(rows) == NEARBY_ROWS_MAX:
+            end = cast("int", rows[-1][2])
+        else:
+            end, span = end - span, span * NEARBY_GROWTH
 
 
 def _persons(

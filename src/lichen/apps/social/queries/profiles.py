@@ -134,7 +134,7 @@ def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Repli
     """Return a page of a feed's replies, newest first."""
     rows = store.views.read(
         "SELECT received_no FROM social_threads INDEXED BY social_threads_by_feed"
-        " WHERE feed = ? AND is_post = 1 AND role < 2 AND role > 0 AND received_no < ?"
+        " WHERE feed = ? AND is_post = 1 AND role < 2 AND role = 1 AND received_no < ?"
         " ORDER BY received_no DESC LIMIT ?",
         (feed_mark(feed), store.log.last_no + 1 if before is None else before, REPLIES_MAX + 1),
     )

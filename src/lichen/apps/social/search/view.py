@@ -16,7 +16,8 @@ deletion replaces the row of its original; ``search_revised`` records which one 
 the original nor an earlier edit returns.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
+from functools import lru_cache
 from typing import cast
 
 import apsw
@@ -42,6 +43,9 @@ AUTHOR_BYTES = 6
 SPAN_BITS = 12
 """The size of a span as a power of two: a million messages make about 250 spans."""
 
+_Text = tuple[int, str, int, int]
+"""A message's ``received_no``, its facets and words, its time and its author."""
+_Name = tuple[int, str]
 _TEXT_MEMBERS = frozenset(TEXT_MEMBERS)
 _PRIVATE_TYPES = frozenset(
     {"post", "issue", "pull-request", "circle", "poll", "poll-resolution", "gathering", *REVISES}
@@ -94,40 +98,45 @@ class SearchView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Index the current text of messages."""
-        current = {row.received_no: row for row in rows if row.type not in REVISES}
-        for (number,) in db.execute(
-            f"SELECT original FROM {self.table}_revised WHERE original BETWEEN ? AND ?",  # noqa: S608 (a constant)
-            (min(current, default=0), max(current, default=0)),
-        ):
-            current.pop(number, None)
+        self.write_rows(db, self.prepare_rows([row for row in rows if row.type not in REVISES]))
+        edited: dict[int, FoldRow] = {}
         for row in rows:
-            if row.original is not None and _replaces(
-                db, self.table, row, row.original.received_no
-            ):
-                content = revise(
-                    cast("Content", row.original.content), cast("Content", row.content)
-                )
-                current[row.original.received_no] = replace(row.original, content=content)
-        self._add(db, current.values())
+            if (original := row.original) and _replaces(db, self.table, row, original.received_no):
+                content = revise(cast("Content", original.content), cast("Content", row.content))
+                edited[original.received_no] = replace(original, content=content)
+        self._add(db, *self.prepare_rows([*edited.values()]))
 
-    def _add(self, db: apsw.Connection, rows: Iterable[FoldRow]) -> None:
-        """Index messages in rowid order: FTS5 writes a segment whenever the rowid decreases."""
-        found, times, named = [], [], []
+    def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[list[_Text], list[_Name]]:
+        """Return the texts and the names in messages."""
+        texts, names = [], []
         for row in rows:
             if isinstance(row.content, dict) and not _TEXT_MEMBERS.isdisjoint(row.content):
-                text, name = indexed_text(row.content), named_text(row.content)
-                if text:
-                    facets = facets_of(row.author, row.content)
-                    found.append((row.received_no, f"{' '.join(facets)} {text}"))
-                    times.append((row.received_no, written_s(row), author_number(row.author)))
-                if name:
-                    named.append((row.received_no, name))
-        if found:
-            db.executemany(_ADD_WORDS.format(self.table), sorted(found))
-            db.executemany(_ADD_TIME.format(self.table), sorted(times))
+                if text := indexed_text(row.content):
+                    said = f"{' '.join(facets_of(row.author, row.content))} {text}"
+                    texts.append((row.received_no, said, written_s(row), author_number(row.author)))
+                if name := named_text(row.content):
+                    names.append((row.received_no, name))
+        return texts, names
+
+    def write_rows(self, db: apsw.Connection, prepared: tuple[list[_Text], list[_Name]]) -> None:
+        """Index names, and the texts that no revision has replaced."""
+        texts, names = prepared
+        if texts:
+            sql = f"SELECT original FROM {self.table}_revised WHERE original BETWEEN ? AND ?"  # noqa: S608 (a constant)
+            revised = {number for (number,) in db.execute(sql, (min(texts)[0], max(texts)[0]))}
+            texts = [each for each in texts if each[0] not in revised]
+        self._add(db, texts, names)
+
+    def _add(self, db: apsw.Connection, texts: list[_Text], names: list[_Name]) -> None:
+        """Index messages in rowid order: FTS5 writes a segment whenever the rowid decreases."""
+        if texts:
+            texts = sorted(texts)
+            times = [(number, at_s, author) for number, _, at_s, author in texts]
+            db.executemany(_ADD_WORDS.format(self.table), [each[:2] for each in texts])
+            db.executemany(_ADD_TIME.format(self.table), times)
             db.executemany(_WIDEN_SPAN.format(self.table), _spans(times))
-        if named:
-            db.executemany(_ADD_NAME, sorted(named))
+        if names:
+            db.executemany(_ADD_NAME, sorted(names))
 
 
 class PrivateSearchView(SearchView):
@@ -168,6 +177,7 @@ def _spans(times: Sequence[tuple[int, int, int]]) -> list[tuple[int, int, int]]:
     return [(span, min(of_span), max(of_span)) for span, of_span in seconds.items()]
 
 
+@lru_cache(maxsize=20_000)
 def author_number(feed: FeedId) -> int:
     """Return a feed's number: a prefix of its key that is too long to match by brute force."""
     return int.from_bytes(feed_key_bytes(feed)[:AUTHOR_BYTES])

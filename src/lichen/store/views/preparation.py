@@ -1,0 +1,93 @@
+"""The preparation of view rows in the worker process, while the writer stores earlier ones.
+
+Reading and decoding messages and computing rows is over half the cost of folding. For a
+``PreparingView`` the worker does that. It reads the log, which has no key and no decrypted text.
+The writer folds the rest itself: other views, edits and deletions, which need their originals, and
+all of a slice on which the worker fails.
+"""
+
+import marshal
+from collections.abc import Mapping, Sequence
+from concurrent.futures import Future
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from lichen.feed.revisions import REVISES
+from lichen.store.log import Log
+from lichen.store.log.times import Ahead
+from lichen.store.verification.process import WorkerProcess
+from lichen.store.verification.worker import PREPARE
+from lichen.store.views.intervals import Interval
+from lichen.store.views.rows import PreparingView, View, decode_row, rows_for, types_of
+
+
+class Prepared(msgspec.Struct, frozen=True):
+    """The results for ``count`` messages by view name, and the numbers that the writer folds."""
+
+    count: int
+    rows: Mapping[str, Any]
+    left: Sequence[int]
+
+
+class _Asked(msgspec.Struct, frozen=True):
+    """A request. ``other_types`` are those that the other views want; None stands for all."""
+
+    path: Path
+    ahead: tuple[Ahead, ...]
+    interval: Interval
+    views: list[PreparingView]
+    other_types: frozenset[str] | None
+
+
+def prepare(
+    worker: WorkerProcess, log: Log, interval: Interval, views: Sequence[View]
+) -> Future[Prepared] | None:
+    """Have the worker prepare an interval for some views; None if it cannot do that now."""
+    import pickle  # noqa: PLC0415 (most runs have no backlog)
+
+    theirs: list[Any] = [view for view in views if hasattr(view, "prepare_rows")]
+    if not theirs:
+        return None
+    worker.start()
+    others = types_of([view for view in views if view not in theirs])
+    try:
+        body = pickle.dumps(_Asked(log._readers.path, log._ahead, interval, theirs, others))
+    except (pickle.PicklingError, AttributeError, TypeError):
+        return None
+    numbers = range(interval[0], interval[1] + 1)
+    return worker.ask(PREPARE, body, _read, lambda: Prepared(len(numbers), {}, [*numbers]))
+
+
+def answer(body: bytes) -> bytes:
+    """Answer a request in the worker. An empty answer leaves everything to the writer."""
+    import pickle  # noqa: PLC0415
+
+    try:
+        return marshal.dumps(_prepare(pickle.loads(body)))  # noqa: S301 (from the parent)
+    except Exception:  # noqa: BLE001 (the writer meets the same error, and handles it)
+        return b""
+
+
+def _prepare(asked: _Asked) -> tuple[int, dict[str, Any], list[int]]:
+    own, others = types_of(asked.views), asked.other_types
+    types = None if own is None or others is None else sorted(own | others)
+    log = _open(asked.path)
+    log._catch_up(asked.ahead)
+    rows = [*map(decode_row, log.between(*asked.interval, types))]
+    kinds = None if others is None else {*others, *REVISES}
+    left = [row.received_no for row in rows if kinds is None or row.type in kinds]
+    plain = [row for row in rows if row.type not in REVISES]
+    prepared = {view.name: view.prepare_rows(rows_for(view, plain)) for view in asked.views}
+    return len(rows), prepared, left
+
+
+@lru_cache(1)
+def _open(path: Path) -> Log:
+    return Log(path)
+
+
+def _read(body: bytes) -> Prepared:
+    return Prepared(*marshal.loads(body))  # noqa: S302 (from this program's own worker)
