@@ -114,7 +114,7 @@ async def _stream(call: OwnCall, fetch: Fetch, *, is_folded: bool) -> AsyncItera
         for stored in found:
             yield flags.encode(call.service.store.log, stored)
         left -= len(found)
-        is_caught_up = not found
+        is_caught_up = len(found) < limits.SHORT_RUN if is_caught_up else not found
         if found:
             page = _next_page(page, found[-1])
         elif flags.live:
@@ -205,7 +205,7 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
         end = min(last, start + count - 1)
         read = partial(_read, call, flags, partial(log.run, feed, start, end, EVERYTHING))
         found = await _run(read, is_quick=is_caught_up and not flags.is_private)
-        is_caught_up = not found
+        is_caught_up = len(found) < limits.SHORT_RUN if is_caught_up else not found
         for stored in reversed(found) if is_reverse else found:
             yield flags.encode(log, stored)
         left -= len(found)

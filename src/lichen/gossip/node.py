@@ -44,6 +44,7 @@ class Node:
         "_calls",
         "_guard",
         "_handlers",
+        "_lacking",
         "_lifecycle",
         "_neighbours",
         "_pauses",
@@ -62,6 +63,8 @@ class Node:
         self._guard = Guard(self._state, self._calls.history)
         self._pauses = Pauses(self._state, self._calls.history)
         self._armed_at: float | None = None
+        self._lacking: list[int] | None = None
+        """The messages that each feed lacks, if they were counted since the last event."""
         results = IngestResults(self._state, lifecycle, self._guard, self._calls)
         self._handlers: dict[type, Callable[..., None]] = {
             events.Started: self._on_started,
@@ -116,7 +119,7 @@ class Node:
         """Handle an event; return the effects to perform, in order."""
         state = self._state
         out: list[Effect] = []
-        state.out = out
+        state.out, self._lacking = out, None
         self._handlers[type(event)](event, now)
         timers = state.timers
         if timers.earliest <= now:
@@ -274,7 +277,9 @@ class Node:
     def snapshot(self) -> NodeStatus:
         """Return the status of the node."""
         state, sources = self._state, self._state.ebt.sources
-        lacking = [count for count in map(sources.lacking, sources.behind) if count]
+        if self._lacking is None:  # thousands in a first sync, and a page asks several times
+            self._lacking = [count for count in map(sources.lacking, sources.behind) if count]
+        lacking = self._lacking
         return NodeStatus(
             peers=tuple(session.status() for session in state.sessions.values()),
             staged=self._lifecycle.nearby.staged(),

@@ -35,10 +35,12 @@ LOCK: Final = "circles"
 class Circles:
     """The circles whose minutes are stored here, as ``peer.circles``. Reading is thread-safe."""
 
-    __slots__ = ("_context", "_groups", "_statements")
+    __slots__ = ("_context", "_groups", "_of_people", "_statements")
 
     def __init__(self, context: Context, groups: Groups, statements: Statements) -> None:
         self._context, self._groups, self._statements = context, groups, statements
+        self._of_people: tuple[object, list[Circle]] = None, []
+        """The circles of the owner and of followed people, with what they depend on."""
 
     @property
     def lock(self) -> asyncio.Lock:
@@ -112,10 +114,13 @@ class Circles:
         """Return the circles of the owner's groups and of followed people, and those left."""
         own = self._context.keyring.id
         edges = self._context.shell.core.graph.edges(own)
-        people = [own, *(feed for feed, value in edges.items() if value == FOLLOW)]
+        basis, (kept_for, of_people) = (edges, self.version()), self._of_people
+        if kept_for != basis:
+            people = [own, *(feed for feed, value in edges.items() if value == FOLLOW)]
+            of_people = [each for feed in people for each in self.of(feed)[-MATCHES_MAX:]]
+            self._of_people = basis, of_people
         groups = self._groups.all() if self._context.store.extra_views else []
-        found = [each for info in groups for each in self.in_group(info.id)]
-        found += [each for feed in people for each in self.of(feed)[-MATCHES_MAX:]]
+        found = [each for info in groups for each in self.in_group(info.id)] + of_people
         joined = {each.id for each in self.joined()}
         return [*{each.id: each for each in found if each.id not in joined}.values()]
 

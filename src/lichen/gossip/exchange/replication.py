@@ -43,20 +43,31 @@ def _rank(hops: float) -> tuple[float, bool]:
 class FollowGraph:
     """The edges between feeds. Adding contacts is commutative and idempotent."""
 
-    __slots__ = ("_edges",)
+    __slots__ = ("_changes", "_edges", "_ids", "_listed")
 
     def __init__(self) -> None:
         self._edges: dict[FeedId, dict[FeedId, tuple[int, int]]] = {}
+        self._ids: dict[FeedId, FeedId] = {}
+        """One string for each target, which many edges share."""
+        self._changes = 0
+        self._listed: tuple[tuple[FeedId, int] | None, dict[FeedId, int]] = None, {}
 
     def value(self, source: FeedId, target: FeedId) -> int | None:
         """Return the value of the edge from ``source`` to ``target``, or None."""
         edge = self._edges.get(source, {}).get(target)
         return None if edge is None else edge[0]
 
-    def edges(self, source: FeedId) -> dict[FeedId, int]:
-        """Return the values of all edges from ``source``. May be called from any thread."""
-        edges = self._edges.get(source, {}).copy()
-        return {target: value for target, (value, _) in edges.items()}
+    def edges(self, source: FeedId) -> Mapping[FeedId, int]:
+        """Return the values of all edges from ``source``. May be called from any thread.
+
+        The last answer is kept, because a page asks for the owner's dozens of times.
+        """
+        asked, (kept_for, values) = (source, self._changes), self._listed
+        if kept_for != asked:
+            edges = self._edges.get(source, {}).copy()
+            values = {target: value for target, (value, _) in edges.items()}
+            self._listed = asked, values
+        return values
 
     def add(self, contact: Contact) -> bool:
         """Add a contact message; return whether the edge's value has changed."""
@@ -64,7 +75,11 @@ class FollowGraph:
         old = edges.get(contact.target)
         if old is not None and old[1] >= contact.sequence:
             return False
-        edges[contact.target] = (contact.value, contact.sequence)
+        edges[self._ids.setdefault(contact.target, contact.target)] = (
+            contact.value,
+            contact.sequence,
+        )
+        self._changes += 1
         return old is None or old[0] != contact.value
 
     def distances(self, start: FeedId, hops_max: int) -> dict[FeedId, float]:
@@ -87,12 +102,15 @@ class FollowGraph:
             if _rank(distance) != rank or not 0 <= distance < hops_max:
                 continue
             for target, (value, _) in self._edges.get(node, {}).items():
-                candidate = hop_over(distance, value)
                 current = found.get(target)
+                if value == FOLLOW and current is not None and 0 <= current <= distance + 1:
+                    continue  # most edges
+                candidate = hop_over(distance, value)
                 if current is None or _rank(candidate) < _rank(current):
                     holds = holds and not (candidate < 0 and current is not None and current >= 0)
                     found[target] = candidate
-                    heappush(heap, (_rank(candidate), target))
+                    if 0 <= candidate < hops_max:
+                        heappush(heap, (_rank(candidate), target))
         return holds
 
 

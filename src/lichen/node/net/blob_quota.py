@@ -169,7 +169,7 @@ def survey(context: Context) -> list[BlobUse]:
     searched = {number for each in linking.values() for number in each[:LINKS_SEARCHED_MAX]}
     searched.update(number for mark in marks.values() for number in private.get(mark, ()))
     hops, feeds = context.shell.core.hops(), dict(_feeds(context, sorted(searched)))
-    relations = context.shell.core.graph.edges(own_ids[0]) | dict.fromkeys(own_ids, FOLLOW)
+    relations = {**context.shell.core.graph.edges(own_ids[0]), **dict.fromkeys(own_ids, FOLLOW)}
     held, uses = held_blobs(context), []
     for blob, (size, arrived_s) in arrivals.items():
         mark = context.shell.blobs.mark(blob)
