@@ -37,7 +37,9 @@ async def status(call: OwnCall) -> JsonValue:
 
     ``paused`` is null, or ``{reason, words, remedy}`` while publishing is paused; the reason is
     ``copy`` or ``fork``. ``limitedFeeds`` lists the feeds that have reached the limit per feed.
-    ``reach`` is the result of ``lichen.reach``, and ``backups`` that of ``lichen.backups``.
+    ``receiving`` and ``audit`` are null, or ``{have, behind, rate, left_s}`` while many messages
+    are still to be received or verified. ``reach`` is the result of ``lichen.reach``, and
+    ``backups`` that of ``lichen.backups``.
     """
     service = call.service
     core, closed = service.shell.core.snapshot(), service.shell.close_reasons
@@ -52,6 +54,7 @@ async def status(call: OwnCall) -> JsonValue:
         "hops": service.hops_max,
         "messages": service.store.log.count(),
         "unaudited": service.store.log.unaudited_count(),
+        "receiving": to_json(service.catching_up()),
         "audit": to_json(service.auditing()),
         "feeds": len(service.store.log.clock()),
         "ownSequence": service.store.log.received(service.keyring.id),

@@ -22,9 +22,17 @@ async def warn_if_incomplete(out: Output, client: "Client") -> None:
 def format_indexing(behind: JsonValue) -> str:
     """Format the indexing progress that ``lichen.folding`` returns."""
     total = int(number_member(behind, "total"))
-    words = _("{have} of {all} messages").format(
-        have=WORDS.number(total - int(number_member(behind, "messages"))), all=WORDS.number(total)
-    )
+    return _format_progress(total - int(number_member(behind, "messages")), total, behind)
+
+
+def format_backlog(backlog: JsonValue) -> str:
+    """Format the progress of receiving or of the audit, as ``status`` returns it."""
+    have = int(number_member(backlog, "have"))
+    return _format_progress(have, have + int(number_member(backlog, "behind")), backlog)
+
+
+def _format_progress(have: int, total: int, behind: JsonValue) -> str:
+    words = _("{have} of {all} messages").format(have=WORDS.number(have), all=WORDS.number(total))
     if member(behind, "left_s") is None:
         return words
     return _("{progress}, {rate} per second, {left} left").format(

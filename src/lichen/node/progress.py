@@ -4,13 +4,14 @@ Missing messages are those of wanted feeds that connected peers claim to have.
 """
 
 import time
-from collections import deque
 from collections.abc import Callable
 
 import msgspec
 
 SAMPLES_MAX = 20
 SAMPLE_S = 0.5
+PAUSE_S_MAX = 10.0
+"""Samples from before a longer pause are of other work."""
 RATE_S_MIN = 1.0
 """A rate is reported only once it was measured for this long."""
 BEHIND_MIN = 50
@@ -27,22 +28,28 @@ class Backlog(msgspec.Struct, frozen=True):
 
 
 class RateMeter:
-    """Measures how fast the log grows, sampling it whenever it is called."""
+    """Measures how fast a count of messages grows. Thread-safe."""
 
     __slots__ = ("_clock_s", "_samples")
 
     def __init__(self, clock_s: Callable[[], float] = time.monotonic) -> None:
         self._clock_s = clock_s
-        self._samples: deque[tuple[float, int]] = deque(maxlen=SAMPLES_MAX)
+        self._samples: tuple[tuple[float, int], ...] = ()
+
+    def sample(self, have: int) -> float:
+        """Note the count, and return the recent rate; 0.0 if it is not known yet."""
+        now, samples = self._clock_s(), self._samples
+        if samples and now - samples[-1][0] >= PAUSE_S_MAX:
+            samples = ()
+        if not samples or now - samples[-1][0] >= SAMPLE_S:
+            samples = self._samples = (*samples, (now, have))[-SAMPLES_MAX:]
+        since, had = samples[0]
+        return (have - had) / (now - since) if now - since >= RATE_S_MIN else 0.0
 
     def measure(self, have: int, behind: int) -> Backlog | None:
         """Return the backlog, or None if it is negligible."""
         if behind < BEHIND_MIN:
-            self._samples.clear()
+            self._samples = ()
             return None
-        now = self._clock_s()
-        if not self._samples or now - self._samples[-1][0] >= SAMPLE_S:
-            self._samples.append((now, have))
-        since, had = self._samples[0]
-        rate = (have - had) / (now - since) if now - since >= RATE_S_MIN else 0.0
+        rate = self.sample(have)
         return Backlog(have, behind, rate, behind / rate if rate > 0 else None)

@@ -38,6 +38,7 @@ from lichen.node.home import (
     open_identity,
     sharing_warning,
 )
+from lichen.node.hub import Notice
 from lichen.node.invites.approvals import Approvals
 from lichen.node.invites.circle_links import CircleLinks
 from lichen.node.invites.friend_links import FriendLinks
@@ -70,6 +71,7 @@ from lichen.node.recovery.move_state import finish_move, seek_lost_feed
 from lichen.node.shell import Shell
 from lichen.node.store_events import StoreEvents
 from lichen.node.values import finish
+from lichen.store.auditor import AuditNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
@@ -199,6 +201,8 @@ class Service:
             self.store = self.context.store = self._open_store()
             opened.callback(self._close_store)
             self.predecessors = Predecessors(self.context)
+            if is_online:
+                self.hub.listen(self._on_notice)
             self.groups.memberships.load_keys()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
             await finish_move(self.context)
@@ -361,6 +365,15 @@ class Service:
         behind = self.store.log.unaudited_count()
         return self._audit_rate.measure(self.store.log.count() - behind, behind)
 
+    def _on_notice(self, notice: Notice) -> None:
+        if notice.topic == "messages":  # so that the first question about progress gets a rate
+            self._sync_rate.sample(self.store.log.last_no)
+
+    def _on_audit(self, news: AuditNews) -> None:
+        if hasattr(self, "store"):  # the audit starts while the store is opened
+            self.auditing()
+        self._store_events.on_audit(news)
+
     async def set_lan(self, mode: str) -> None:
         """Set and save the mode for the local network, one of ``lan.MODES``."""
         self.store.local.set_setting(SETTING, mode)
@@ -430,7 +443,7 @@ class Service:
                     )
                 ],
                 on_notice=lambda words: log.warning("store", words=words),
-                on_audit=self._store_events.on_audit,
+                on_audit=self._on_audit,
                 on_trouble=self._store_events.on_trouble,
             )
             opened.callback(store.close)

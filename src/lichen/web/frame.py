@@ -13,6 +13,7 @@ from starlette.requests import Request
 from lichen.feed.canonical import JsonValue
 from lichen.node.invites.friend_links import request_notice
 from lichen.node.page import OwnVisit, Shown, Upload, Watch, everyday
+from lichen.node.progress import Backlog
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
@@ -97,7 +98,7 @@ class FrameBuilder:
             and self._service.backups.needs_reminder(),
             "is_forked": pause is not None and pause.reason == "fork",
         }
-        delivery = DeliveryTexts(visit)
+        delivery, receiving = DeliveryTexts(visit), self._service.catching_up()
         return Frame(
             words=visit.words,
             own=self._service.keyring.id,
@@ -115,7 +116,7 @@ class FrameBuilder:
             copies=delivery.copies,
             delivery=delivery.state,
             route_warning=delivery.route_warning,
-            folding=partial(folding_state, self._service, visit.words),
+            folding=partial(folding_state, self._service, visit.words, receiving=receiving),
             waiting=waiting_state(self._service, visit.words),
             files=self._files,
             has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
@@ -198,10 +199,13 @@ async def watch_state(visit: OwnVisit) -> JsonValue:
     return connection_state(visit.service, visit.words)
 
 
-def folding_state(service: Service, words: Words, *views: str) -> JsonValue:
+def folding_state(
+    service: Service, words: Words, *views: str, receiving: Backlog | None = None
+) -> JsonValue:
     """Return the indexing progress as text, value and max, or None if indexing is complete.
 
-    ``views`` are those that the page reads; by default all.
+    ``views`` are those that the page reads; by default all. ``receiving`` is the progress of a
+    sync, during which only that has an estimate. Thread-safe.
     """
     behind = service.store.views.behind(*views)
     if behind is None or behind.messages < limits.BEHIND_TOLD_MIN:
@@ -213,13 +217,16 @@ def folding_state(service: Service, words: Words, *views: str) -> JsonValue:
     if behind.left_s is not None:
         left = words.duration(behind.left_s)
         text += " " + words.gettext("About {left} left.").format(left=left)
+    elif receiving and receiving.left_s is not None:
+        left = words.duration(receiving.left_s)
+        text += " " + words.gettext("More will arrive for about {left}.").format(left=left)
     return {"text": text, "value": folded, "max": behind.total}
 
 
 async def watch_folding(visit: OwnVisit) -> JsonValue:
     """Return the indexing progress of the named ``views`` or of all, or null if complete."""
     views = filter(None, visit.query.get("views", "").split(","))
-    return folding_state(visit.service, visit.words, *views)
+    return folding_state(visit.service, visit.words, *views, receiving=visit.service.catching_up())
 
 
 def waiting_state(service: Service, words: Words) -> JsonValue:

@@ -1,6 +1,5 @@
 """The definition of the activity app."""
 
-from lichen.apps.activity.hook import running_hook
 from lichen.sdk import App, NavItem, later
 from lichen.words import N_
 
@@ -12,7 +11,7 @@ APP = App(
     private_pages=later("lichen.apps.activity.pages:PRIVATE_PAGES"),
     watches=later("lichen.apps.activity.pages:WATCHES"),
     message_part=later("lichen.apps.activity.menu:message_part"),
-    work=running_hook,
+    work=later("lichen.apps.activity.hook:running_hook"),
     activity=later("lichen.sdk:share_items"),
     places=(NavItem("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
 )

@@ -1,11 +1,12 @@
 """``start``: run the peer and print its events."""
 
 import asyncio
+import gc
 import importlib
 import socket
 import sys
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, nullcontext, redirect_stderr, suppress
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager, nullcontext, redirect_stderr, suppress
 from functools import partial
 from typing import TYPE_CHECKING, cast
 
@@ -16,6 +17,7 @@ from lichen.cli import settings
 from lichen.cli.command import command
 from lichen.cli.commands.peer.browser import open_file
 from lichen.cli.commands.peer.events import EventPrinter
+from lichen.cli.commands.peer.progress import print_progress
 from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
@@ -59,10 +61,12 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     Creates a data directory and an identity if there are none. Other lichen commands talk to the
     running peer. Ctrl-C or SIGTERM stops it cleanly (exit code 0).
     """
-    from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.daemon import run_service  # noqa: PLC0415
-    from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
+    with _without_collection():
+        from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.daemon import run_service  # noqa: PLC0415
+        from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
 
+        apps = all_apps()
     folder = None
     autostart = Autostart(session.home.directory, as_ssb_server, partial(_save_flags, session))
     if as_ssb_server or has_javascript_log(session.home.directory):
@@ -71,7 +75,6 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         session, folder = asyncio.run(migrate_before_start(session, as_ssb_server))
     given = session.given()
     run = _Run(session, cast("int | None", given.get("web_port")), autostart, is_opened=is_opened)
-    apps = all_apps()
     for missing in apps.left_out:
         session.out.warning(f"{WORDS.translate(missing.words)}\n{WORDS.translate(missing.remedy)}")
     for error in broken_commands():
@@ -95,6 +98,17 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         if error.slug == Exit.LOCKED.slug:
             asyncio.run(_warn_if_outdated(session))
         raise
+
+
+@contextmanager
+def _without_collection() -> Iterator[None]:
+    """Keep the garbage collector away from modules, now and later: they are never freed."""
+    gc.disable()
+    try:
+        yield
+        gc.freeze()
+    finally:
+        gc.enable()
 
 
 async def _warn_if_outdated(session: Session) -> None:
@@ -150,6 +164,12 @@ class _Run:
         for task in self._printing:
             task.cancel()
         self._printing = [asyncio.get_running_loop().create_task(self._print_events(service))]
+        if not (self._out.is_json or self._out.is_quiet):
+            self._printing.append(asyncio.create_task(self._print_progress(service)))
+
+    async def _print_progress(self, service: "Service") -> None:
+        with suppress(OutputClosed):
+            await print_progress(self._out, service)
 
     async def _print_events(self, service: "Service") -> None:
         from lichen.api.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)

@@ -11,7 +11,7 @@ from lichen.cli.commands.recovery.backups import backup_words
 from lichen.cli.commands.storage import limited_words
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
-from lichen.cli.notices import format_indexing, pause_words, phrase_member
+from lichen.cli.notices import format_backlog, format_indexing, pause_words, phrase_member
 from lichen.cli.output import Output
 from lichen.cli.session import (
     Session,
@@ -64,6 +64,8 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         (_("log"), with_counts(words, answer, own=count_member(answer, "ownSequence"))),
         (_("hops"), str(int(number_member(answer, "hops")))),
     ]
+    if receiving := member(answer, "receiving"):
+        rows.append((_("received"), format_backlog(receiving)))
     behind = member(answer, "folding")
     if behind is not None:
         rows.append((_("indexed"), format_indexing(behind)))
@@ -75,9 +77,10 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
             "{n} messages still to be checked; {rate} per second",
             waiting,
         )
-        rows.append(
-            (_("signatures"), words.format(n=WORDS.number(waiting), rate=WORDS.number(rate)))
-        )
+        text = words.format(n=WORDS.number(waiting), rate=WORDS.number(rate))
+        if left_s := number_member(answer, "audit", "left_s"):
+            text += ". " + _("About {left} left.").format(left=WORDS.duration(left_s))
+        rows.append((_("signatures"), text))
     if doubted := list_member(answer, "distrustedPeers"):
         words = ngettext(
             "{n} peer once sent messages with invalid signatures; everything it sends is now "
