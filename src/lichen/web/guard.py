@@ -32,6 +32,8 @@ HEADERS = {
     "cache-control": "private, no-cache",
 }
 
+_RAW_HEADERS = Headers(HEADERS).raw
+
 
 class Guard:
     """ASGI middleware that rejects requests that do not come from this peer's own pages."""
@@ -64,8 +66,8 @@ class Guard:
         return find_objection(scope["method"], Headers(scope=scope), self._hosts)
 
     def _add_headers(self, sent: MutableHeaders) -> None:
-        for name, value in HEADERS.items():
-            sent.setdefault(name, value)
+        present = {name for name, _ in sent.raw}
+        sent.raw.extend(each for each in _RAW_HEADERS if each[0] not in present)
 
 
 def hosts_of(port: int) -> frozenset[str]:

@@ -38,6 +38,8 @@ class Live:
         self._is_flood = False
         self._is_closed = False
         self._open_count = 0
+        self.changes = 0
+        """A number that grows with each notice."""
         service.hub.listen(self._on_notice)
         service.shell.copies.on_change = service.devices.on_revoke = self._change
 
@@ -118,6 +120,7 @@ class Live:
         self._change()
 
     def _change(self) -> None:
+        self.changes += 1
         self._changed.set()
         self._changed = asyncio.Event()
 

@@ -15,6 +15,7 @@ from lichen.node.page import Answer, Moved, OwnVisit, Watch
 from lichen.web import limits
 from lichen.web.live import Live, ask
 from lichen.words import N_
+from lichen.words.words import MINUTE_S
 
 PLACES_SETTING = "places"
 """The setting that says, by path, whether the owner has switched an optional place on or off."""
@@ -54,16 +55,18 @@ class Places:
             for place in places
         ]
         self._live = live
+        self._names = [*{name for each in places for name in (each.watch, each.used) if name}]
+        self._polled = {w.name for app in apps for w in app.watches if w.is_polled}
+        self._kept: dict[tuple[str, bool], tuple[object, int]] = {}
+        """By watch and whether a device asked: its last answer, and the state of the peer then."""
         for names in map(_watches_of, self._places):
             if len(names) > 1:
-                is_polled = any(w.is_polled for app in apps for w in app.watches if w.name in names)
+                is_polled = not self._polled.isdisjoint(names)
                 live.add(Watch(",".join(names), partial(self._sum, names), is_polled, True))
 
     async def tabs(self, visit: OwnVisit, path: str) -> list[Tab]:
         """Return all places for the page at a path, including those without an entry."""
-        names = [*{name for each, *_ in self._places for name in (each.watch, each.used) if name}]
-        found = await asyncio.gather(*(self._number(n, visit, limits.NUMBER_S_MAX) for n in names))
-        numbers = dict(zip(names, found, strict=True))
+        numbers = await self._numbers(visit)
         here, chosen = path.partition("?")[0], _chosen(visit)
         return [
             Tab(
@@ -83,15 +86,37 @@ class Places:
         ]
 
     async def _sum(self, names: Sequence[str], visit: OwnVisit) -> int:
-        return sum([await self._number(name, visit) for name in names])
+        return sum([await self._number(name, visit) or 0 for name in names])
 
-    async def _number(self, name: str, visit: OwnVisit, timeout_s: float | None = None) -> int:
-        """Return the answer of a watch, or 0 if it fails or takes too long."""
-        for watch, asking in self._live.questions([name], visit).values():
+    async def _numbers(self, visit: OwnVisit) -> dict[str, int]:
+        """Return all counters. They are counted again once anything has changed, or each minute."""
+        store, is_device = visit.service.store, bool(visit.device)
+        state = (store.changes(), self._live.changes, visit.now // MINUTE_S)
+        kept = {name: self._kept.get((name, is_device), (None, 0)) for name in self._names}
+        stale = [name for name in kept if kept[name][0] != state or name in self._polled]
+
+        async def count(name: str) -> None:
+            number = await self._number(name, visit)
+            kept[name] = self._kept[name, is_device] = (
+                None if number is None else state,
+                number or 0,
+            )
+
+        if stale:
+            behind = store.views.behind()
+            is_busy = behind is not None and behind.messages >= limits.BEHIND_TOLD_MIN
             with suppress(TimeoutError):
-                async with asyncio.timeout(timeout_s):
-                    answer = await ask(watch, asking)
-                return int(answer) if answer is not None and answer.isdigit() else 0
+                async with asyncio.timeout(
+                    limits.NUMBER_BUSY_S_MAX if is_busy else limits.NUMBER_S_MAX
+                ):
+                    await asyncio.gather(*map(count, stale))
+        return {name: number for name, (_, number) in kept.items()}
+
+    async def _number(self, name: str, visit: OwnVisit) -> int | None:
+        """Return the answer of a watch, or None if it fails."""
+        for watch, asking in self._live.questions([name], visit).values():
+            answer = await ask(watch, asking)
+            return None if answer is None else int(answer) if answer.isdigit() else 0
         return 0
 
 

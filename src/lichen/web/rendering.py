@@ -29,6 +29,7 @@ from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
+from lichen.web.cards import CardCache
 from lichen.web.files import PageFiles, file_path, located_in, show_files
 from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
@@ -110,6 +111,7 @@ class Renderer:
         self._environment = cache(self._make_environment)
         self._posts = RenderCache(render_post)
         self._pieces = RenderCache(partial(render, links=PATHS, is_piece=True))
+        self._cards = CardCache(self._kinds, self._voice)
 
     def render(self, template: str, data: Mapping[str, object], frame: Frame) -> str:
         """Return the HTML of a page."""
@@ -136,6 +138,7 @@ class Renderer:
             "words": words,
             "languages": offered_languages(words),
             "letters_of": letters_of,
+            "kept_card": self._cards.show,
             "folded_at": folded_at,
             "icon": self.assets.icon,
             "face": face,

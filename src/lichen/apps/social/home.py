@@ -56,7 +56,7 @@ async def _page_since(
     while True:
         page = await asyncio.to_thread(read, before=before, limit=max(limit, LIMIT_DEFAULT))
         for card in page.cards:
-            posts = cards.entries_on(card)
+            posts = card.entries
             if card.newest_no > last_old_no and any(each.shown_ms >= since_ms for each in posts):
                 found.append(card)
         before = page.older_before

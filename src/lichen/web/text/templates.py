@@ -1,6 +1,6 @@
 """A Jinja2 environment with less overhead per call and value. A page has a thousand of each."""
 
-from collections.abc import Callable
+from collections.abc import Callable, MutableMapping
 from functools import lru_cache, partial
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any
@@ -78,3 +78,7 @@ class Environment(jinja2.Environment):
 
     code_generator_class = _Generator
     context_class = _Context
+
+    def make_globals(self, d: MutableMapping[str, Any] | None) -> MutableMapping[str, Any]:
+        """Return a plain copy, which each import copies ten times as fast as a ``ChainMap``."""
+        return {**self.globals, **(d or {})}

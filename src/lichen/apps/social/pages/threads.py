@@ -45,8 +45,7 @@ async def show_home(visit: Visit) -> Answer:
         return Moved("/welcome")
     await visit.peer.folded()
     show, near = _filter_in(visit), visit.peer.neighbours()
-    network = await asyncio.to_thread(network_of, store, own)
-    suggested = await asyncio.to_thread(timeline.suggested, store, network)
+    network, suggested = await asyncio.to_thread(timeline.network_with_suggestions, store, own)
     named = {*near, *(feed for each in suggested for feed in (each.feed, *each.by[:2]))}
     read = partial(_home_page, store, show)
     return Shown(

@@ -70,6 +70,21 @@ class Card(msgspec.Struct, frozen=True):
     thread_no: int
     causes: tuple[Cause, ...] = ()
 
+    @property
+    def entries(self) -> list[Entry]:
+        """The messages that it shows."""
+        return [each for each in (self.root, *self.replies) if isinstance(each, Entry)]
+
+    @property
+    def people(self) -> set[FeedId]:
+        """Every feed that it names: authors, repliers and mentions."""
+        named = (feed for entry in self.entries for feed in named_in(entry))
+        return {*self.reason.feeds, *self.reason.by, *named_by(self.causes), *named}
+
+    def among(self, by_message: Mapping[MsgId, object]) -> list[object]:
+        """Return the values for the messages that it shows."""
+        return [by_message.get(entry.key) for entry in self.entries]
+
 
 class Timeline(msgspec.Struct, frozen=True):
     """A page of cards. ``older_before`` is the cursor of the next page, None after the last.
@@ -242,16 +257,11 @@ def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
     return tuple(read_entry(candidates[each.key]) for each in in_order[-REPLIES_SHOWN:])
 
 
-def entries_on(card: Card) -> list[Entry]:
-    """Return the messages that a card shows."""
-    return [each for each in (card.root, *card.replies) if isinstance(each, Entry)]
-
-
 def fitted(timeline: Timeline) -> Timeline:
     """Return the first cards that fit on a web page, at least one; the rest go to the next."""
     size = 0
     for place, card in enumerate(timeline.cards):
-        size += sum(MESSAGE_MARKUP_BYTES + len(entry.stored.data) for entry in entries_on(card))
+        size += sum(MESSAGE_MARKUP_BYTES + len(entry.stored.data) for entry in card.entries)
         if place and size > PAGE_BYTES_MAX:
             fitting = timeline.cards[:place]
             return Timeline(fitting, fitting[-1].newest_no, timeline.newest_no)
@@ -301,12 +311,8 @@ def causes_on(network: SocialNetwork, timeline: Timeline) -> dict[MsgId, Cause]:
 
 
 def people_of(timeline: Timeline) -> frozenset[FeedId]:
-    """Return every feed that a page of cards names: authors, repliers and mentions."""
-    people: set[FeedId] = set()
-    for card in timeline.cards:
-        people.update(card.reason.feeds, card.reason.by, named_by(card.causes))
-        people.update(feed for entry in entries_on(card) for feed in named_in(entry))
-    return frozenset(people)
+    """Return every feed that a page of cards names."""
+    return frozenset(feed for card in timeline.cards for feed in card.people)
 
 
 def named_in(entry: Entry) -> Iterator[FeedId]:

@@ -128,13 +128,16 @@ def count_fresh(
     return len(fresh) - len(hidden | muted_among(store, network, fresh))
 
 
-def suggested(store: Records, network: SocialNetwork) -> list[Suggestion]:
-    """Return the people whom Home suggests following."""
+def network_with_suggestions(
+    store: Records, viewer: FeedId
+) -> tuple[SocialNetwork, list[Suggestion]]:
+    """Return the viewer's network, and the people whom Home suggests following."""
+    network = network_of(store, viewer)
     basis = (network, store.views.changes("contacts"))
     cached = _suggested.get(store)
     if cached is None or cached[0] != basis:
         cached = _suggested[store] = (basis, whom_to_follow(store, network, SUGGESTED))
-    return cached[1]
+    return network, cached[1]
 
 
 def _bump_sources(store: Records, network: SocialNetwork, show: str) -> BumpSources:
