@@ -130,6 +130,7 @@ def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch)
     key = ana("poll", "new", "sign-up", "Water", "--slot", "Saturday: 2")
     proposal = ana("poll", "new", "proposal", "A ladder")
     ana("circle", "new", "House", "--private")
+    monkeypatch.setattr("commanding.IS_FULL", False)  # another process would lack the patches
     monkeypatch.setattr(Output, "can_ask", lambda _out: True)
     monkeypatch.setattr(click, "confirm", lambda *_, **__: False)
     before = ana("export")
