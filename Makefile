@@ -157,6 +157,10 @@ bench: setup js $(INSTALLED)/ready ## measure, with the baselines in the same ru
 	$(BIN)/python bench/run.py
 	$(BIN)/python bench/boxes.py
 
+.PHONY: bench-large
+bench-large: setup js ## sync a million messages from Lichen and from ssb-db2, also on one core; then every main page
+	$(BIN)/python bench/large.py $(PARTS)
+
 .PHONY: bench-failures
 bench-failures: setup ## the board of seven failures with 1,000 peers, into build/failures
 	$(BIN)/lichen lab failures --out build/failures

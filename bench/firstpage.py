@@ -4,7 +4,8 @@ python bench/firstpage.py                     100,000 messages, two processes on
 
 The sender has a corpus. The receiver is new, follows the main author as after an invite, and dials.
 Its home page is reloaded until it shows a full page of threads (``readable_s``). Then the benchmark
-waits for the last message (``synced_s``) and for all views to be folded (``folded_s``).
+waits for the last message (``synced_s``) and for all views to be folded (``folded_s``). ``home_ms``
+is the median of all requests until the last message.
 """
 
 import argparse
@@ -92,7 +93,7 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
                     raise TimeoutError(f"{shown} threads are shown after {SYNC_S_MAX} s")
                 time.sleep(POLL_S)
             readable_s, held = time.monotonic() - began, receiver.held()
-            synced_s, received = _wait_for_calm(receiver, began)
+            synced_s, received = _wait_for_calm(receiver, began, visitor, looks)
             wait_until(lambda: receiver.call("lichen.folding") is None, SYNC_S_MAX)
             folded_s = time.monotonic() - began
     finally:
@@ -108,7 +109,9 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
     }
 
 
-def _wait_for_calm(receiver: LichenPeer, began: float) -> tuple[float, int]:
+def _wait_for_calm(
+    receiver: LichenPeer, began: float, visitor: Visitor, looks: list[float]
+) -> tuple[float, int]:
     """Wait until nothing more comes; return when the last came, and how many there are.
 
     Feeds that a nearby author blocks never arrive, so the total is not known in advance.
@@ -118,6 +121,7 @@ def _wait_for_calm(receiver: LichenPeer, began: float) -> tuple[float, int]:
         time.sleep(POLL_S)
         if (now := receiver.held()) != held:
             held, grown_at = now, time.monotonic()
+            looks.append(visitor.get("/").ms)
     return grown_at - began, held
 
 

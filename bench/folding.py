@@ -11,8 +11,9 @@ ssb-search2. A ratio is theirs divided by ours, so above 1 Lichen is better.
 """
 
 import argparse
+import gc
 import json
-import resource
+import os
 import subprocess
 import sys
 import tempfile
@@ -30,6 +31,7 @@ import queries
 
 from lichen.apps.social.search.service import run_search
 from lichen.apps.social.search.view import SearchView
+from lichen.cli.main import OBJECTS_NEW_MAX
 from lichen.feed.identity import parse_secret_file
 from lichen.store.schema import delete_database
 
@@ -118,11 +120,12 @@ def table_rows(log: Path) -> list[figures.Row]:
 
 
 def fold_once(log: Path, subjects: queries.Subjects, *, has_search: bool) -> dict[str, float]:
-    """Fold a log in this process and ask; return what it cost."""
+    """Fold a log in this process and ask; return what it cost, with the worker process."""
     delete_database(log / "views.db")
     without = () if has_search else (SearchView.name,)
-    with queries.open_store(log, without) as store:
-        cpu, began = time.process_time(), time.perf_counter()
+    gc.set_threshold(OBJECTS_NEW_MAX)  # as in a peer
+    with queries.open_store(log, without) as store, figures.PeakMemory(os.getpid()) as peak:
+        cpu, began = figures.cpu_s(os.getpid()), time.perf_counter()
         store.hold_folding(False)
         store.wait_folded().result()
         for question in queries.questions_of(store, subjects).values():
@@ -131,8 +134,8 @@ def fold_once(log: Path, subjects: queries.Subjects, *, has_search: bool) -> dic
             run_search(store, subjects.own, WORDS, time.time())
         result = {
             "seconds": time.perf_counter() - began,
-            "cpu_s": time.process_time() - cpu,
-            "memory_mib": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024,
+            "cpu_s": figures.cpu_s(os.getpid()) - cpu,
+            "memory_mib": peak.mib,
             "messages": store.log.last_no,
         }
     return result | {"bytes_per_message": (log / "views.db").stat().st_size / result["messages"]}

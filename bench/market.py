@@ -21,6 +21,7 @@ from figures import Row, Usage, machine, percentile, print_table
 from lichen_peer import LichenPeer
 from visitor import Visitor
 
+from lichen.apps import all_apps
 from lichen.apps.market.accounts import content
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.boxes.private_box import box1
@@ -29,6 +30,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.lab.corpus.feed import SignedFeed
+from lichen.node.app import private_views_of
 from lichen.node.paths import segment_of
 from lichen.store.views import FoldRow
 from lichen.store.views.engine import CACHE_KIB, COMMIT_ROWS
@@ -120,7 +122,18 @@ def fold_in_peer(peer: LichenPeer, events: int) -> Row:
             time.sleep(0.25)
     seconds = time.monotonic() - began
     figures = {"events_per_s": events / seconds, "events_per_cpu_s": events / usage.cpu_s}
-    return Row("folding", "a peer, with decryption", figures)
+    return Row("folding", "a starting peer, with decryption", figures)
+
+
+def fold_while_running(peer: LichenPeer, events: int) -> Row:
+    """Rebuild all private views. Unlike a start without them, this reads the own feed once."""
+    names = [view.name for view in private_views_of(all_apps())]
+    began = time.monotonic()
+    with Usage(peer.pid) as usage:
+        list(peer.source("lichen.rebuild", {"views": names}))
+    seconds = time.monotonic() - began
+    figures = {"events_per_s": events / seconds, "events_per_cpu_s": events / usage.cpu_s}
+    return Row("folding", "a running peer, with decryption", figures)
 
 
 def statement(peer: LichenPeer, account: MsgId, entries: list[MsgId]) -> Row:
@@ -169,7 +182,8 @@ def main() -> None:
             stack.callback(peer.start().kill)
         print_table([offers(giver, taker)])
         account, entries = fill(holder, folder / "entries.jsonl", events)
-        print_table([fold_alone(folder / "alone.db", events), fold_in_peer(holder, events)])
+        alone = fold_alone(folder / "alone.db", events)
+        print_table([alone, fold_while_running(holder, events), fold_in_peer(holder, events)])
         print_table([statement(holder, account, entries)])
 
 

@@ -13,3 +13,4 @@ PYTHON = str(Path(__file__).resolve().parents[1] / "build" / "installed" / "bin"
 # Cache bytecode as on a user's machine, whatever this one is set to.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 LichenPeer.python = PYTHON
+LichenPeer.logging = ()  # as users start it

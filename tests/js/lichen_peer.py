@@ -88,6 +88,8 @@ class LichenPeer:
 
     python = sys.executable
     """The Python interpreter in which Lichen is installed."""
+    logging: Sequence[str] = ("--verbose",)
+    """The options for its log output."""
 
     def __init__(
         self,
@@ -151,7 +153,7 @@ class LichenPeer:
     def _start_command(self) -> list[str]:
         return [
             *(*self._within, self.python, "-m", "lichen", "start", *self._settings),
-            *("--port", "0", "--hops", str(self._hops), "--json", "--verbose"),
+            *("--port", "0", "--hops", str(self._hops), "--json", *self.logging),
             *self.serving,
         ]
 

@@ -69,13 +69,15 @@ class _Draft(msgspec.Struct, frozen=True):
 class _Generator:
     """Generates the messages of one corpus."""
 
-    def __init__(self, authors: int, seed: int, hmac_key: bytes | None) -> None:
+    def __init__(
+        self, authors: int, seed: int, hmac_key: bytes | None, kind: type[Contents], start_ms: int
+    ) -> None:
         self._rng = CorpusRng(seed)
         self._format = ClassicFormat(hmac_key)
         self.people = People(self._rng, authors)
-        self._contents = Contents(self._rng, self.people)
+        self._contents = kind(self._rng, self.people)
         self._first_messages = self._introduce()
-        self._now_ms = START_MS
+        self._now_ms = start_ms
         self._types: Counter[str] = Counter()
         self._counts: Counter[str] = Counter()
         self._bytes = 0
@@ -173,15 +175,23 @@ class _Generator:
 
 
 def generate_corpus(
-    messages: int, authors: int, seed: int, path: Path, hmac_key: bytes | None = None
+    messages: int,
+    authors: int,
+    seed: int,
+    path: Path,
+    hmac_key: bytes | None = None,
+    *,
+    contents: type[Contents] = Contents,
+    start_ms: int = START_MS,
 ) -> CorpusSummary:
     """Write a corpus into a folder, creating it if needed; return the summary.
 
-    Raises FileExistsError instead of replacing a secret file of another identity.
+    ``contents`` makes what the authors write, from the time ``start_ms`` on. Raises FileExistsError
+    instead of replacing a secret file of another identity.
     """
     if messages < 1 or authors < 1:
         raise ValueError("a corpus has at least one message and one author")
-    generator = _Generator(authors, seed, hmac_key)
+    generator = _Generator(authors, seed, hmac_key, contents, start_ms)
     path.mkdir(parents=True, exist_ok=True)
     _write_secret(path / "secret", generator.people.authors[0])
     # Neither a name nor a time goes into the gzip header: the same seed gives the same file.

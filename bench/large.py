@@ -1,0 +1,219 @@
+"""A first sync with a large community, and every main page afterwards: ``make bench-large``.
+
+python bench/large.py                           100,000 and 1,000,000 messages, every setup
+python bench/large.py lichen --folder DIR       one setup; DIR keeps the senders for the next run
+
+A newcomer follows the sender, who follows everybody, and the hundred most active people. Home is
+requested once a second throughout. The sync has ended when every message is stored, and the peer is
+ready when all are verified, decrypted and indexed. ``small`` pins the newcomer to one core and
+limits its memory to 512 MB. The exit code is 1 if a target is missed.
+"""
+
+import argparse
+import os
+import re
+import shutil
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from itertools import islice
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
+
+import community
+import figures
+import orjson
+from figures import Row, percentile
+from lichen_peer import LichenPeer
+from pages import WITH_WEB
+from peers import JsPeer
+from sync import make_peer
+from visitor import Visitor
+
+import install
+from lichen.cli.commands.identity import OVERRIDE_WORDS
+from lichen.feed.identity import encode_secret_file
+from lichen.feed.message import FeedId
+from lichen.people.abouts import encode_follow
+
+SIZES = (100_000, 1_000_000)
+SMALL = ("taskset", "--cpu-list", "0", "prlimit", f"--data={512 * 10**6}")
+SETUPS = {"lichen": ("lichen", ()), "javascript": ("modern", ()), "small": ("lichen", SMALL)}
+"""The kind of the sender, and the command in which the newcomer runs."""
+FOLLOWED = 100
+LOADED_AT_ONCE = 20_000
+WAIT_S_MAX = 1_800
+POLL_S = 0.25
+HOME_EVERY_S = 1.0
+THREADS = 10
+"""Home is readable with so many threads; a page has twelve, or fewer if they are long."""
+REQUESTS = 100
+PAGE_S_MAX = 3.0
+PAGES = (
+    *("/", "/activity", "/private", "/groups", "/circles", "/people", "/people?kind=nearby"),
+    *("/channels", "/channel/gardening", "/gatherings", "/market", "/git", "/bookmarks"),
+    *("/search?q=garden", "/network", "/status"),
+)
+FOUND = {"a thread": rb'href="(/thread/[^"#?]+)', "a profile": rb'href="(/people/[^"#?/]{40,})"'}
+"""Pages that Home links to."""
+GROWTH_MAX = {"ready_s": 12.0, "p99_ms": 2.0}
+LIMITS = {"memory_mib": 300.0, "readable_s": 10.0, "wal_mib": 256.0}
+
+
+def main() -> int:
+    """Run the chosen setups at both sizes."""
+    parser = argparse.ArgumentParser(description="Measure a first sync with a large community.")
+    parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(SETUPS))
+    parser.add_argument("--folder", type=Path, help="keeps the senders, which take long to fill")
+    parser.add_argument("--sizes", type=int, nargs=2, default=SIZES, metavar="MESSAGES")
+    chosen = parser.parse_args()
+    if unknown := set(chosen.names) - set(SETUPS):
+        parser.error(f"no setup is called {', '.join(sorted(unknown))}")
+    install.main()
+    figures.print_table([figures.machine()])
+    missed: list[str] = []
+    with tempfile.TemporaryDirectory(prefix="lichen-bench-") as temporary:
+        folder = chosen.folder or Path(temporary)
+        for name in chosen.names or SETUPS:
+            (small, few), (large, many) = (measure(name, folder, size) for size in chosen.sizes)
+            for rows in (_sync_rows(name, small, large), _page_rows(name, few, many)):
+                figures.print_table(rows)
+                missed += [f"{name}, {row.subject}: {row.note}" for row in rows if row.note]
+    print("", *missed or ["All targets are met."], sep="\n")
+    return int(bool(missed))
+
+
+def measure(name: str, folder: Path, size: int) -> tuple[dict[str, float], dict[str, list[float]]]:
+    """Return the figures of one sync, and the times of each page."""
+    kind, within = SETUPS[name]
+    home, clock = prepare_sender(kind, folder / str(size), size)
+    here = folder / "newcomer"
+    shutil.rmtree(here, ignore_errors=True)
+    here.mkdir(mode=0o700)
+    (here / "secret").touch(0o600)
+    (here / "secret").write_text(encode_secret_file(community.NEWCOMER))
+    sender, newcomer = make_peer(kind, home), LichenPeer(here, within=within, serving=WITH_WEB)
+    try:
+        sender.start()
+        if within:
+            os.sched_setaffinity(sender.pid, {max(os.sched_getaffinity(0))})
+        newcomer.start().command("allow-publishing", OVERRIDE_WORDS)
+        newcomer.publish_many(
+            [*map(encode_follow, [FeedId(sender.feed), *islice(clock, FOLLOWED)])]
+        )
+        with Visitor(newcomer.open_web()) as visitor:
+            total = newcomer.held() + sum(clock.values()) + len(clock)
+            found = _sync(newcomer, sender.address, visitor, total)
+            sender.kill()
+            return found, dict(_time_pages(visitor))
+    finally:
+        sender.kill()
+        newcomer.kill()
+
+
+def prepare_sender(kind: str, folder: Path, size: int) -> tuple[Path, dict[FeedId, int]]:
+    """Return the home of a stopped peer that follows and has everybody, and its clock."""
+    home, done = folder / kind, folder / f"{kind}.json"
+    if not done.exists():
+        corpus = folder / "corpus" / "corpus.jsonl.gz"
+        if not corpus.with_name("corpus.json").exists():
+            community.write_community(size, corpus.parent)
+        feeds = community.read_feeds(corpus)
+        shutil.rmtree(home, ignore_errors=True)
+        peer = make_peer(kind, home).start()
+        try:
+            lines = (line for of_feed in feeds.values() for line in of_feed)
+            while some := list(islice(lines, LOADED_AT_ONCE)):
+                (folder / f"{kind}.jsonl").write_bytes(b"".join(some))
+                peer.load(folder / f"{kind}.jsonl")
+            follows = [*map(encode_follow, feeds)]
+            if isinstance(peer, JsPeer):
+                peer.call("publishMany", follows, timeout_s=WAIT_S_MAX)
+            elif isinstance(peer, LichenPeer):
+                peer.publish_many(follows)
+                peer.wait_until_ready(WAIT_S_MAX)
+            peer.stop()
+        finally:
+            peer.kill()
+        done.write_bytes(orjson.dumps({feed: len(lines) for feed, lines in feeds.items()}))
+    return home, orjson.loads(done.read_bytes())
+
+
+def _sync(peer: LichenPeer, address: str, visitor: Visitor, total: int) -> dict[str, float]:
+    found: dict[str, float] = {}
+    home_ms: list[float] = []
+    wal_bytes = 0
+    with figures.Usage(peer.pid) as usage:
+        began = home_at = time.monotonic()
+        peer.connect(address)
+        while "ready_s" not in found:
+            assert time.monotonic() - began < WAIT_S_MAX, f"{peer.held()} of {total} have arrived"
+            time.sleep(POLL_S)
+            wal_bytes = max(wal_bytes, sum(each.stat().st_size for each in peer.home.glob("*-wal")))
+            if time.monotonic() >= home_at:
+                page, home_at = visitor.get("/"), time.monotonic() + HOME_EVERY_S
+                home_ms.append(page.ms)
+                if page.body.count(b'<section class="thread">') >= THREADS:
+                    found.setdefault("readable_s", time.monotonic() - began)
+            status = peer.call("status")
+            if status["messages"] >= total:
+                found.setdefault("stored_s", time.monotonic() - began)
+                if not status["unaudited"] and not any(map(_is_behind, status["views"])):
+                    found["ready_s"] = time.monotonic() - began
+    return {"messages": total, "readable_s": found["ready_s"], **found} | {
+        "cpu_s": usage.cpu_s,
+        "memory_mib": usage.memory_mib,
+        "wal_mib": wal_bytes / 2**20,
+        "home_p50_ms": statistics.median(home_ms),
+        "home_p99_ms": percentile(home_ms, 0.99),
+    }
+
+
+def _is_behind(view: dict[str, int]) -> bool:
+    return view["folded"] < view["total"]
+
+
+def _time_pages(visitor: Visitor) -> Iterator[tuple[str, list[float]]]:
+    """Yield each page with its times, after one request that compiles its templates."""
+    home = visitor.get("/").body
+    kinds = {path: [path] for path in PAGES}
+    kinds |= {name: [*map(bytes.decode, re.findall(link, home))] for name, link in FOUND.items()}
+    for name, paths in kinds.items():
+        visitor.get(paths[0])
+        times: list[float] = []
+        while len(times) < REQUESTS and sum(times) < PAGE_S_MAX * 1000:
+            times.append(visitor.get(paths[len(times) % len(paths)]).ms)
+        yield name, times
+
+
+def _sync_rows(name: str, small: dict[str, float], large: dict[str, float]) -> list[Row]:
+    bench, growth = f"first sync: {name}", {key: large[key] / small[key] for key in small}
+    over = [f"{key} is above {limit:g}" for key, limit in LIMITS.items() if large[key] > limit]
+    return [
+        Row(bench, "smaller", small),
+        Row(bench, "larger", large, "; ".join(over)),
+        Row(bench, "growth", growth, _judge("ready_s", growth["ready_s"])),
+    ]
+
+
+def _page_rows(name: str, few: dict[str, list[float]], many: dict[str, list[float]]) -> list[Row]:
+    rows = []
+    for page, times in few.items():
+        before, after = percentile(times, 0.99), percentile(many[page], 0.99)
+        found = {"small_p50_ms": statistics.median(times), "small_p99_ms": before}
+        found |= {"p50_ms": statistics.median(many[page]), "p99_ms": after}
+        found["growth"] = after / before
+        rows.append(Row(f"pages: {name}", page, found, _judge("p99_ms", found["growth"])))
+    return rows
+
+
+def _judge(figure: str, growth: float) -> str:
+    most = GROWTH_MAX[figure]
+    return f"{figure} grows more than {most:g} times" if growth > most else ""
+
+
+if __name__ == "__main__":
+    sys.exit(main())
