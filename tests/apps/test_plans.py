@@ -51,6 +51,8 @@ FILLINGS = {
 """Values for the placeholders in queries."""
 WHOLE = {
     "SELECT source, target, value, sequence FROM contacts": "the whole graph is asked for",
+    "SELECT type, block FROM message_types"
+    " WHERE block IN (SELECT value FROM json_each(?))": "once when a feed is removed",
     "SELECT group_id FROM group_keys_used": "the owner is in few groups",
     "SELECT feed FROM forks JOIN feeds USING (feed_no)": "forks are few",
     "SELECT feed, first, last, source FROM unaudited JOIN feeds USING (feed_no)"

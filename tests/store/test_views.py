@@ -16,6 +16,7 @@ from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.store.errors import StoreReadFailed
 from lichen.store.store import Store
 from lichen.store.views import FoldRow, View, base_views
+from lichen.store.views.base import BLOCK, IndexView
 from lichen.store.views.intervals import count, first_gap, with_interval
 from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
@@ -344,6 +345,20 @@ def test_pages_of_a_type_begin_and_end_anywhere(store: Store, author: MakeAuthor
         for is_newest in (False, True):
             found = store.views.by_type(kind, LogPage(limit, after, before, is_newest))
             assert [m.received_no for m in found] == sorted(numbers, reverse=is_newest)[:limit]
+
+
+def test_removing_messages_takes_work_in_proportion() -> None:
+    def steps_for(blocks: int) -> int:
+        view, db, steps = IndexView(), apsw.Connection(":memory:"), []
+        db.execute(view.schema)
+        view.write_rows(db, ([("post", block, 0b11) for block in range(blocks)], []))
+        db.set_progress_handler(lambda: steps.append(1) or False, 10)
+        view.unfold(db, range(0, blocks * BLOCK, BLOCK))
+        assert db.execute("SELECT sum(bits = 2) FROM message_types").get == blocks
+        db.close()
+        return len(steps)
+
+    assert steps_for(500) < 12 * steps_for(50)
 
 
 def test_half_a_character_is_in_no_table(store: Store, author: MakeAuthor) -> None:

@@ -83,10 +83,13 @@ class IndexView:
         gone: defaultdict[int, int] = defaultdict(int)
         for number in numbers:
             gone[number // BLOCK] |= 1 << number % BLOCK
-        db.execute(
-            "UPDATE message_types SET bits = bits & ~gone.value FROM json_each(?) gone"
-            " WHERE block = CAST(gone.key AS INTEGER)",
-            (orjson.dumps(gone, option=orjson.OPT_NON_STR_KEYS).decode(),),
+        held = db.execute(
+            "SELECT type, block FROM message_types WHERE block IN (SELECT value FROM json_each(?))",
+            (orjson.dumps([*gone]).decode(),),
+        )
+        db.executemany(
+            "UPDATE message_types SET bits = bits & ~? WHERE type = ? AND block = ?",
+            [(gone[block], kind, block) for kind, block in held],
         )
         db.execute("DELETE FROM message_types WHERE bits = 0")
         delete_rows(db, numbers, "links")
