@@ -8,6 +8,7 @@ of the own feed, its follows and their follows, and then the rest, newest first.
 
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future
+from functools import lru_cache
 
 import apsw
 import msgspec
@@ -65,7 +66,8 @@ class Order:
     """Chooses slices. ``near`` returns the nearby feeds, grouped by hops."""
 
     __slots__ = (
-        "_cursors", "_is_early_turn", "_log", "_near_feeds", "_plan", "_slices", "_slices_max",
+        "_cursors", "_is_early_turn", "_log", "_near_feeds", "_newest_of", "_plan", "_slices",
+        "_slices_max",
     )  # fmt: skip
 
     def __init__(
@@ -74,6 +76,7 @@ class Order:
         self._cursors = tuple(cursors)
         self._log = log
         self._near_feeds = near
+        self._newest_of = lru_cache(NEAR_FEEDS_MAX)(self._find_newest)
         self._plan: list[int] = []
         self._slices = self._slices_max = 0
         self._is_early_turn = False
@@ -138,14 +141,18 @@ class Order:
     def _stretches(self) -> list[int]:
         """Return the numbers of the stretches to fold first, the last one first."""
         distance: dict[int, int] = {}
-        end = self._log.last_no + 1
         for steps, feeds in enumerate(self._near_feeds()):
             for feed in feeds:
-                for number in self._log.numbers_of(
-                    feed, after=0, before=end, limit=NEAR_MESSAGES, newest_first=True
-                ):
-                    distance.setdefault((number - 1) // STRETCH_ROWS, steps)
+                for stretch in self._newest_of(feed, self._log.received(feed)):
+                    distance.setdefault(stretch, steps)
         return sorted(distance, key=lambda stretch: (-distance[stretch], stretch))
+
+    def _find_newest(self, feed: FeedId, _sequence: int) -> tuple[int, ...]:
+        """Return the stretches with a feed's newest messages; its sequence is for the cache."""
+        numbers = self._log.numbers_of(
+            feed, after=0, before=self._log.last_no + 1, limit=NEAR_MESSAGES, newest_first=True
+        )
+        return tuple({(number - 1) // STRETCH_ROWS for number in numbers})
 
 
 def _is_late(wanted: Wanted) -> bool:
