@@ -48,7 +48,10 @@ from lichen.feed.message import FeedState, RawMessage  # noqa: E402
 from lichen.node.home import network_key_default  # noqa: E402
 from lichen.store.log import Stored  # noqa: E402
 from lichen.store.origin import forget_origin  # noqa: E402
+from lichen.store.schema import open_for_writing  # noqa: E402
 from lichen.store.store import Binding, Store  # noqa: E402
+from lichen.store.views.private import PRIVATE_FILE  # noqa: E402
+from lichen.store.views.tables import VIEWS_SCHEMA  # noqa: E402
 
 KILLS_PER_STORY = 12
 LOWERED_SHARE = 0.03
@@ -137,6 +140,8 @@ def check_folder(story: Story, *, has_views: bool, is_stopped: bool = False) -> 
         )
         try:
             claim(not notices, notices)
+            # As the peer does. A kill while the file is created leaves a journal to roll back.
+            open_for_writing(copy / PRIVATE_FILE, VIEWS_SCHEMA).close()
             check_files(copy)
             _check_messages(story, store)
             claim(not store.local.guard().is_guarded, "publishing waits for no reason")
