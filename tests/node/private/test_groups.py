@@ -300,5 +300,18 @@ async def test_a_crash_right_after_creating_a_group_leaves_all_of_it(
         assert texts(ada, *ada.store.log.at_numbers([3])) == ["Kin"]
 
 
+@in_loop
+async def test_a_key_is_awaited_that_was_noted_but_not_yet_tried(open_peer: OpenPeer) -> None:
+    async with open_peer("ada", identity=ADA) as ada:
+        ada.shell.lift_guard()
+        await peer_of(ada).groups.create(lambda _root: post("Kin"), [BOB.id])
+        memberships = ada.groups.memberships
+        await memberships.caught_up()
+        ada.store.hold_folding()
+        await asyncio.wrap_future(ada.store.read_again(PRIVATE_FILE, [1]))
+        await memberships.wait_for_keys()
+        assert memberships.private.views.behind() is None
+
+
 async def _crash(*_args: object) -> None:
     raise StoreClosed

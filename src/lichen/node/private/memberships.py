@@ -79,6 +79,7 @@ class Memberships:
         """The feeds that are replicated because they share a group with the owner."""
         self._waited_for: set[GroupId] = set()
         self._waited_at = -1
+        self._waited_rewinds = 0
         self._due: set[str] = set()
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
@@ -240,14 +241,17 @@ class Memberships:
 
     async def wait_for_keys(self) -> None:
         """Wait briefly, once, for the messages of groups found after a crash or restore."""
-        changes = self.private.views.changes("groups")
+        views = self.private.views
+        changes = views.changes("groups")
         if changes == self._waited_at:
             return
         groups = await asyncio.to_thread(self._unread)
-        if not groups <= self._waited_for:
+        # A key counts as read from the moment that old messages begin to be folded again.
+        if not groups <= self._waited_for or views.rewinds("groups") != self._waited_rewinds:
             self.refresh()
             await self.caught_up()
             self._waited_for |= groups
+            self._waited_rewinds = views.rewinds("groups")
         self._waited_at = changes
 
     async def caught_up(self) -> None:
