@@ -49,7 +49,7 @@ from lichen.store.store import Store
 from lichen.store.views.engine import FoldEngine
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import View
-from lichen.store.views.sharing import share_views
+from lichen.store.views.shared_readers import share_views
 from lichen.words import N_
 
 
