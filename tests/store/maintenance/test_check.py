@@ -1,6 +1,9 @@
 """A check reports damage by feed and sequence, and reports nothing for intact data."""
 
 import random
+import shutil
+from contextlib import closing
+from pathlib import Path
 from typing import Any
 
 import apsw
@@ -32,6 +35,15 @@ def test_next_to_a_running_peer(peer: Peer) -> None:
     store.ingest(peer.ada.posts(5)).result(10)
     assert peer.check().damages == []
     assert peer.check().messages == 186
+
+
+def test_a_kill_while_a_file_is_created_is_no_damage(peer: Peer, tmp_path: Path) -> None:
+    with closing(apsw.Connection(str(tmp_path / "new.db"))) as db:
+        db.pragma("cache_size", 1)  # so that pages are written before the commit
+        db.execute("BEGIN; CREATE TABLE t(x); INSERT INTO t VALUES(zeroblob(900000))")
+        for suffix in ("", "-journal"):
+            shutil.copy(tmp_path / f"new.db{suffix}", peer.directory / f"private.db{suffix}")
+    assert peer.check().damages == []
 
 
 def test_gap_is_found_by_the_quick_check(peer: Peer) -> None:

@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 
 import apsw
@@ -12,7 +12,7 @@ from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DAMAGED, RestoreUnfinished, reason_of
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.log import LOG_SCHEMA
-from lichen.store.schema import Schema, connect, open_immutable, refuse_newer
+from lichen.store.schema import Schema, connect, open_immutable, open_to_read, refuse_newer
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.tables import VIEWS_SCHEMA
 from lichen.words import N_, phrase_of
@@ -44,6 +44,10 @@ def open_for_inspection(path: Path) -> apsw.Connection:
         # A file in WAL mode needs a second file next to it, which cannot be created here.
         db.close(True)
         return open_immutable(path)
+    except apsw.ReadOnlyError:
+        # A kill while the file was created leaves a journal, which only a writer can roll back.
+        with suppress(apsw.Error):
+            open_to_read(path).close()
     except apsw.Error:
         pass  # later reads will show what is wrong
     return db
