@@ -277,3 +277,22 @@ def test_equal_entries_that_follow_each_other_are_no_doubles() -> None:
         assert pair.totals() == {Decimal(8)}
 
     asyncio.run(scene(Pair(0)))
+
+
+def test_a_busy_week_hides_no_duplicate_and_adds_no_work() -> None:
+    async def scene(pair: Pair, others: int) -> int:
+        await pair.begin()
+        people = [each.id for each in pair.both]
+        first, second = await pair.pay(pair.ada), await pair.pay(pair.bo)
+        other = content.encode_entry(pair.account, "h", pair.ada.id, pair.bo.id, PRICE + 1)
+        for _ in range(others):
+            await pair.ada.publish(other, people)
+        pair.meet()
+        entries = [await queries.open_entry(pair.ada.peer, key) for key in (first, second)]
+        steps: list[None] = []
+        pair.ada._db.set_progress_handler(lambda: bool(steps.append(None)), 1)
+        advice = queries.advice_for(pair.ada.peer, entries)
+        assert {each.kind for each in advice.values()} == {conflicts.DOUBLE}
+        return len(steps)
+
+    assert asyncio.run(scene(Pair(1), 2_000)) <= 1.1 * asyncio.run(scene(Pair(1), 1))

@@ -22,7 +22,7 @@ PROPOSALS_MAX = 5
 REQUESTS_MAX = 200
 """The most proposals of unknown people that a method lists, to fit into a packet of its socket."""
 NEAR_ENTRIES_MAX = 200
-"""How many entries on each side of a payment are searched for a duplicate: a busy week."""
+"""How many entries of its amount on each side of a payment are searched for a duplicate."""
 EQUAL_ENTRIES_MAX = 7
 """How many of the nearest equal entries are examined: a week of daily payments."""
 
@@ -46,11 +46,12 @@ FROM json_each(?) j CROSS JOIN market_entries e ON e.key = j.value ORDER BY j.ke
 _EQUAL = """
 SELECT n.rowid FROM market_entries e CROSS JOIN market_entries n
 WHERE e.key = ?1 AND n.rowid IN (
-    SELECT * FROM (SELECT rowid FROM market_entries WHERE book = e.book
+    SELECT * FROM (SELECT rowid FROM market_entries WHERE amount = e.amount AND book = e.book
         AND at_ms BETWEEN e.at_ms - ?2 AND e.at_ms ORDER BY at_ms DESC LIMIT ?3)
-    UNION ALL SELECT * FROM (SELECT rowid FROM market_entries WHERE book = e.book
+    UNION ALL
+    SELECT * FROM (SELECT rowid FROM market_entries WHERE amount = e.amount AND book = e.book
         AND at_ms BETWEEN e.at_ms AND e.at_ms + ?2 ORDER BY at_ms LIMIT ?3))
-AND (n.author, n.payer, n.payee, n.amount) = (e.asked, e.payer, e.payee, e.amount)
+AND (n.author, n.payer, n.payee) = (e.asked, e.payer, e.payee)
 AND n.corrects IS NULL AND (n.deal IS NULL OR e.deal IS NULL)
 ORDER BY abs(n.at_ms - e.at_ms), n.key LIMIT ?4
 """

@@ -61,6 +61,7 @@ CREATE TABLE market_entries(
     corrects TEXT, deal TEXT, sequence INTEGER NOT NULL, total INTEGER, state INTEGER NOT NULL,
     asked TEXT AS (iif(author = payer, payee, payer))) STRICT;
 CREATE INDEX market_entries_by_time ON market_entries(book, at_ms, key);
+CREATE INDEX market_entries_by_amount ON market_entries(amount, book, at_ms);
 CREATE INDEX market_entries_asked ON market_entries(book, asked) WHERE state = 0;
 CREATE INDEX market_entries_open ON market_entries(book, author) WHERE state < 2;
 CREATE INDEX market_entries_corrects ON market_entries(corrects, book) WHERE corrects NOT NULL;
@@ -127,7 +128,7 @@ class AccountsView:
 
     name = "market_accounts"
     title = N_("Accounts")
-    version = 3
+    version = 4
     types = TYPES | {"about"}
     schema = _SCHEMA
 
