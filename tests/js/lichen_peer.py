@@ -277,6 +277,10 @@ class LichenPeer:
     def wait_until_ready(self, timeout_s: float) -> None:
         """Wait until all messages are audited, so that they are sent on, and folded."""
         wait_until(lambda: not self.unaudited() and self.call("lichen.folding") is None, timeout_s)
+        wait_until(self._has_folded_private, timeout_s)
+
+    def _has_folded_private(self) -> bool:
+        return all(view["folded"] == view["total"] for view in self.call("status")["views"])
 
     def load(self, file: Path) -> None:
         """Add the messages of a file of JSON lines."""
