@@ -25,7 +25,7 @@ from lichen.feed.message import RawMessage
 from lichen.lab.corpus import generate_corpus
 from lichen.node.app import views_of
 from lichen.node.paths import segment_of
-from lichen.store.schema import Readers
+from lichen.store.schema import Readers, connect
 from lichen.store.store import Binding, Store
 from lichen.store.views.engine import FoldEngine
 
@@ -148,6 +148,15 @@ def test_pages(
         visit(scene)
     over = {name: excess(found[name], budget) for name, budget in PAGES.items()}
     assert {name: each for name, each in over.items() if each} == {}
+
+
+def test_a_query_is_compiled_once() -> None:
+    actions: list[int] = []
+    with closing(connect(":memory:")) as db:
+        db.authorizer = lambda action, *_: actions.append(action) or apsw.SQLITE_OK
+        for limit in range(1, 10):
+            db.execute("SELECT name FROM sqlite_schema LIMIT ?", (limit,)).fetchall()
+    assert actions.count(apsw.SQLITE_SELECT) == 1
 
 
 @pytest.mark.unix("stops the peer with a signal")

@@ -88,6 +88,8 @@ def connect(name: Path | str, flags: int = apsw.SQLITE_OPEN_READONLY) -> apsw.Co
     """Open a connection that waits for other programs."""
     db = apsw.Connection(str(name), flags=flags)
     db.set_busy_timeout(BUSY_WAIT_MS_MAX)
+    # Otherwise plans may depend on bound values, and a query with LIMIT ? is compiled at every use.
+    db.config(apsw.SQLITE_DBCONFIG_ENABLE_QPSG, 1)
     return db
 
 
