@@ -171,12 +171,17 @@ def test_somebody_nearby_is_connected_only_when_asked(
     expect(window.page.get_by_text("Nobody found on this Wi-Fi right now")).to_be_visible()
     port = int(there.address.split(":")[2].split("~")[0])
     announced = encode_plain(encode_address(NetAddress("127.0.0.1", port, there.feed)))
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as shouting:
-        shouting.sendto(announced, ("127.0.0.1", ports[0]))
+
+    def announce() -> None:
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sender:
+            sender.sendto(announced, ("127.0.0.1", ports[0]))
+
+    announce()
     nearby = window.page.get_by_role("listitem").filter(has_text=there.feed[:8]).last
     expect(nearby).to_be_visible()
     assert here.connected() == []
     audit_page(window.page)
+    announce()  # the first may have expired during the audit
     nearby.get_by_role("button", name="Connect", exact=True).click()
     expect(window.page.locator(".bar-state")).to_contain_text("1 connection")
     assert here.connected() == [there.feed]
