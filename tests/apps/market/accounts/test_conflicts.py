@@ -19,6 +19,7 @@ from lichen.apps.market.accounts.rules import Advice, Entry
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.store.schema import connect
 from lichen.store.views import FoldRow
 
 DEAL = msg_id_from_bytes(bytes(32))
@@ -36,7 +37,7 @@ class Member:
         self.feed: list[FoldRow] = []
         self.log, self._heard = SimpleNamespace(last_no=0), 0
         self.peer: Any = self
-        self._db = apsw.Connection(":memory:")
+        self._db = connect(":memory:", apsw.SQLITE_OPEN_READWRITE)
         self._db.execute(AccountsView.schema)
         views = SimpleNamespace(
             read=lambda sql, values: self._db.execute(sql, values).fetchall(), folded=lambda _: ()
