@@ -154,7 +154,7 @@ def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[l
                 row.figures["of_theirs"] = row.figures["median_ms"] / baseline.figures["median_ms"]
             rows.insert(1, baseline)
         yield rows
-    yield [measure_start(logs[-1][0], size)]
+    yield [measure_start(logs[-1][0], answers[-1][0])]
 
 
 def measure_lichen(log: Path) -> tuple[dict[str, list[float]], dict[str, float], Subjects]:
