@@ -37,6 +37,7 @@ PAGES = {
     "home again": {"calls": 6_900, "statements": 23, "rows": 231},
     "/": {"calls": 10_120, "statements": 62, "rows": 245},
     "/activity": {"calls": 10_110, "statements": 47, "rows": 16},
+    "/circles": {"calls": 6_090, "statements": 49, "rows": 14},
     "/people": {"calls": 8_850, "statements": 49, "rows": 181},
     "/search?q=garden": {"calls": 8_680, "statements": 55, "rows": 410},
     "a profile": {"calls": 8_840, "statements": 76, "rows": 138},

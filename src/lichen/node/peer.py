@@ -231,7 +231,10 @@ class Peer:
     @property
     def circles(self) -> Circles:
         """Circles and their members."""
-        return Circles(self._service.context, self._service.groups, self.statements(CIRCLES))
+        if Circles not in self._shared:
+            context, groups = self._service.context, self._service.groups
+            self._shared[Circles] = Circles(context, groups, self.statements(CIRCLES))
+        return cast("Circles", self._shared[Circles])
 
     def statements(self, index: StatementIndex) -> Statements:
         """Return the reader for one of the app's indexes."""

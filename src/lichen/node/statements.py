@@ -88,7 +88,7 @@ class Statements:
 
     def version(self) -> object:
         """Return a value that changes when the result of ``read`` may have changed."""
-        return [(views.changes(v.name), len(views.folded(v.name))) for v, views in self._files()]
+        return [_version(views, view.name) for view, views in self._files()]
 
     def read(self, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]) -> Parsed:
         """Return ``parse(subject, statements)`` for the messages that are filed under a subject.
@@ -150,6 +150,12 @@ class Statements:
             for each in view.about(views, subject)
             if each.readers in known and each.sequence <= last.get(each.author, 0)
         ]
+
+
+def _version(views: Views, name: str) -> object:
+    """Return the state of a view. Closing a gap makes later rows readable, even if it adds none."""
+    folded = views.folded(name)
+    return views.changes(name), views.rewinds(name), len(folded), _is_unbroken(folded)
 
 
 def _is_unbroken(folded: Sequence[tuple[int, int]]) -> bool:

@@ -172,3 +172,30 @@ def test_the_result_of_a_closer_who_forks_is_kept_and_marked(visit: Any, writer:
         assert "have split in two" in (await site.get(f"/questions/{segment_of(key)}")).text
 
     visit(scene)
+
+
+def test_circles_of_others_appear_when_the_oldest_messages_are_indexed(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, ben, _cy = trio
+    key = ana.call(api.Create("Mill Lane")).id
+    folded = Views.folded
+
+    def newest_only(views: Views, name: str) -> Any:
+        parts = folded(views, name)
+        return ((parts[-1][1], parts[-1][1]),) if name == "circles" else parts
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Views, "folded", newest_only)
+        assert ben.call(api.ListCircles(others=True)) == []
+    assert [each.id for each in ben.call(api.ListCircles(others=True))] == [key]
+
+
+def test_circles_of_others_change_with_follows_and_blocks(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    ana.call(api.Create("Mill Lane"))
+    assert len(ben.call(api.ListCircles(others=True))) == 1
+    for following, blocking in (False, False), (True, False), (False, True):
+        contact = {"contact": ana.id, "following": following, "blocking": blocking}
+        ben.publish({"type": "contact", **contact})
+        assert len(ben.call(api.ListCircles(others=True))) == int(following)
