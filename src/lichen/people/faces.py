@@ -164,9 +164,10 @@ def _known_twins(
         "SELECT subject FROM (SELECT subject, author, skeleton AS key FROM json_each(?1) k"
         "  CROSS JOIN abouts INDEXED BY abouts_by_skeleton ON field = 'name' AND skeleton = k.value"
         "  UNION ALL SELECT subject, author, shape FROM json_each(?1) k"
-        "  CROSS JOIN abouts INDEXED BY abouts_by_shape ON shape = k.value) s"
-        " WHERE subject IN (SELECT value FROM json_each(?2)) OR EXISTS (SELECT 1 FROM abouts"
-        "  WHERE subject = s.subject AND field = 'name' AND author = ?3 AND value IS NOT NULL)"
+        "  CROSS JOIN abouts INDEXED BY abouts_by_shape ON shape = k.value)"
+        " WHERE +subject IN (SELECT value FROM json_each(?2)"
+        "  UNION ALL SELECT subject FROM abouts INDEXED BY abouts_by_namer"
+        "  WHERE field = 'name' AND author != subject AND author = ?3 AND value IS NOT NULL)"
         " GROUP BY subject, key HAVING max(author IN (subject, ?3)) OR count(*) >= ?4",
         (as_list(shapes), as_list([*network.mine, *private]), viewer, AGREEING_MIN),
     )

@@ -52,7 +52,7 @@ class NamesView:
 
     name = "abouts"
     title = N_("Names and pictures of people")
-    version = 5
+    version = 6
     types = frozenset({"about"})
     is_early = True
     schema = """
@@ -63,6 +63,7 @@ class NamesView:
     CREATE INDEX abouts_by_skeleton ON abouts(skeleton, subject)
         WHERE field = 'name';
     CREATE INDEX abouts_by_shape ON abouts(shape, subject) WHERE shape IS NOT NULL;
+    CREATE INDEX abouts_by_namer ON abouts(author) WHERE field = 'name' AND author != subject;
     CREATE TABLE name_keys(
         key TEXT NOT NULL, feed INTEGER NOT NULL, author INTEGER NOT NULL,
         is_whole INTEGER NOT NULL, PRIMARY KEY (key, feed, author, is_whole)) STRICT, WITHOUT ROWID;
