@@ -92,6 +92,22 @@ def test_the_nearest_of_many_namesakes_comes_first(
     assert next(iter(people_called(viewer.store, viewer.id, "ki"))) == oldest.id
 
 
+def test_a_short_list_reads_few_claims_but_has_follows_and_exact_names(
+    viewer: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(meant, "CLAIMS_AT_ONCE", 2)
+    call(anna, anna, "Kim")
+    call(bert, bert, "Kimura")
+    viewer.receive(anna, bert)
+    viewer.relate("follow", bert)
+    for number, person in enumerate(crowd(anna, 9)):
+        call(person, person, f"Kimberly {number}")
+        viewer.receive(person)
+    found = people_called(viewer.store, viewer.id, "kim", limit=3)
+    assert [*found.values()] == ["Kimura", "Kim", "Kimberly 5"]
+    assert len(people_called(viewer.store, viewer.id, "kim")) == 11
+
+
 def test_nul_and_quotes_reach_no_syntax(viewer: Any) -> None:
     for typed in ("a\0b", "\0", 'a"b', '"', "a\0"):
         assert people_called(viewer.store, viewer.id, typed) == {}

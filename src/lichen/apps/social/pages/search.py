@@ -135,7 +135,7 @@ async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
     Exact names follow, and then feeds whose key starts with it.
     """
     store, viewer, name = visit.peer, visit.peer.id, query.removeprefix("@")
-    found = await asyncio.to_thread(people_called, store, viewer, name)
+    found = await asyncio.to_thread(people_called, store, viewer, name, limit=PEOPLE_SHOWN)
     if len(found) < PEOPLE_SHOWN:
         # Some names have no words in them.
         found = {**found, **await asyncio.to_thread(feeds_named, store, viewer, name)}

@@ -1,5 +1,7 @@
 """Finds people by name and channels by prefix, to show beside search results."""
 
+from collections.abc import Iterable, Sequence
+
 from lichen.apps.social.queries.entries import read_numbers
 from lichen.apps.social.search.excerpts import find_terms
 from lichen.apps.social.search.query import Query, Term, match_expression
@@ -7,7 +9,7 @@ from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
-from lichen.people.names import answers_to, introduced, private_names, ranked_names
+from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
 from lichen.people.suggestions import people_named
 from lichen.sdk import SocialNetwork, network_of
 from lichen.sdk.web import read_entry
@@ -17,6 +19,7 @@ PEOPLE_MAX = 50
 """The most people that one name can match."""
 CLAIMS_MAX = 500
 """The number of newest matching ``about`` messages that are checked for current names."""
+CLAIMS_AT_ONCE = 50
 ID_LETTERS_MIN = 4
 """The shortest key prefix; anything shorter is treated as a word."""
 CHANNELS_MAX = 10
@@ -40,10 +43,16 @@ def people_meant(store: Records, viewer: FeedId, text: str) -> tuple[FeedId, ...
 
 
 def people_called(
-    store: Records, viewer: FeedId, text: str, *, network: SocialNetwork | None = None
+    store: Records,
+    viewer: FeedId,
+    text: str,
+    *,
+    network: SocialNetwork | None = None,
+    limit: int = PEOPLE_MAX,
 ) -> dict[FeedId, str]:
     """Return the people whose displayed name has words that start with this text.
 
+    The nearest come first. Of many strangers, only exact and recent names are considered.
     Blocked people are included; only their messages are hidden.
     """
     term = Term(searched_text(text), is_beginning=True)
@@ -53,30 +62,42 @@ def people_called(
     match = match_expression(Query(all_of=((term,),)), {})
     sql = "SELECT rowid FROM search_names WHERE search_names MATCH ? ORDER BY rowid DESC LIMIT ?"
     numbers = read_numbers(store, sql, match, CLAIMS_MAX)
+    matches: dict[FeedId, str] = {}
+    checked = 0
+    while checked < len(numbers) and len(matches) < limit:
+        claims = _claims(store, numbers[checked : checked + CLAIMS_AT_ONCE])
+        matches |= _answering(store, near, _subjects(claims, term), term)
+        checked += CLAIMS_AT_ONCE
+    unindexed = [*private_names(store, viewer).items(), *introduced(store, "name").items()]
+    more = _subjects(unindexed, term)
+    if checked < len(numbers) or len(numbers) == CLAIMS_MAX:
+        # Follows and exact names are found however many newer names match.
+        more += [*near.mine, *feeds_named(store, viewer, text, limit=limit)]
+    matches |= _answering(store, near, more, term)
+    ranked = sorted(matches.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
+    return dict(ranked[:limit])
+
+
+def _claims(store: Records, numbers: Sequence[int]) -> list[tuple[str, str]]:
+    """Return the subject and the name of these ``about`` messages."""
     abouts = [parse_about(read_entry(one).content) for one in store.log.at_numbers(numbers)]
-    subjects = dict.fromkeys(
-        about.subject
-        for about in abouts
-        if about is not None
-        and is_feed_id(about.subject)
-        and find_terms(dict(about.fields).get("name") or "", [term])
-    )
-    if len(numbers) == CLAIMS_MAX:
-        # Follows are found however many other people have the name.
-        subjects |= dict.fromkeys(near.follows)
-    subjects |= {
-        subject: None
-        for more in (private_names(store, viewer), introduced(store, "name"))
-        for subject, name in more.items()
-        if is_feed_id(subject) and find_terms(name, [term])
-    }
-    matches = {
+    return [(each.subject, dict(each.fields).get("name") or "") for each in abouts if each]
+
+
+def _subjects(claims: Iterable[tuple[str, str]], term: Term) -> list[FeedId]:
+    """Return the people to whom a claim gives a matching name."""
+    return [each for each, name in claims if find_terms(name, [term]) and is_feed_id(each)]
+
+
+def _answering(
+    store: Records, network: SocialNetwork, subjects: Sequence[FeedId], term: Term
+) -> dict[FeedId, str]:
+    """Return the displayed names of those people who answer to a matching name now."""
+    return {
         FeedId(subject): names[0].text
-        for subject, names in ranked_names(store, near, subjects).items()
+        for subject, names in ranked_names(store, network, subjects).items()
         if any(find_terms(each.text, [term]) and answers_to(names, each.text) for each in names)
     }
-    ranked = sorted(matches.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
-    return dict(ranked[:PEOPLE_MAX])
 
 
 def channels_beginning(store: Records, text: str) -> list[str]:
