@@ -7,6 +7,9 @@ A newcomer follows the sender, who follows everybody, and the hundred most activ
 requested once a second throughout. The sync has ended when every message is stored, and the peer is
 ready when all are verified, decrypted and indexed. ``small`` pins the newcomer to one core and
 limits its memory to 512 MB. The exit code is 1 if a target is missed.
+
+A shared machine changes its speed within minutes. So the smaller sync is the mean of one before and
+one after the larger, and each page is requested from the two newcomers in turn.
 """
 
 import argparse
@@ -17,8 +20,9 @@ import statistics
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
-from itertools import islice
+from collections.abc import Generator, Iterator
+from contextlib import closing, contextmanager
+from itertools import cycle, islice
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
@@ -50,8 +54,7 @@ POLL_S = 0.25
 HOME_EVERY_S = 1.0
 THREADS = 10
 """Home is readable with so many threads; a page has twelve, or fewer if they are long."""
-REQUESTS = 100
-PAGE_S_MAX = 3.0
+REQUESTS = 200
 PAGES = (
     *("/", "/activity", "/private", "/groups", "/circles", "/people", "/people?kind=nearby"),
     *("/channels", "/channel/gardening", "/gatherings", "/market", "/git", "/bookmarks"),
@@ -78,19 +81,33 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as temporary:
         folder = chosen.folder or Path(temporary)
         for name in chosen.names or SETUPS:
-            (small, few), (large, many) = (measure(name, folder, size) for size in chosen.sizes)
-            for rows in (_sync_rows(name, small, large), _page_rows(name, few, many)):
+            for rows in measure(name, folder, *chosen.sizes):
                 figures.print_table(rows)
                 missed += [f"{name}, {row.subject}: {row.note}" for row in rows if row.note]
     print("", *missed or ["All targets are met."], sep="\n")
     return int(bool(missed))
 
 
-def measure(name: str, folder: Path, size: int) -> tuple[dict[str, float], dict[str, list[float]]]:
-    """Return the figures of one sync, and the times of each page."""
+def measure(name: str, folder: Path, smaller: int, larger: int) -> tuple[list[Row], list[Row]]:
+    """Return the rows of one setup's syncs, and those of its pages."""
+    prepare_sender(SETUPS[name][0], folder / str(larger), larger)
+    with _synced(name, folder, smaller) as (_, before):
+        pass
+    with (
+        _synced(name, folder, larger) as (many, large),
+        _synced(name, folder, smaller) as (few, after),
+    ):
+        small = {key: (before[key] + after[key]) / 2 for key in before}
+        pages = [_page_row(name, page, *_time_page(page, few, many)) for page in (*PAGES, *FOUND)]
+        return _sync_rows(name, small, large), pages
+
+
+@contextmanager
+def _synced(name: str, folder: Path, size: int) -> Iterator[tuple[LichenPeer, dict[str, float]]]:
+    """Yield a running newcomer after its sync, and the figures of that sync."""
     kind, within = SETUPS[name]
     home, clock = prepare_sender(kind, folder / str(size), size)
-    here = folder / "newcomer"
+    here = folder / str(size) / "newcomer"
     shutil.rmtree(here, ignore_errors=True)
     here.mkdir(mode=0o700)
     (here / "secret").touch(0o600)
@@ -107,8 +124,8 @@ def measure(name: str, folder: Path, size: int) -> tuple[dict[str, float], dict[
         with Visitor(newcomer.open_web()) as visitor:
             total = newcomer.held() + sum(clock.values()) + len(clock)
             found = _sync(newcomer, sender.address, visitor, total)
-            sender.kill()
-            return found, dict(_time_pages(visitor))
+        sender.kill()
+        yield newcomer, found
     finally:
         sender.kill()
         newcomer.kill()
@@ -176,17 +193,20 @@ def _is_behind(view: dict[str, int]) -> bool:
     return view["folded"] < view["total"]
 
 
-def _time_pages(visitor: Visitor) -> Iterator[tuple[str, list[float]]]:
-    """Yield each page with its times, after one request that compiles its templates."""
-    home = visitor.get("/").body
-    kinds = {path: [path] for path in PAGES}
-    kinds |= {name: [*map(bytes.decode, re.findall(link, home))] for name, link in FOUND.items()}
-    for name, paths in kinds.items():
-        visitor.get(paths[0])
-        times: list[float] = []
-        while len(times) < REQUESTS and sum(times) < PAGE_S_MAX * 1000:
-            times.append(visitor.get(paths[len(times) % len(paths)]).ms)
-        yield name, times
+def _time_page(page: str, few: LichenPeer, many: LichenPeer) -> tuple[list[float], list[float]]:
+    """Return a page's times at both peers, after one request that compiles its templates."""
+    with closing(_requests(few, page)) as small, closing(_requests(many, page)) as large:
+        pairs = [*islice(zip(small, large, strict=True), 1, 1 + REQUESTS)]
+    return [ms for ms, _ in pairs], [ms for _, ms in pairs]
+
+
+def _requests(peer: LichenPeer, page: str) -> Generator[float, None, None]:
+    with Visitor(peer.open_web()) as visitor:
+        paths = [page]
+        if page in FOUND:
+            paths = [*map(bytes.decode, re.findall(FOUND[page], visitor.get("/").body))]
+        for path in cycle(paths):
+            yield visitor.get(path).ms
 
 
 def _sync_rows(name: str, small: dict[str, float], large: dict[str, float]) -> list[Row]:
@@ -199,15 +219,11 @@ def _sync_rows(name: str, small: dict[str, float], large: dict[str, float]) -> l
     ]
 
 
-def _page_rows(name: str, few: dict[str, list[float]], many: dict[str, list[float]]) -> list[Row]:
-    rows = []
-    for page, times in few.items():
-        before, after = percentile(times, 0.99), percentile(many[page], 0.99)
-        found = {"small_p50_ms": statistics.median(times), "small_p99_ms": before}
-        found |= {"p50_ms": statistics.median(many[page]), "p99_ms": after}
-        found["growth"] = after / before
-        rows.append(Row(f"pages: {name}", page, found, _judge("p99_ms", found["growth"])))
-    return rows
+def _page_row(name: str, page: str, few: list[float], many: list[float]) -> Row:
+    before, after = percentile(few, 0.99), percentile(many, 0.99)
+    found = {"small_p50_ms": statistics.median(few), "small_p99_ms": before}
+    found |= {"p50_ms": statistics.median(many), "p99_ms": after, "growth": after / before}
+    return Row(f"pages: {name}", page, found, _judge("p99_ms", found["growth"]))
 
 
 def _judge(figure: str, growth: float) -> str:
