@@ -315,11 +315,14 @@ def test_the_budget_survives_a_kill_a_new_name_and_a_restore(
     lichen("backup", str(tmp_path / "after"), "--with-secret")
     peer = start()
 
-    def is_used_up() -> bool:
-        air.ask(peer.id, 0)  # a station that never stops
-        return bool(lichen("radio", "status")["modems"][0]["resumesAt"])
+    async def is_used_up() -> bool:
+        status = asyncio.create_task(asyncio.to_thread(lichen, "radio", "status"))
+        while not status.done():
+            air.ask(peer.id, 0)  # a station that never stops, however slow the command is
+            await asyncio.wait([status], timeout=0.3)
+        return bool(status.result()["modems"][0]["resumesAt"])
 
-    asyncio.run(until(lambda: asyncio.to_thread(is_used_up)))
+    asyncio.run(until(is_used_up))
     peer.end()
     used = sum(airtime_of(each, channel) for each in air.sent)
     assert 0.18 < used <= 0.36

@@ -24,7 +24,9 @@ from lichen.store.views import FoldRow
 
 DEAL = msg_id_from_bytes(bytes(32))
 PRICE = Decimal(2)
-LIVES = settings(max_examples=sized(15, 300))
+LIVES = settings(max_examples=sized(15, 100))
+IN_PARTS = pytest.mark.parametrize("part", range(sized(1, 3)))
+"""Keeps each test short at the full size."""
 
 pytestmark = pytest.mark.usefixtures("among_friends")
 
@@ -146,9 +148,10 @@ async def live_apart(pair: Pair, wish: Any, allowed: set[Decimal]) -> None:
     pair.meet()
 
 
+@IN_PARTS
 @LIVES
-@given(st.integers())
-def test_a_payment_that_both_correct_ends_at_the_right_amount(seed: int) -> None:
+@given(seed=st.integers())
+def test_a_payment_that_both_correct_ends_at_the_right_amount(part: int, seed: int) -> None:
     async def scene(pair: Pair) -> None:
         await pair.begin()
         first, right = await pair.paid(5), Decimal(5)
@@ -162,12 +165,13 @@ def test_a_payment_that_both_correct_ends_at_the_right_amount(seed: int) -> None
             assert pair.totals() == {right}
             assert all(each.forbids for each in pair.ada.statement().advice.values())
 
-    asyncio.run(scene(Pair(seed)))
+    asyncio.run(scene(Pair(3 * seed + part)))
 
 
+@IN_PARTS
 @LIVES
-@given(st.integers())
-def test_two_opinions_give_one_of_them_and_no_third_amount(seed: int) -> None:
+@given(seed=st.integers())
+def test_two_opinions_give_one_of_them_and_no_third_amount(part: int, seed: int) -> None:
     async def scene(pair: Pair) -> None:
         await pair.begin()
         first, opinions = await pair.paid(5), {pair.ada: Decimal(3), pair.bo: Decimal(4)}
@@ -178,18 +182,19 @@ def test_two_opinions_give_one_of_them_and_no_third_amount(seed: int) -> None:
         await live_apart(pair, wish, {Decimal(5), *opinions.values()})
         assert pair.totals() in ({Decimal(3)}, {Decimal(4)})
 
-    asyncio.run(scene(Pair(seed)))
+    asyncio.run(scene(Pair(3 * seed + part)))
 
 
+@IN_PARTS
 @LIVES
-@given(st.integers())
-def test_a_deal_that_both_pay_is_paid_once(seed: int) -> None:
+@given(seed=st.integers())
+def test_a_deal_that_both_pay_is_paid_once(part: int, seed: int) -> None:
     async def scene(pair: Pair) -> None:
         await pair.begin()
         await live_apart(pair, lambda who: pair.pay(who, deal=DEAL), {Decimal(0), PRICE})
         assert pair.totals() == {PRICE}
 
-    asyncio.run(scene(Pair(seed)))
+    asyncio.run(scene(Pair(3 * seed + part)))
 
 
 @pytest.mark.parametrize("seed", range(4))
