@@ -167,6 +167,27 @@ def test_a_draft_is_kept_until_it_is_sent(window: Window, crowd: WebPeer) -> Non
     expect(page.get_by_label("Your text")).to_have_value("")
 
 
+def test_an_earlier_draft_that_was_not_saved_does_not_replace_the_preview(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(make_web_peer())
+    page, path = window.page, f"/private/{segment_of(window.peer.feed)}"
+    window.go(path)
+    page.route("**/draft", lambda route: route.abort())  # as leaving the page does
+    page.get_by_label("Your text").fill("half")
+    expect(page.get_by_text("Draft saved in this browser")).to_be_visible()
+    page.unroute("**/draft")
+    page.get_by_label("Your text").evaluate("""(field) => {
+      field.value = "half a thought";
+      document.querySelector("[value=preview]").click();
+    }""")
+    expect(page.get_by_role("region", name="Preview")).to_contain_text("half a thought")
+    page.wait_for_function("() => !Object.keys(localStorage).some((key) => /^private /.test(key))")
+    expect(page.get_by_role("region", name="Preview")).to_be_visible()
+    window.go(path)
+    expect(page.get_by_label("Your text")).to_have_value("half a thought")
+
+
 def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:

@@ -106,6 +106,8 @@ class Form(msgspec.Struct, frozen=True):
     has_new_files: bool = False
     edits: MsgId | None = None
     """The message whose text it replaces."""
+    is_submitted: bool = False
+    """The text came with this request, so the browser has no newer copy."""
 
 
 class Window(msgspec.Struct, frozen=True):
@@ -312,7 +314,7 @@ class Chat(msgspec.Struct, frozen=True):
             except ApiError as error:
                 return replace(await self.resume(), fault=error)
         edits = visit.form.get("edits")
-        form = Form(self._submitted(), edits=edits if is_msg_id(edits) else None)
+        form = Form(self._submitted(), edits=edits if is_msg_id(edits) else None, is_submitted=True)
         try:
             written = await attach_files(visit, is_private=True)
             form = replace(form, draft=replace(form.draft, text=written.text))

@@ -316,6 +316,8 @@ if (hasDrafts) {
     else send();
   });
   addEventListener("pagehide", () => `${bodyOf()}` !== saved && saveOnLeaving(bodyOf()));
+  // Leaving a page interrupts its last save. The form that it sent is newer than that copy.
+  if ("submitted" in form.dataset) forget(fields.continues.value);
   catchUp()
     .then((word) => word && !isTyped && location.replace(`${path}?draft=${word}`))
     .catch(() => null); // ignore drafts that are damaged or use another key
