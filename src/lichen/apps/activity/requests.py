@@ -24,13 +24,42 @@ from lichen.sdk import ActivityItem, Peer, believable_ms, decode_row, introducer
 INTRODUCERS_MAX = 3
 """The followers that a row names."""
 
+_Numbered = dict[FeedId, list[tuple[int, ActivityItem]]]
+_ByPerson = tuple[Mapping[FeedId, int], _Numbered]
+"""By person: the ``received_no`` of the newest request, and the apps' items with theirs."""
+
 
 class _Memory:
     """What is kept between calls in one run."""
 
     def __init__(self, peer: Peer) -> None:
         self.mark_of = cache(lambda feed: peer.private.mark_of(f"requests {feed}".encode()))
-        self.numbers: dict[MsgId, int] = {}
+        self._numbers: dict[MsgId, int] = {}
+        self._last: tuple[object, _ByPerson] = None, ({}, {})
+
+    def by_person(self, peer: Peer, inbox: Inbox, items: Sequence[ActivityItem]) -> _ByPerson:
+        """Group the requests by person, or return the last result if nothing has changed."""
+        (before, found), basis = self._last, (peer.log.last_no, inbox.senders, items)
+        if before != basis:
+            found = self._group(peer, inbox, items)
+            self._last = basis, found
+        return found
+
+    def _group(self, peer: Peer, inbox: Inbox, items: Sequence[ActivityItem]) -> _ByPerson:
+        numbers = self._numbers
+        missing = peer.log.with_keys(
+            {each.message for each in items if each.message not in numbers}
+        )
+        numbers |= {key: stored.received_no for key, stored in missing.items()}
+        newest = {
+            feed: max(each[0] for each in kinds.values()) for feed, kinds in inbox.senders.items()
+        }
+        numbered: _Numbered = {}
+        for item in items:
+            if number := numbers.get(item.message):
+                numbered.setdefault(item.author, []).append((number, item))
+                newest[item.author] = max(number, newest.get(item.author, 0))
+        return newest, numbered
 
 
 class Requests:
@@ -38,19 +67,7 @@ class Requests:
 
     def __init__(self, peer: Peer, inbox: Inbox, items: Sequence[ActivityItem]) -> None:
         self._peer, self._inbox, self._memory = peer, inbox, peer.shared(_Memory)
-        numbers = self._memory.numbers
-        missing = peer.log.with_keys(
-            {each.message for each in items if each.message not in numbers}
-        )
-        numbers |= {key: stored.received_no for key, stored in missing.items()}
-        self.people = {
-            feed: max(each[0] for each in kinds.values()) for feed, kinds in inbox.senders.items()
-        }
-        self._items: dict[FeedId, list[tuple[int, ActivityItem]]] = {}
-        for item in items:
-            if number := numbers.get(item.message):
-                self._items.setdefault(item.author, []).append((number, item))
-                self.people[item.author] = max(number, self.people.get(item.author, 0))
+        self.people, self._items = self._memory.by_person(peer, inbox, items)
 
     def listed(self, *, is_dismissed: bool = False) -> dict[FeedId, int]:
         """Return those of ``people`` who are waiting, or else the dismissed ones."""

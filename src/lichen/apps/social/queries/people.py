@@ -225,10 +225,11 @@ def _nearby(
     seen: set[FeedId] = set(network.mine | network.hidden)
     while end > 0:
         introduced: dict[FeedId, tuple[int, list[FeedId]]] = {}
+        # Unlike a join, IN lets SQLite skip a source's rows once they are too old for the limit.
         rows = store.views.read(
-            "SELECT target, source, received_no FROM json_each(?) f"
-            " CROSS JOIN contacts INDEXED BY contacts_by_source ON source = f.value"
-            " WHERE contacts.value = 1 AND received_no >= ? AND received_no < ?"
+            "SELECT target, source, received_no FROM contacts INDEXED BY contacts_by_source"
+            " WHERE source IN (SELECT value FROM json_each(?))"
+            " AND value = 1 AND received_no >= ? AND received_no < ?"
             " ORDER BY received_no DESC LIMIT ?",
             (network.follows_marked, end - span, end, NEARBY_ROWS_MAX),
         )
