@@ -10,10 +10,11 @@ from collections.abc import Sequence
 
 from lichen.version import __version__
 
-OBJECTS_NEW_MAX = 20_000
-"""The garbage collector's threshold: about 4 MB of new objects.
+OBJECTS_NEW_MAX = 5_000
+"""The garbage collector's threshold: about 1 MB of new objects.
 
-With the default of 700, collection takes a tenth of a first sync, which creates no cycles.
+With the default of 700, collection takes a tenth of a first sync, which creates no cycles. Pages do
+create them: with 20,000, one collection takes as long as a request for Home.
 """
 
 
