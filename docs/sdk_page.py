@@ -93,7 +93,7 @@ INTERNAL = {
 CONSTRUCTED = frozenset(
     {"ApiError", "App", "Commands", "Download", "FactsView", "Kind", "LogPage", "Moved", "Names"}
     | {"NavItem", "Page", "Sent", "Shown", "TextForm", "Tie", "Watch"}
-    | {"ActivityItem", "Composer", "StatementIndex"}
+    | {"ActivityItem", "Composer", "Duty", "StatementIndex"}
 )
 """The classes whose constructors apps call."""
 

@@ -127,3 +127,71 @@ def test_a_dead_branch_ends_no_identity_but_a_living_one_pauses_again(
                     await post(copy, "eight")
 
     asyncio.run(scene())
+
+
+@pytest.mark.parametrize("is_connected", [False, True])
+def test_a_friend_with_both_branches_tells_the_original(
+    open_peer: Any, tmp_path: Path, until: Any, is_connected: bool
+) -> None:
+    async def fork_at(friend: Service) -> None:
+        async with open_peer("copy", listens=False) as copy:
+            rivals = await copy.publish([{"type": "post", "text": "hêre 🌳"}])
+        assert (await friend.context.ingest(rivals)).forks
+
+    async def scene() -> None:
+        async with open_peer("friend") as friend:
+            await copy_of_me(open_peer, tmp_path, friend)
+            async with open_peer("me") as me:
+                await post(me, "there")
+                await sync(me, friend)
+                if is_connected:
+                    await fork_at(friend)
+                    await until(lambda: me.store.pause)
+            if not is_connected:
+                await fork_at(friend)
+            async with open_peer("me") as me:
+                report, state = await sync(me, friend)
+                assert (state, report["paused"]["reason"]) == ("other-branch", "fork")
+                await OfflineClient(me).call("lichen.continueBranch")
+                await post(me, "goes on")
+            async with open_peer("me") as me:
+                report, state = await sync(me, friend)
+                assert (state, report["paused"]) == ("other-branch", None)
+                assert not report["isTimedOut"]
+
+    asyncio.run(scene())
+
+
+async def hand_bundle(writer: Service, reader: Service, path: Path) -> None:
+    options: Any = {"path": str(path), "force": True}
+    for who, method, more in (
+        (writer, "lichen.makeBundle", {"recipient": reader.keyring.id}),
+        (reader, "lichen.readBundle", {}),
+    ):
+        async for _ in OfflineClient(who).source(method, options | more):
+            pass
+
+
+def test_bundles_follow_the_rules_of_connections(open_peer: Any, tmp_path: Path) -> None:
+    async def scene() -> None:
+        stick = tmp_path / "bundle"
+        async with open_peer("friend") as friend, open_peer("other") as other:
+            await copy_of_me(open_peer, tmp_path, friend)
+            async with open_peer("me", listens=False) as me:
+                await post(me, "there")
+                await hand_bundle(me, friend, stick)
+                rivals = await me.publish([{"type": "post", "text": "there again"}])
+            async with open_peer("copy", listens=False) as copy:
+                await hand_bundle(friend, copy, stick)
+                assert copy.shell.is_guarded
+                await follow(other, copy)
+                await hand_bundle(copy, other, stick)
+                assert other.store.log.received(copy.keyring.id) == 0
+                copy.shell.lift_guard()
+                await post(copy, "here")
+                await hand_bundle(copy, friend, stick)
+                await friend.context.ingest(rivals)
+                await hand_bundle(friend, copy, stick)
+                assert copy.store.pause is not None
+
+    asyncio.run(scene())

@@ -74,7 +74,7 @@ def test_manifest_and_whoami(make_probe: Any) -> None:
         "conn": {"ping": "duplex"},
         "tunnel": {"connect": "duplex"},
         "httpAuth": {"requestSolution": "async"},
-        "lichen": {"addresses": "async", "introduce": "duplex"},
+        "lichen": {"addresses": "async", "forkProof": "async", "introduce": "duplex"},
         "manifest": "sync",
         "whoami": "sync",
         "blobs": {

@@ -1,14 +1,101 @@
-"""The publishing guard: it needs two peers, everything they claim, and a quiet period."""
+"""The publishing guard: two peers must hold the newest own message and nothing newer."""
 
 from typing import Any
 
+import orjson
+import pytest
+
 from lichen.gossip import effects, events
+from lichen.gossip.limits import GUARD_CLAIMS_MAX
+from lichen.lab.world.formats import encode_message
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
+from lichen.wire.events import CallKind
 
 
 def guards(probe: Any) -> list[Any]:
     return list(probe.of(effects.SaveGuard, probe.everything))
+
+
+def answer(probe: Any, connection: int, first: int, *messages: bytes) -> None:
+    """Wait for the request for own messages from ``first`` on, and answer it."""
+    probe.wait(1.0)
+    sent = [each for each in probe.everything if getattr(each, "connection", 0) == connection]
+    request = [call for call in probe.opened(sent) if b'"limit"' in call.args][-1]
+    assert orjson.loads(request.args)[0]["seq"] == first
+    probe.give(connection, *messages, call=request.call)
+    probe.ingest()
+    probe.end(connection, request.call)
+
+
+def connect_without_ebt(probe: Any, number: int) -> Any:
+    connection = probe.connect(number)
+    probe.end(connection, 1, "no ebt")
+    return connection
+
+
+def restart(probe: Any, claims: dict[int, int], asked: tuple[int, ...] = ()) -> None:
+    saved = tuple((probe.ids[number], claim) for number, claim in claims.items())
+    peers = tuple(probe.ids[number] for number in asked)
+    probe.dispatch(events.Started((), (), 1, True, peers, own_claims=saved))
+
+
+@pytest.mark.parametrize(("here", "there"), [(0, (0, 0, 0)), (3, (2, 2, 0)), (3, (3, 2, 1))])
+def test_peers_that_lack_the_newest_message_do_not_count(
+    make_probe: Any, here: int, there: tuple[int, ...]
+) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, here)
+    for number, claim in enumerate(there, 1):
+        probe.connect_ebt(number, {0: 2 * claim})
+    probe.wait(100.0)
+    assert probe.node.is_guarded
+    assert probe.runs(probe.everything) == []
+
+
+def test_holders_stop_counting_when_the_feed_grows(make_probe: Any) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
+    first = probe.connect_ebt(1, {0: 2})
+    probe.connect_ebt(2, {0: 2})
+    probe.give(probe.connect_ebt(3, {0: 4}), probe.message(0, 2))
+    probe.ingest()
+    probe.wait(30.0)
+    assert probe.node.own_feed.holders == [probe.ids[3]]
+    answer(probe, first, 2, probe.message(0, 2))  # it got that from elsewhere, and sent no note
+    probe.wait(11.0)
+    assert not probe.node.is_guarded
+
+
+def test_own_messages_are_neither_offered_nor_sent_until_it_is_lifted(make_probe: Any) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 3)
+    probe.connect_ebt(1, {0: 2})
+    assert probe.notes()[0] // 2 == 1
+    args = orjson.dumps([{"id": probe.own, "live": True}])
+    old = connect_without_ebt(probe, 2)
+    probe.call(old, "createHistoryStream", args=args, kind=CallKind.SOURCE)
+    assert probe.runs(probe.everything) == []
+    assert probe.runs(probe.dispatch(events.GuardLifted())) == [(0, 2, 3), (0, 1, 3)]
+
+
+def test_a_peer_with_another_message_at_that_sequence_does_not_count(make_probe: Any) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
+    probe.connect_ebt(1, {0: 2})
+    answer(probe, probe.connect_ebt(2, {0: 2}), 1, encode_message(probe.own, 1, {"type": "vote"}))
+    probe.wait(30.0)
+    assert probe.node.own_feed.holders == [probe.ids[1]]
+
+
+def test_strangers_cannot_make_the_claims_grow(make_probe: Any) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
+    probe.connect_ebt(1, {0: 2})
+    for number in range(10, GUARD_CLAIMS_MAX + 20):
+        probe.dispatch(events.Disconnected(probe.connect_ebt(number, {0: 0}), "gone"))
+    saved = probe.of(effects.SaveClaims, probe.everything)[-1].claims
+    assert (len(saved), saved[probe.ids[1]]) == (GUARD_CLAIMS_MAX, 1)
 
 
 def test_two_peers_and_quiet_lift_the_guard(make_probe: Any) -> None:
@@ -39,7 +126,7 @@ def test_a_peer_that_does_not_replicate_the_feed_does_not_count(make_probe: Any)
 def test_what_is_claimed_must_have_come(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
     first = probe.connect_ebt(1, {0: 4})
-    probe.connect_ebt(2, {0: 2})
+    probe.connect_ebt(2, {0: 4})
     probe.wait(5.0)
     assert probe.node.snapshot().asked_peers == ()
     probe.give(first, probe.message(0, 1), probe.message(0, 2))
@@ -53,20 +140,22 @@ def test_what_is_claimed_must_have_come(make_probe: Any) -> None:
 
 def test_a_missing_claim_holds_the_guard_after_its_peer_is_gone(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
     first = probe.connect_ebt(1, {0: 4})
     probe.dispatch(events.Disconnected(first, "gone"))
-    probe.connect_ebt(2, {0: 0})
-    probe.connect_ebt(3, {0: 0})
+    probe.connect_ebt(2, {0: 2})
+    probe.connect_ebt(3, {0: 2})
     probe.wait(100.0)
     assert probe.node.is_guarded
 
 
 def test_a_peer_that_left_holds_the_guard_for_a_day_and_no_longer(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
     first = probe.connect_ebt(1, {0: 4})
     probe.dispatch(events.Disconnected(first, "gone"))
-    probe.connect_ebt(2, {0: 0})
-    probe.connect_ebt(3, {0: 0})
+    probe.connect_ebt(2, {0: 2})
+    probe.connect_ebt(3, {0: 2})
     probe.wait(24 * 3600.0 - 60.0)
     assert probe.node.is_guarded
     probe.wait(120.0)
@@ -79,10 +168,11 @@ def test_a_peer_that_left_holds_the_guard_for_a_day_and_no_longer(make_probe: An
 
 def test_a_peer_that_came_back_holds_the_guard_again(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
     first = probe.connect_ebt(1, {0: 4})
     probe.dispatch(events.Disconnected(first, "gone"))
-    probe.connect_ebt(2, {0: 0})
-    probe.connect_ebt(3, {0: 0})
+    probe.connect_ebt(2, {0: 2})
+    probe.connect_ebt(3, {0: 2})
     probe.wait(24 * 3600.0 - 5.0)
     probe.connect_ebt(1, {0: 4})
     probe.wait(20.0)
@@ -91,28 +181,35 @@ def test_a_peer_that_came_back_holds_the_guard_again(make_probe: Any) -> None:
 
 def test_a_liar_does_not_hold_the_guard_for_ever(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
     probe.connect_ebt(1, {0: 2_000})
-    probe.connect_ebt(2, {0: 0})
-    probe.connect_ebt(3, {0: 0})
+    probe.connect_ebt(2, {0: 2})
+    probe.connect_ebt(3, {0: 2})
     probe.wait(15.0)
     assert probe.node.is_guarded
     probe.wait(60.0)
     assert not probe.node.is_guarded
 
 
-def test_peers_of_earlier_runs_count(make_probe: Any) -> None:
+@pytest.mark.parametrize(
+    ("claims", "is_lifted"),
+    [({5: 2, 6: 2}, True), ({5: 1, 6: 1}, False), ({5: 2, 6: 2, 7: 3}, False), ({}, False)],
+    ids=["holders", "the feed has grown", "one had more", "saved by a release"],
+)
+def test_claims_of_earlier_runs_count(
+    make_probe: Any, claims: dict[int, int], is_lifted: bool
+) -> None:
     probe = make_probe()
-    probe.dispatch(
-        events.Started((), (), 1, is_guarded=True, asked_peers=(probe.ids[5], probe.ids[6]))
-    )
+    probe.hold(0, 2)
+    restart(probe, claims, asked=(5, 6))
     probe.wait(11.0)
-    assert not probe.node.is_guarded
+    assert probe.node.is_guarded is not is_lifted
 
 
 def test_a_peer_of_an_earlier_run_may_claim_more_now(make_probe: Any) -> None:
     probe = make_probe()
-    asked = tuple(probe.ids[4:7])
-    probe.dispatch(events.Started((), (), 1, is_guarded=True, asked_peers=asked))
+    probe.hold(0, 1)
+    restart(probe, {4: 1, 5: 1, 6: 1}, asked=(4, 5, 6))
     probe.connect_ebt(5, {0: 6})
     probe.wait(5.0)
     assert probe.node.snapshot().asked_peers == (probe.ids[4], probe.ids[6])
@@ -144,12 +241,10 @@ def test_a_raised_guard_counts_the_peers_that_are_already_connected(make_probe: 
     probe.end(old, 1, "no ebt")
     first = probe.connect_ebt(1, {0: 4})
     probe.give(first, probe.message(0, 2))
-    found = probe.ingest()
-    (again,) = [call for call in probe.opened(found) if probe.own.encode() in call.args]
-    assert b'"live":false' in again.args
+    probe.ingest()
     probe.wait(30.0)
     assert probe.node.is_guarded, "one answer is not enough"
-    probe.end(old, again.call)
+    answer(probe, old, 2, probe.message(0, 2))
     probe.wait(11.0)
     assert not probe.node.is_guarded
 
@@ -160,16 +255,19 @@ def test_own_messages_that_are_published_do_not(make_probe: Any) -> None:
     assert not probe.node.is_guarded
 
 
-def test_history_streams_count_as_answers(make_probe: Any) -> None:
+@pytest.mark.parametrize("speaks_ebt", [False, True])
+@pytest.mark.parametrize("sent", [(), (1,), (2,), (2, 3)])
+def test_a_peer_without_notes_counts_if_it_sends_just_the_newest_message(
+    make_probe: Any, speaks_ebt: bool, sent: tuple[int, ...]
+) -> None:
     probe = make_probe(is_guarded=True)
-    for number in (1, 2):
-        connection = probe.connect(number)
-        probe.end(connection, 1, "no ebt")
-        own = next(call for call in probe.opened() if probe.own.encode() in call.args)
-        assert b'"live":false' in own.args
-        probe.end(connection, own.call)
+    probe.hold(0, 2)
+    probe.connect_ebt(1, {0: 4})
+    silent = probe.connect_ebt(2) if speaks_ebt else connect_without_ebt(probe, 2)
+    answer(probe, silent, 2, *(probe.message(0, each) for each in sent))
+    assert (probe.ids[2] in probe.node.own_feed.holders) is (sent == (2,))
     probe.wait(11.0)
-    assert not probe.node.is_guarded
+    assert probe.node.is_guarded is (sent != (2,))
 
 
 def restore(world: World, peer: LabPeer, sequence: int) -> None:

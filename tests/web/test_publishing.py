@@ -6,10 +6,17 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
+from lichen.api.client import OfflineClient
+from lichen.apps.circles import api as circles
+from lichen.apps.circles import questions
 from lichen.cli.commands import identity
 from lichen.feed.message import FeedState
+from lichen.gossip.effects import SaveGuard
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.paths import segment_of
+from lichen.node.publishing import DUTIES_WAIT, GUARD_WAITS
 from lichen.web.frame import PEERS_ASKED_MIN
 from lichen.web.pages.status import OVERRIDE_WORDS
 
@@ -94,3 +101,36 @@ def test_a_copy_and_a_fork_are_reported_on_every_page_until_the_owner_decides(
     visit(original)
     shutil.copytree((tmp_path / "site").rename(tmp_path / "old"), tmp_path / "site")
     visit(copied)
+
+
+def test_pages_and_methods_agree_and_home_lists_the_duties(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def says(site: Any, state: str, *sentences: str) -> None:
+        client: Any = OfflineClient(site.service)
+        found = (await client.call("status"))["publishing"]
+        assert (found["state"], found["words"]) == (state, " ".join(sentences))
+        assert found["words"] in [each["words"] for each in await client.call("lichen.doctor")]
+        welcome, home = (await site.get("/welcome")).text, (await site.get("/")).text
+        assert all(each in welcome for each in sentences)
+        assert "Close a question</a> · <bdi>A bench?" in home
+        assert "A secret" not in home
+        assert "My last words" in (await site.get("/publishing")).text
+
+    async def scene(site: Any) -> None:
+        client, shell = OfflineClient(site.service), site.service.shell
+        for title, is_private in (("A bench?", False), ("A secret", True)):
+            circle = (await circles.Create("Mill", is_private).call(client)).id
+            await circles.Ask("proposal", title, circle=circle).call(client)
+        (last,) = await site.service.publish([{"type": "post", "text": "My last words"}])
+        shell.is_guarded = True
+        monkeypatch.setattr(questions, "now_ms", lambda: last.timestamp + 30 * 86_400_000)
+        await says(site, "guarded", GUARD_WAITS, "No other computer can be asked yet.")
+        shell._perform(SaveGuard(False, ()))
+        await site.post("/publishing", {"last": last.previous})  # from an outdated page
+        await says(site, "unconfirmed", DUTIES_WAIT)
+        await site.post("/publishing", {"last": last.key})
+        assert "Close a question" not in (await site.get("/")).text
+        assert "Nothing prevents you" in (await site.get("/publishing")).text
+
+    visit(scene)

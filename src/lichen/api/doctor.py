@@ -17,6 +17,7 @@ from lichen.node.apps import failed_folds, left_out_of
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
+from lichen.node.publishing import publishing_of
 from lichen.node.recovery.backups import OVERDUE
 from lichen.node.service import Service
 from lichen.store.errors import (
@@ -305,14 +306,9 @@ def _joined(first: str, second: str) -> Phrase:
 
 
 def _guard(service: Service) -> Iterator[Finding]:
-    if pause := service.store.pause:
-        yield Finding("publishing", "fail", pause.message, pause.hint)
-    elif service.shell.is_guarded:
-        words = N_("Publishing waits until two other computers were asked for your messages.")
-        remedy = N_("Connect to people who know you, or: lichen allow-publishing")
-        yield Finding("publishing", "warn", words, remedy)
-    else:
-        yield Finding("publishing", "ok", N_("You can publish."))
+    found = publishing_of(service.context)
+    verdict = {"paused": "fail", "allowed": "ok"}.get(found.state, "warn")
+    yield Finding("publishing", verdict, found.words, found.remedy)
 
 
 def _network(service: Service) -> Iterator[Finding]:

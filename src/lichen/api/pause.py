@@ -43,6 +43,7 @@ async def confirm_only_copy(call: OwnCall) -> JsonValue:
     """
     with store_errors():
         await asyncio.to_thread(call.service.store.confirm_only_copy)
+    call.service.shell.resume_duties()
     return _obstacles(call.service)
 
 
@@ -62,7 +63,8 @@ async def continue_branch(call: OwnCall) -> JsonValue:
 async def lift_guard(call: OwnCall) -> JsonValue:
     """Confirm that this key publishes only here, and return true.
 
-    This ends the wait for two peers and a ``copy`` pause, but not a ``fork`` pause.
+    This ends the wait for two peers and a ``copy`` pause, but not a ``fork`` pause. It also lets
+    the peer publish by itself again.
     """
     await confirm_only_copy(call)
     call.service.shell.lift_guard()

@@ -14,6 +14,7 @@ from lichen.api.ssb_server.server import status_members
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Item, Method, answer, source
 from lichen.node.installation import is_replaced
+from lichen.node.publishing import publishing_json
 from lichen.node.values import pause_json, phrase_json, to_json
 from lichen.store.store import Store
 from lichen.version import __version__
@@ -40,6 +41,10 @@ async def status(call: OwnCall) -> JsonValue:
     ``receiving`` and ``audit`` are null, or ``{have, behind, rate, left_s}`` while many messages
     are still to be received or verified. ``reach`` is the result of ``lichen.reach``, and
     ``backups`` that of ``lichen.backups``.
+
+    ``publishing`` is ``{state, words, remedy, newest}``. The state is ``allowed``, ``paused``,
+    ``guarded``, or ``unconfirmed`` while only the owner can publish. Unless it is ``allowed``,
+    ``newest`` is as in ``lichen.identityStatus``.
     """
     service = call.service
     core, closed = service.shell.core.snapshot(), service.shell.close_reasons
@@ -67,6 +72,7 @@ async def status(call: OwnCall) -> JsonValue:
         "limitedFeeds": [*service.feed_limit.feeds()],
         "isGuarded": service.shell.is_guarded,
         "paused": pause_json(service.store.pause),
+        "publishing": publishing_json(service.context),
         "lan": to_json(service.lan),
         "proxy": service.route.shown,
         "reach": reach_json(service),

@@ -4,12 +4,17 @@ from typing import TYPE_CHECKING
 
 from lichen.cli.output import Output
 from lichen.cli.session import member, number_member, text_member
+from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.words import parse_phrase
+from lichen.words import parse_phrase, phrase_of
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
+
+GUARD_WAITS = _(
+    "Publishing is paused until two other computers confirm that your newest message is here."
+)
 
 
 async def warn_if_incomplete(out: Output, client: "Client") -> None:
@@ -59,3 +64,26 @@ def warn_if_paused(out: Output, answer: JsonValue) -> None:
     """Warn if publishing is paused."""
     for words in pause_words(answer):
         out.warning(words)
+
+
+def publishing_words(answer: JsonValue) -> list[str]:
+    """Return what publishing waits for and the remedy, from a status or the report of a sync."""
+    found = member(answer, "publishing")
+    if found is None:  # an older peer is running
+        guarded = [GUARD_WAITS, "lichen allow-publishing"] if member(answer, "isGuarded") else []
+        return pause_words(answer) or guarded
+    if text_member(found, "state") == "allowed":
+        return []
+    return [phrase_member(found, name) for name in ("words", "remedy")]
+
+
+def newest_words(newest: JsonValue) -> list[str]:
+    """Return lines that describe the newest own message."""
+    if newest is None:
+        return [_("None of your messages is here.")]
+    time = WORDS.moment(number_member(newest, "timestamp") / 1000)
+    kind = WORDS.translate(phrase_of(text_member(newest, "kind"))) or text_member(newest, "key")
+    return [
+        _("Your newest message here is from {time}.").format(time=time),
+        f"  {safe_line(text_member(newest, 'text') or kind)}",
+    ]

@@ -190,6 +190,12 @@ class SaveGuard(Effect, frozen=True):
     asked_peers: tuple[FeedId, ...]
 
 
+class SaveClaims(Effect, frozen=True):
+    """Save the last own sequence of each peer that the publishing guard has asked."""
+
+    claims: dict[FeedId, int]
+
+
 class ReadBlob(Effect, frozen=True):
     """Stream the bytes of a blob from ``start`` up to ``end`` as items of an open call."""
 

@@ -71,6 +71,8 @@ class Started(Event, frozen=True):
     """As in ``MembersChanged``."""
     blob_limit: int = BLOB_BYTES_MAX
     """Only blobs smaller than this are fetched."""
+    own_claims: tuple[tuple[FeedId, int], ...] = ()
+    """As in the last ``SaveClaims`` under the same guard."""
 
 
 class Connected(Event, frozen=True):
@@ -351,7 +353,15 @@ class FeedWithheld(Event, frozen=True):
 
 
 class GuardLifted(Event, frozen=True):
-    """The user explicitly allowed publishing, although too few peers were asked."""
+    """The user explicitly allowed publishing, although too few peers hold the newest message."""
+
+
+class ForkRecalled(Event, frozen=True):
+    """The feed of a new connection's peer is forked, as the texts of two messages prove."""
+
+    connection: ConnectionId
+    first: bytes
+    second: bytes
 
 
 class ReceiptRecalled(Event, frozen=True):

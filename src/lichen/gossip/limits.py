@@ -305,7 +305,10 @@ STAGED_ADDRESSES_MAX = 4
 # The own feed's recovery.
 
 GUARD_PEERS_MIN = 2
-"""Peers that must have been asked for the own feed before anything is published on it."""
+"""Peers that must hold the newest own message, and nothing newer, for the guard to lift itself."""
+
+GUARD_CLAIMS_MAX = 256
+"""Peers whose claims on the own feed are kept: twice as many as can be connected."""
 
 GUARD_QUIET_S = 10.0
 """And nothing new may have come for the own feed for so long."""
@@ -315,6 +318,9 @@ GUARD_GONE_S = 24 * 3600.0
 
 An honest peer is usually back within a day, and a liar must not block publishing forever.
 """
+
+PROOF_BYTES_MAX = 128 * 1024
+"""The proof of a fork: two messages of the largest size, with every character escaped."""
 
 CLOSE_REASONS_MAX = 200
 """Distinct close reasons that are counted; some are texts of peers or the operating system."""

@@ -22,6 +22,7 @@ from lichen.gossip.connections.neighbours import Neighbours
 from lichen.gossip.connections.pauses import Pauses
 from lichen.gossip.effects import Effect, WakeAt
 from lichen.gossip.events import ConnectionId, Event
+from lichen.gossip.exchange.own_feed import OwnFeed
 from lichen.gossip.exchange.replication import Changes, FollowGraph
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.limits import (
@@ -60,7 +61,7 @@ class Node:
         self._neighbours = neighbours = Neighbours(self._state, rng)
         self._calls = Calls(self._state, neighbours.schedule)
         self._lifecycle = lifecycle = Lifecycle(self._state, self._calls, neighbours)
-        self._guard = Guard(self._state, self._calls.history)
+        self._guard = Guard(self._state, self._calls.newest)
         self._pauses = Pauses(self._state, self._calls.history)
         self._armed_at: float | None = None
         self._lacking: list[int] | None = None
@@ -166,7 +167,7 @@ class Node:
             session = sessions.get(connection)
             if session is not None:
                 before = len(state.out)
-                session.flush(state.out, state.ebt, state.log, now)
+                session.flush(state.out, state.ebt, now)
                 blobs.flush(session, now)
                 if len(state.out) > before:
                     self._lifecycle.probes.sent(session, state.out[before:], now)
@@ -238,6 +239,11 @@ class Node:
     def is_guarded(self) -> bool:
         """Whether publishing has to wait."""
         return self._state.own_feed.is_guarded
+
+    @property
+    def own_feed(self) -> OwnFeed:
+        """The state of the publishing guard, which must not be modified."""
+        return self._state.own_feed
 
     @property
     def graph(self) -> FollowGraph:
@@ -314,6 +320,8 @@ class Node:
         state.blobs.limit = event.blob_limit
         state.distrusted = dict.fromkeys(event.distrusted)
         state.own_feed.start(event.is_guarded, event.asked_peers, now)
+        if event.is_guarded:
+            state.own_feed.recall(event.own_claims, state.log.received(state.own), now)
         state.sync_guard()
         self._lifecycle.start(event.addresses, now)
 

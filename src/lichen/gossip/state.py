@@ -9,7 +9,7 @@ from lichen.feed.message import FeedId, RawMessage, Rejected
 from lichen.feed.rooms import room_of
 from lichen.gossip.connections.attendance import Room
 from lichen.gossip.connections.session import Session
-from lichen.gossip.effects import Effect, SaveGuard
+from lichen.gossip.effects import Effect, SaveClaims, SaveGuard
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.blobs import BlobExchange
 from lichen.gossip.exchange.ebt import Ebt
@@ -99,6 +99,13 @@ class CoreState:
         verifies_all = not self.is_trusted(session.peer)
         session.ingest(self.out, batch, session.peer, verifies_all=verifies_all)
 
+    def announce(self, feed: FeedId, last: int) -> None:
+        """Offer the messages of a feed that may now be sent."""
+        self.ebt.grew(feed, last)
+        for session in self.sessions.values():
+            if session.server.streams and session.server.grew(feed):
+                self.mark_dirty(session)
+
     def is_stranger(self, peer: FeedId) -> bool:
         """Return whether a peer is neither replicated nor a room of ours."""
         return not self.replication.is_wanted(peer) and peer not in self.rooms
@@ -122,13 +129,16 @@ class CoreState:
 
     def record_own_claim(self, session: Session, claim: int, now: float) -> None:
         """Report to the guard how much of the own feed a peer claims."""
-        if claim >= 0:
+        if claim >= 0 and not session.is_own_refuted:
             self.own_feed.answered(session.peer, claim, self.log.received(self.own), now)
 
     def sync_guard(self) -> None:
         """Save changes of the guard, and arm its timer."""
         guard = self.own_feed
-        self.ebt.mentions_own = guard.is_guarded
+        self.ebt.is_guarded = guard.is_guarded
+        if guard.has_new_claims:
+            guard.has_new_claims = False
+            self.out.append(SaveClaims(dict(guard.claims)))
         if guard.is_news:
             guard.is_news = False
             self.out.append(SaveGuard(guard.is_guarded, tuple(guard.asked)))

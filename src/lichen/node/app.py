@@ -12,7 +12,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.circles import CIRCLES
 from lichen.node.errors import store_errors
 from lichen.node.feed_limit import Tie
-from lichen.node.hooks import ActivityItem, Composer
+from lichen.node.hooks import ActivityItem, Composer, Duty
 from lichen.node.page import Page, Shown, Visit, Watch
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
@@ -281,6 +281,8 @@ class App(msgspec.Struct, frozen=True):
     """Forms that circles, groups and conversations offer."""
     activity: Callable[[Peer, float], Awaitable[Sequence[ActivityItem]]] | None = None
     """Returns the app's items for Activity at a time in milliseconds. It is called often."""
+    duties: Callable[[Peer], Awaitable[Sequence[Duty]]] | None = None
+    """Returns what ``work`` would publish now. Home lists that while it waits for the owner."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

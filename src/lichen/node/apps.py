@@ -11,9 +11,12 @@ import apsw
 import msgspec
 
 from lichen.node.app import App, Method, Work, private_views_of, views_of
+from lichen.node.automatic import automatic
 from lichen.node.errors import ApiError
+from lichen.node.hooks import Duty
+from lichen.node.invites.own_requests import own_requests
 from lichen.node.logs import log
-from lichen.node.recovery.shares import answering
+from lichen.node.recovery.shares import answering, drill_duties
 from lichen.store.errors import StoreError
 from lichen.words import N_, N_many
 
@@ -171,10 +174,28 @@ async def run_app_work(service: "Service") -> AsyncIterator[None]:
             await asyncio.wait(late, timeout=END_S_MAX)
 
 
+async def due_duties(service: "Service") -> list[Duty]:
+    """Return what the background work would sign now, leaving out apps that fail."""
+    context = service.context
+    found: list[Duty] = []
+    hooks = {app.name: app.duties for app in service.apps if app.duties is not None}
+    hooks[""] = partial(drill_duties, context)
+    for name, hook in hooks.items():
+        try:
+            found += await hook(service.peer_for(name))
+        except Exception:
+            log.exception("app-duties-failed", app=name or LICHEN)
+    is_asking = any(each.state == "waiting" for each in own_requests(context))
+    if is_asking or service.circle_links.is_awaiting():
+        found.append(Duty(N_("Complete an invitation"), "/network"))
+    return found
+
+
 async def _work(name: str, work: Work, service: "Service", is_over: asyncio.Event) -> None:
     # Runs in its own task, because a failing task group cancels the task that opened it.
     try:
-        async with work(service.peer_for(name)):
-            await is_over.wait()
+        with automatic():
+            async with work(service.peer_for(name)):
+                await is_over.wait()
     except Exception:
         log.exception("app-work-failed", app=name or LICHEN)

@@ -25,6 +25,16 @@ class Composer(msgspec.Struct, frozen=True):
     """It is also offered for the date that a circle has chosen."""
 
 
+class Duty(msgspec.Struct, frozen=True):
+    """Something that the peer would sign by itself now, if it did not wait for its owner."""
+
+    sentence: Phrase
+    """What it would do, such as ``N_("Close a question")``."""
+    path: str
+    title: str = ""
+    """What it is about. Empty if that is private, since browsers may cache Home."""
+
+
 class ActivityItem(Hidden, frozen=True):
     """News from an app for the owner. It is listed for as long as the app returns it."""
 

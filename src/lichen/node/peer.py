@@ -66,7 +66,10 @@ class Status(msgspec.Struct, frozen=True):
     """The peer's addresses and neighbours, and whether it may publish."""
 
     is_guarded: bool
-    """Publishing is blocked: the own feed is being fetched from peers, or publishing is paused."""
+    """Publishing is blocked: the own feed is being fetched from peers, or publishing is paused.
+
+    For an app's ``work`` and ``on_sync`` it stays blocked until the owner publishes or confirms.
+    """
     addresses: tuple[str, ...]
     lan_mode: str
     nearby: tuple[tuple[FeedId, str], ...]
@@ -407,10 +410,10 @@ class Peer:
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""
-        service = self._service
-        core, is_paused = service.shell.core.snapshot(), service.store.pause is not None
+        service, shell = self._service, self._service.shell
+        core, is_paused = shell.core.snapshot(), service.store.pause is not None
         return Status(
-            is_guarded=service.shell.is_guarded or is_paused,
+            is_guarded=shell.is_guarded or is_paused or shell.automatic.holds_caller(),
             is_paused=is_paused,
             addresses=tuple(service.addresses()),
             lan_mode=service.lan.mode,

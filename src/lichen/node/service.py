@@ -65,6 +65,7 @@ from lichen.node.private.contacts import all_contacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.progress import Backlog, RateMeter
+from lichen.node.publishing import DUTY_REFUSED, GUARD_REMEDY
 from lichen.node.reach.reach import Reach
 from lichen.node.recovery.backups import Backups
 from lichen.node.recovery.move_state import finish_move, seek_lost_feed
@@ -304,20 +305,14 @@ class Service:
         if self.shell.is_guarded:
             if self.settings.ssb_folder and self.predecessors.fork_warning():
                 raise ApiError("refused", WAITING)
-            raise ApiError(
-                "refused",
-                PublishGuarded().message,
-                N_(
-                    "Connect to at least two peers that know you, or, if you are sure that no "
-                    "newer message of yours exists, run lichen allow-publishing or open the page "
-                    "Publishing."
-                ),
-            )
+            raise ApiError("refused", PublishGuarded().message, GUARD_REMEDY)
         await self.predecessors.catch_up()
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
         self.refuse_if_handing_over()
+        if self.shell.automatic.holds_caller():
+            raise ApiError("refused", DUTY_REFUSED)
         try:
             now_ms = float(int(time.time() * 1000))
             future = self.store.publish(texts, self.keyring.identity, now_ms)
@@ -330,6 +325,7 @@ class Service:
             raise converted from error
         if messages:
             note_published()
+            self.shell.automatic.resume()
             is_public = all(message.content.startswith(b"{") for message in messages)
             first, last = messages[0], messages[-1]
             grown = Grown(first.author, first.sequence, last.sequence, last.key)
@@ -514,6 +510,7 @@ class Service:
                 hops_max=self.hops_max,
                 is_guarded=guard.is_guarded,
                 asked_peers=guard.asked_peers,
+                own_claims=tuple(self.store.local.own_claims().items()),
                 clock_ms=(time.time() - asyncio.get_running_loop().time()) * 1000,
                 forked=tuple(sorted(self.store.log.forked())),
                 pushes=tuple(self.store.local.pushes().items()),

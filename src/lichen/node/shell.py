@@ -9,6 +9,7 @@ import asyncio
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 
 import msgspec
@@ -20,6 +21,7 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
 from lichen.node import limits
+from lichen.node.automatic import AutomaticSigning
 from lichen.node.hub import Hub, notify_ingested
 from lichen.node.invites.guests import Guests
 from lichen.node.keyring import Keyring
@@ -42,6 +44,8 @@ from lichen.store.local import SavedAddress
 from lichen.store.store import Store
 from lichen.wire.events import Command, MuxrpcEvent
 
+ELSEWHERE = ConnectionId(-1)
+"""Radio or a bundle. No session has it; own messages from it raise the guard, as from a peer."""
 OWN_AT_ONCE = 10
 """Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
 
@@ -60,6 +64,7 @@ class Shell:
         self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
         """Returns the transports for an address known only from a message, else None."""
         self.is_guarded = True
+        self.automatic = AutomaticSigning(store.local, keyring.id)
         self.handshakes = Handshakes()
         self.links_max = limits.CONNECTIONS_MAX
         self._is_stopped = False
@@ -176,6 +181,16 @@ class Shell:
     def lift_guard(self) -> None:
         """Lift the publishing guard at the user's request."""
         self.deliver(events.GuardLifted())
+        self.resume_duties()
+
+    def resume_duties(self) -> None:
+        """Let background work sign again, unless the guard is up, and wake it."""
+        self.automatic.resume()
+        self.hub.log_grew()
+
+    def sendable(self, feed: FeedId) -> int:
+        """Return the last sequence of a feed that may be passed on. Safe from any thread."""
+        return 0 if self.is_guarded and feed == self.keyring.id else self.store.log.audited(feed)
 
     async def connected(self, peer: FeedId) -> None:
         """Wait until a peer is connected and responsive. Raises ``ConnectionError``.
@@ -275,10 +290,16 @@ class Shell:
             )
         )
         self.deliver(events.ReceiptRecalled(connection, self.copies.recall(link.peer)))
+        self._recall_fork(connection, link.peer)
         if link.is_client and self.restricted(link.address) is None:  # the user gave the address
             self.deliver(events.IntroductionWanted(link.peer))
         if not link.is_client:
             self.on_incoming(link)
+
+    def _recall_fork(self, connection: ConnectionId, peer: FeedId) -> None:
+        with suppress(StoreError):  # the store reports its trouble itself
+            if self.store.log.is_forked(peer) and (fork := self.store.log.fork(peer)):
+                self.deliver(events.ForkRecalled(connection, fork.first, fork.second))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         """Pass a peer's event to the core."""
@@ -340,14 +361,21 @@ class Shell:
             case effects.ForgetAddress():
                 self.store.local.forget_address(effect.address)
             case effects.SaveGuard():
-                self.is_guarded = effect.is_guarded
-                self.store.local.save_guard(effect.is_guarded, effect.asked_peers)
+                self._save_guard(effect)
+            case effects.SaveClaims():
+                self.store.local.save_claims(effect.claims)
             case (
                 effects.WriteBlob() | effects.FinishBlob() | effects.DropBlob() | effects.SavePush()
             ):
                 self.blobs.perform(effect)
             case effects.Close() | effects.PauseReading() | effects.ResumeReading():
                 self._control_link(effect)
+
+    def _save_guard(self, effect: effects.SaveGuard) -> None:
+        if not effect.is_guarded:
+            self.automatic.hold()  # first, so that the guard's flush covers it
+        self.is_guarded = effect.is_guarded
+        self.store.local.save_guard(effect.is_guarded, effect.asked_peers)
 
     def _control_link(
         self, effect: effects.Close | effects.PauseReading | effects.ResumeReading

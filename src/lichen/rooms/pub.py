@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
 from lichen.gossip.events import DisclosureChanged, PeerDismissed
+from lichen.node.automatic import automatic
 from lichen.node.invites.guests import Guests
 from lichen.node.net.links import Link
 from lichen.node.service import Service
@@ -95,12 +96,16 @@ class Pub(Server):
             for feed, value in wanted.items()
             if graph.value(self.site.id, feed) != value
         ]
-        return await self._service.publish(contents) if contents else []
+        return await self._sign(contents) if contents else []
+
+    async def _sign(self, contents: list[JsonValue]) -> list[Message]:
+        with automatic():
+            return await self._service.publish(contents)
 
     async def _describe(self, name: str, description: str) -> None:
         about = f"{name}\n{description}"
         if self.db.settings.get("about") != about:
-            await self._service.publish(
+            await self._sign(
                 [{"type": "about", "about": self.site.id, "name": name, "description": description}]
             )
             await self.db.write(self.db.settings.put, "about", about)

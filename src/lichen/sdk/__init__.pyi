@@ -6,6 +6,7 @@ from lichen.node.app import App as App
 from lichen.node.app import Kind as Kind
 from lichen.node.app import NavItem as NavItem
 from lichen.node.hooks import Composer as Composer
+from lichen.node.hooks import Duty as Duty
 from lichen.node.hooks import ActivityItem as ActivityItem
 from lichen.node.later import later as later
 from lichen.node.logs import log as log

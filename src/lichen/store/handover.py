@@ -17,7 +17,7 @@ from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs, written_folder
 from lichen.store.errors import Unreadable, opening
-from lichen.store.local import LOCAL_SCHEMA
+from lichen.store.local import LOCAL_SCHEMA, reset_guard
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.maintenance.files import LOCAL_FILE, SECRET_FILE, VIEWS_FILE
 from lichen.store.schema import delete_database, durable, open_for_writing
@@ -115,7 +115,7 @@ def _bind(directory: Path, handover: Handover) -> None:
     # It holds what the old identity could decrypt, which differs for the new one.
     delete_database(directory / PRIVATE_FILE)
     with closing(open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)) as local, durable(local):
-        local.execute("UPDATE guard SET is_guarded = ?, asked_peers = '[]'", (handover.is_guarded,))
+        reset_guard(local, is_guarded=handover.is_guarded)
         local.execute("UPDATE run SET generation = generation + 1")  # invalidates saved clocks
         for name, value in handover.settings.items():
             local.execute("DELETE FROM settings WHERE name = ?", (name,))

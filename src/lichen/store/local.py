@@ -101,6 +101,13 @@ class LogEnd(msgspec.Struct, frozen=True):
 _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 _decode_peers = msgspec.json.Decoder(tuple[FeedId, ...]).decode
 _SET_GUARD = "UPDATE guard SET is_guarded = ?, asked_peers = ?"
+_CLAIMS = "guard-claims"
+
+
+def reset_guard(db: apsw.Connection, *, is_guarded: bool) -> None:
+    """Set the guard of a ``local.db`` whose log has changed, and forget what peers answered."""
+    db.execute(_SET_GUARD, _guard_row(Guard(is_guarded)))
+    db.execute("DELETE FROM settings WHERE name = ?", (_CLAIMS,))
 
 
 def _guard_row(guard: Guard) -> tuple[int, str]:
@@ -270,6 +277,17 @@ class Local:
         self._guard = Guard(is_guarded, tuple(asked_peers))
         return self._write(_SET_GUARD, *_guard_row(self._guard), is_durable=True)
 
+    def own_claims(self) -> dict[FeedId, int]:
+        """Return the last own sequence of each peer that was asked under the present guard."""
+        with suppress(msgspec.ValidationError):  # none
+            if self._guard.is_guarded:
+                return msgspec.convert(self.setting(_CLAIMS), dict[FeedId, int])
+        return {}
+
+    def save_claims(self, claims: Mapping[FeedId, int]) -> Future[None]:
+        """Save what ``own_claims`` returns."""
+        return self.set_setting(_CLAIMS, msgspec.to_builtins(claims) or None)
+
     # Runs
 
     def begin_run(self) -> bool:
@@ -332,8 +350,9 @@ class Local:
         # Read marks refer to ``received_no`` of the old log.
         self.read_marks.clear()
         self._guard = Guard(is_guarded=True)
+        self._settings.pop(_CLAIMS, None)
         with durable(self._db):
-            self._db.execute(_SET_GUARD, _guard_row(self._guard))
+            reset_guard(self._db, is_guarded=True)
 
     def _write_run(self, *, is_dirty: bool) -> None:
         with durable(self._db):

@@ -375,8 +375,14 @@ class Store:
                 decided = decide(
                     claims, self.formats, log, self._threads, self._own, self._abandoned_ms()
                 )
-                now_ms = self._now_ms()
-                log.append(decided.messages, decided.forks, decided.unaudited, now_ms=now_ms)
+                grown = {each.feed for result in decided.results for each in result.progress}
+                log.append(
+                    decided.messages,
+                    decided.forks,
+                    decided.unaudited,
+                    now_ms=self._now_ms(),
+                    is_durable=self._own in grown,  # the guard lifts on the strength of them
+                )
         finally:
             self._is_deciding = False
         if decided.messages:

@@ -11,9 +11,12 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
+from lichen.gossip.limits import GUARD_PEERS_MIN
+from lichen.node.apps import due_duties
 from lichen.node.invites.friend_links import request_notice
 from lichen.node.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.progress import Backlog
+from lichen.node.publishing import guard_progress, publishing_of
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
@@ -41,8 +44,7 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
     SHORTCUTS_SETTING: ("on", "off"),
 }
 """The choices for each appearance setting. The first is the default."""
-PEERS_ASKED_MIN = 2
-"""The peers that are asked for the owner's feed before publishing, as in the core."""
+PEERS_ASKED_MIN = GUARD_PEERS_MIN  # its released name
 
 
 class FrameBuilder:
@@ -97,6 +99,8 @@ class FrameBuilder:
             and not visit.device
             and self._service.backups.needs_reminder(),
             "is_forked": pause is not None and pause.reason == "fork",
+            "duties": await self._waiting_duties(visit) if path == "/" else None,
+            "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
         }
         delivery, receiving = DeliveryTexts(visit), self._service.catching_up()
         return Frame(
@@ -122,6 +126,14 @@ class FrameBuilder:
             has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
             device=visit.device,
         )
+
+    async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
+        if publishing_of(self._service.context).state == "allowed":
+            return None
+        return [
+            {"text": visit.words.translate(each.sentence), "path": each.path, "title": each.title}
+            for each in await due_duties(self._service)
+        ]
 
     def _own_face(self, known: object) -> Face:
         own = self._service.keyring.id
@@ -230,24 +242,16 @@ async def watch_folding(visit: OwnVisit) -> JsonValue:
 
 
 def waiting_state(service: Service, words: Words) -> JsonValue:
-    """Return a text on what publishing is waiting for, or None if it is allowed."""
-    if not service.shell.is_guarded:
+    """Return a text on what the guard waits for. None if it is lifted, or a pause overrides it."""
+    if not service.shell.is_guarded or service.store.pause:
         return None
-    status = service.shell.core.snapshot()
-    asked = min(len(status.asked_peers), PEERS_ASKED_MIN)
-    if asked == PEERS_ASKED_MIN:
-        text = words.gettext("Both have answered. Your messages are being fetched from them.")
-    elif asked:
-        text = words.gettext("One of them has answered.")
-    elif status.peers:
-        text = words.gettext("The first one is being asked.")
-    else:
-        text = words.gettext("No other computer can be asked yet.")
-    return {"text": text}
+    return {"text": words.translate(guard_progress(service.context))}
 
 
 async def watch_publishing(visit: OwnVisit) -> JsonValue:
     """Return what publishing is waiting for, or null if it is allowed."""
+    if pause := visit.service.store.pause:
+        return {"text": visit.words.translate(pause.message)}
     return waiting_state(visit.service, visit.words)
 
 

@@ -263,6 +263,23 @@ def test_own_messages_from_the_air_raise_the_guard_and_never_lift_it(
     asyncio.run(run())
 
 
+def test_own_messages_go_on_air_only_once_the_guard_is_lifted(
+    open_peer: Any, air: Air, plug: Any, until: Any, author: Any
+) -> None:
+    ada = author(1)
+
+    async def run() -> None:
+        async with open_peer(identity=ada.identity) as peer:
+            await peer.context.ingest(ada.write(1, ALLOW))
+            await plug(peer)
+            await until(lambda: peer.radios._replicated.consents.covered(ada.id))
+            assert peer.radios._replicated.sendable(ada.id) == 0
+            peer.shell.lift_guard()
+            await until(lambda: air.ask(ada.id, 0) or 1 in air.sequences(ada.id))
+
+    asyncio.run(run())
+
+
 def test_nothing_is_sent_while_the_airtime_cannot_be_saved(
     open_peer: Any, air: Air, plug: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:

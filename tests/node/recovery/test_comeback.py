@@ -11,6 +11,7 @@ from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
 from lichen.gossip import events
 from lichen.gossip.exchange import own_feed
+from lichen.node.errors import ApiError
 from lichen.node.invites import approvals
 from lichen.node.invites.own_requests import own_requests
 from lichen.node.offline import sync
@@ -164,4 +165,21 @@ def test_a_sync_counts_the_returned_feed_and_waits_for_the_guard(
     monkeypatch.setattr(sync, "QUIET_S", 0.2)
     for module in (sync, own_feed):
         monkeypatch.setattr(module, "GUARD_QUIET_S", 1.0)
+    asyncio.run(scene())
+
+
+def test_only_a_link_made_since_is_honoured_before_the_owner_confirms(open_peer: Any) -> None:
+    async def scene() -> None:
+        async with (
+            open_peer("me", allows_loopback=True) as me,
+            open_peer("guest", allows_loopback=True) as guest,
+        ):
+            old = (await call(me, "invite.friend", {"local": True}))["link"]
+            me.shell.automatic.hold()
+            with pytest.raises(ApiError, match="cannot publish right now"):
+                await call(guest, "lichen.join", old)
+            assert me.store.log.received(me.keyring.id) == 0
+            await by_link(guest, me)
+            assert me.store.log.received(me.keyring.id) == 1
+
     asyncio.run(scene())

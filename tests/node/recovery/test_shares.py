@@ -12,6 +12,8 @@ from keepers import FRIENDS, OWNER, befriend, carry, unguard
 
 from lichen.api.client import OfflineClient
 from lichen.feed.moves import encode_move
+from lichen.node.apps import due_duties
+from lichen.node.automatic import automatic
 from lichen.node.errors import ApiError
 from lichen.node.recovery import shares
 from lichen.node.recovery.share_messages import (
@@ -201,5 +203,19 @@ def test_a_friend_who_came_back_has_the_share_and_answers_once(play: Play, open_
             await carry(again, ada, owner)
             await unguard(again)
             assert ((await read(again)).kept, await answers(again)) == ((await read(ada)).kept, 0)
+
+    play(scene)
+
+
+def test_a_drill_is_listed_and_not_answered_until_the_keeper_confirms(play: Play) -> None:
+    async def scene(owner: Any, ada: Any, _ben: Any) -> None:
+        await drill(owner)
+        await carry(owner, ada)
+        ada.shell.automatic.hold()
+        with automatic():
+            assert await answers(ada) == 0
+            assert [each.path for each in await due_duties(ada)] == ["/recovery/shares#kept"]
+            await unguard(ada)
+            assert (await answers(ada), await due_duties(ada)) == (1, [])
 
     play(scene)

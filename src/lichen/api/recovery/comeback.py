@@ -53,8 +53,9 @@ async def identity_status(call: OwnCall) -> JsonValue:
     ``asked`` are the peers whose part of the own feed has arrived, ``unaware`` connected ones that
     do not keep it, and ``pubs`` the addresses of joined pubs that are not connected. ``isUnknown``
     means that two peers were asked and no own message came. ``sequence`` counts the own messages;
-    ``newest`` is ``{key, timestamp, text}`` or null. ``follows``, ``circles`` and ``private``
-    (messages) are counts. ``blobs`` are here, of the latest ``blobsNamed`` by own messages.
+    ``newest`` is ``{key, timestamp, text, kind}`` or null. While ``isGuarded``, ``holders`` are the
+    peers that have it and nothing newer. ``follows``, ``circles`` and ``private`` (messages) are
+    counts. ``blobs`` are here, of the latest ``blobsNamed`` by own messages.
     """
     return to_json(await read_returned(call.service))
 

@@ -13,6 +13,7 @@ from lichen.sdk import (
     ActivityItem,
     App,
     Composer,
+    Duty,
     JsonValue,
     Kind,
     NavItem,
@@ -31,6 +32,7 @@ CHECK_S = 60.0
 """The longest pause, since deadlines pass without a message."""
 
 _perform_duties = later("lichen.apps.circles.duties:perform")
+_describe_duties = later("lichen.apps.circles.duties:describe")
 _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circles.news:items")
 
 
@@ -67,6 +69,11 @@ async def _on_sync(peer: Peer) -> int | None:
         return None
     await _perform_duties(peer)
     return peer.log.received(peer.id)
+
+
+async def _duties(peer: Peer) -> Sequence[Duty]:
+    await folded(peer)
+    return await _describe_duties(peer) if await is_involved(peer) else []
 
 
 async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
@@ -121,6 +128,7 @@ APP = App(
     ),
     work=_work,
     on_sync=_on_sync,
+    duties=_duties,
     activity=_activity,
     ties=_ties,
 )

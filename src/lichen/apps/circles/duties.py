@@ -8,35 +8,62 @@ the messages again, so a step that fails or is interrupted is simply repeated la
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
+from typing import NamedTuple
 
 from lichen.apps.circles import api, membership, queries, questions, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import Answer, Report, Vote
+from lichen.apps.circles.paths import circle_path, question_path
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, Tally
 from lichen.apps.circles.view import folded
-from lichen.feed.circles import MEMBERS_MAX
+from lichen.feed.circles import MEMBERS_MAX, Circle
 from lichen.feed.message import MsgId
-from lichen.sdk import ApiError, Peer, log
+from lichen.sdk import ApiError, Duty, Peer, log
+from lichen.words import N_, Phrase
 
 GRACE_MS = DAY_MS
 """How long after the deadline timely answers may still arrive."""
 
-Step = tuple[str, Callable[[], Awaitable[api.Done | None]]]
-"""What identifies a step, and the function that takes it."""
+
+class Step(NamedTuple):
+    """What identifies a step, how it is described, and the function that takes it."""
+
+    name: str
+    duty: Duty
+    take: Callable[[], Awaitable[api.Done | None]]
 
 
 async def perform(peer: Peer) -> None:
     """Do everything that is due."""
     if peer.status().is_guarded:
         return
-    await folded(peer)
     taken = peer.shared(_no_steps)
-    for name, step in await asyncio.to_thread(lambda: list(_steps(peer, questions.now_ms()))):
+    for name, _, take in await _due_steps(peer):
         try:
-            if name not in taken and (done := await step()) and done.messages:
+            if name not in taken and (done := await take()) and done.messages:
                 taken.add(name)
         except ApiError as error:
             log.info("circle-duty-postponed", reason=error.slug)
+
+
+async def describe(peer: Peer) -> list[Duty]:
+    """Return what ``perform`` would do."""
+    return [step.duty for step in await _due_steps(peer)]
+
+
+async def _due_steps(peer: Peer) -> list[Step]:
+    await folded(peer)
+    return await asyncio.to_thread(lambda: list(_steps(peer, questions.now_ms())))
+
+
+def _in_circle(sentence: Phrase, circle: Circle) -> Duty:
+    return Duty(sentence, circle_path(circle.id), "" if circle.group else circle.name)
+
+
+def _on_question(sentence: Phrase, tally: Tally) -> Duty:
+    question = tally.question
+    title = "" if question.statement.readers else question.title
+    return Duty(sentence, question_path(question.key), title)
 
 
 def _no_steps(_peer: Peer) -> set[str]:
@@ -49,15 +76,19 @@ def _steps(peer: Peer, now_ms: float) -> Iterator[Step]:
         if circle.steward != peer.id:
             continue
         if circle.leavers():
-            yield f"leave {circle.last}", partial(_record_departures, peer, circle.id)
+            duty = _in_circle(N_("Record who has left a circle"), circle)
+            yield Step(f"leave {circle.last}", duty, partial(_record_departures, peer, circle.id))
         if people := membership.expected(peer, circle)[: MEMBERS_MAX - len(circle.members)]:
             request = api.Admit(circle.id, [*people])
-            yield f"admit {circle.last}", partial(membership.admit, peer, request)
+            duty = _in_circle(N_("Admit invited people to a circle"), circle)
+            yield Step(f"admit {circle.last}", duty, partial(membership.admit, peer, request))
     for tally in queries.without_requests(peer):
         if tally.closer == peer.id and queries.is_open(tally, now_ms):
             is_due = queries.is_overdue(tally.question, now_ms - GRACE_MS)
             if is_due or _is_at_top(tally):
-                yield f"close {tally.question.key}", partial(_close, peer, tally, now_ms)
+                duty = _on_question(N_("Close a question"), tally)
+                close = partial(_close, peer, tally, now_ms)
+                yield Step(f"close {tally.question.key}", duty, close)
         if tally.question.origin and tally.circle and tally.circle.steward == peer.id:
             yield from _delegate_steps(peer, tally)
 
@@ -67,13 +98,15 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     if above is None or above.circle is None:
         return
     key, is_relayed = copy.question.key, above.question.origin is not None
+    duty = _on_question(N_("Pass on the result of a question"), copy)
     if above.verdict is not None and (above.state == CHECKED or is_relayed):
-        yield f"result {key}", partial(questions.write_outcome, peer, api.WriteOutcome(key))
+        write = partial(questions.write_outcome, peer, api.WriteOutcome(key))
+        yield Step(f"result {key}", duty, write)
     elif copy.state == CHECKED and above.state == OPEN:
         is_delegate = above.circle.seats.get(peer.id) == copy.question.circle
         reporters = {e.author for e in above.poll.answers if e.vote and e.vote.report}
         if is_delegate and peer.id not in reporters:
-            yield f"report {key}", partial(_report, peer, copy, above.question.key)
+            yield Step(f"report {key}", duty, partial(_report, peer, copy, above.question.key))
 
 
 def _is_at_top(tally: Tally) -> bool:

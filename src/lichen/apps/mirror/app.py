@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from lichen.apps.mirror.view import TYPE, ListsView
 from lichen.feed.message import FeedId
-from lichen.sdk import App, Kind, Peer, Tie, later
+from lichen.sdk import App, Duty, Kind, Peer, Tie, later
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -34,6 +34,11 @@ def _replicator(peer: Peer) -> "Replicator":
 
 async def _on_sync(peer: Peer) -> object:
     return None if peer.note(CHOICES) is None else await _replicator(peer).on_sync()
+
+
+async def _duties(peer: Peer) -> list[Duty]:
+    is_due = peer.note(CHOICES) is not None and _replicator(peer).is_list_due()
+    return [Duty(N_("Update your list of copies for others"), "/mirror")] if is_due else []
 
 
 @asynccontextmanager
@@ -72,5 +77,6 @@ APP = App(
     kinds=(Kind(TYPE, N_("Copies for others"), lambda _content: "", "mirror/kind.html"),),
     work=mirroring,
     on_sync=_on_sync,
+    duties=_duties,
     ties=ties_with,
 )

@@ -321,9 +321,13 @@ class Replicator:
             self._peer.set_note(LEDGER, to_json(ledger))
         self.listed, self.kept = listed, kept
 
-    async def _publish_daily(self) -> None:
-        peer, last_ms = self._peer, self._peer.note("published")
+    def is_list_due(self) -> bool:
+        """Return whether the list is published daily, and a day has passed."""
+        last_ms = self._peer.note("published")
         if isinstance(last_ms, int | float) and abs(time.time() - last_ms / 1000) < DAY_S:
-            return
-        if lists.choices_of(peer).is_daily and not peer.status().is_guarded:
+            return False
+        return lists.choices_of(self._peer).is_daily
+
+    async def _publish_daily(self) -> None:
+        if self.is_list_due() and not self._peer.status().is_guarded:
             await self.publish()

@@ -1,7 +1,7 @@
 """The group ``identity``, and ``allow-publishing``.
 
 A feed forks for good if two programs publish with its key, or if one has lost messages that it
-published. So an imported key cannot publish until other peers have been asked for its feed, or
+published. So an imported key cannot publish until two peers have confirmed its newest message, or
 until the user types a confirmation that no newer message exists.
 """
 
@@ -11,7 +11,7 @@ from lichen.cli.command import command, command_group, usage_error
 from lichen.cli.commands.recovery import backups, comeback, move
 from lichen.cli.commands.recovery import words as recovery_words
 from lichen.cli.exits import Exit
-from lichen.cli.notices import pause_words
+from lichen.cli.notices import newest_words, pause_words, publishing_words
 from lichen.cli.session import Session, member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
@@ -42,9 +42,9 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     """Allow publishing while it waits or is paused.
 
     If a newer message of yours exists somewhere, the next one you publish splits your feed for
-    good: others keep one half and reject the other. Confirm by typing a sentence from the examples:
-    the first if too few peers were asked for your feed, the second if the data folder is a copy,
-    the third to go on with this version of a feed that is already forked.
+    good: others keep one half and reject the other. Without a sentence, this shows your newest
+    message here. Confirm with one from the examples: the first after a restore or an import, the
+    second if the data folder is a copy, the third to go on with this version of a forked feed.
     """
     from lichen.api.pause import SENTENCES, method_for  # noqa: PLC0415 (slow, and not for --help)
 
@@ -59,7 +59,11 @@ async def allow_publishing_command(session: Session, words: str) -> None:
         return
     sentence = WORDS.translate(SENTENCES[reason or "guard"])
     again = shell.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
+    if publishing_words(status) and (publishing := member(status, "publishing")):
+        for line in newest_words(member(publishing, "newest")):
+            session.out.info(line)
     if method is None:
         raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)
-    waiting = _("Publishing waits until two peers have been asked for this feed.")
-    raise ApiError(Exit.REFUSED.slug, *(pause_words(status) or (waiting, again)))
+    raise ApiError(
+        Exit.REFUSED.slug, *(pause_words(status) or (publishing_words(status)[0], again))
+    )

@@ -13,6 +13,7 @@ from lichen.cli.commands.files import import_news, warn_or_log
 from lichen.cli.commands.recovery.comeback import take_identity, warn_if_exposed
 from lichen.cli.config import change_config
 from lichen.cli.exits import Exit
+from lichen.cli.notices import GUARD_WAITS
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
@@ -70,7 +71,7 @@ def warn_at_start(out: Output, service: Service) -> None:
     if warning := first or (served and fork_warning_for(served)):
         warn_or_log(out, WORDS.translate(warning))
     if service.shell.is_guarded:
-        words = _("Publishing waits until two peers have been asked for this feed.")
+        words = GUARD_WAITS
         warn_or_log(out, WORDS.translate(WAITING) if first else words)
         if first and home != find_home():
             command = shell.join(["lichen", "allow-publishing", "--home", str(home.directory)])

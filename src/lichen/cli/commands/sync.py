@@ -10,7 +10,7 @@ from lichen.cli.commands.recovery.backups import back_up_if_due
 from lichen.cli.commands.storage import limited_words
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.notices import pause_words, warn_if_paused
+from lichen.cli.notices import pause_words, publishing_words
 from lichen.cli.output import Output
 from lichen.cli.session import (
     Session,
@@ -117,9 +117,8 @@ async def sync_command(
         out.warning(limited)
     if text_member(report, "paused", "reason") == "fork":
         raise ApiError(text_member(report, "outcome"), *pause_words(report))
-    warn_if_paused(out, report)
-    if member(report, "isGuarded"):
-        out.warning(_("Publishing still waits for your feed. See: lichen identity status"))
+    for words in publishing_words(report):
+        out.warning(words)
     if text_member(report, "outcome") != Exit.DONE.slug:
         raise ApiError(text_member(report, "outcome"), *_shortfall(report, names))
 
@@ -165,7 +164,10 @@ def _unreached(reason: str) -> str:
 
 def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:
     """Return the message and the hint for an incomplete sync."""
-    if member(report, "isTimedOut"):
+    is_caught_up = member(report, "isCaughtUp")
+    if is_caught_up and member(report, "isGuarded"):
+        hint = _("Your messages are not sent while publishing waits. See: lichen identity status")
+    elif member(report, "isTimedOut") and not is_caught_up:
         hint = _("Run it again, with a longer --timeout if you can: it continues where it ended.")
     else:
         hint = _("Try again later, or add a peer that follows you: lichen sync --peer ADDRESS")
@@ -173,7 +175,7 @@ def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:
         return _("No peer that keeps messages was reached."), hint
     if lacking := ", ".join(names.name(str(peer)) for peer in list_member(report, "lacking")):
         return _("Your newest message was not confirmed by {names}.").format(names=lacking), hint
-    if not member(report, "isCaughtUp"):
+    if not is_caught_up:
         return _("The time ran out before everything was exchanged."), hint
     words = _("Too few peers have your newest message: {count} of {wanted}.")
     count, wanted = count_member(report, "replicas"), count_member(report, "replicasWanted")

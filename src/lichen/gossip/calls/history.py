@@ -24,6 +24,15 @@ from lichen.wire.packets import missing_method
 HISTORY = ("createHistoryStream",)
 
 
+def request_own(
+    state: CoreState, session: Session, first: int, limit: int, listener: Listener
+) -> int:
+    """Ask a peer for a few own messages, to learn whether it has them; return the call."""
+    session.is_asked_for_receipt = True
+    args = b'[{"id":"%s","seq":%d,"limit":%d,"keys":false}]' % (state.own.encode(), first, limit)
+    return session.open_call(state.out, HISTORY, args, CallKind.SOURCE, listener)
+
+
 class HistoryCalls(CallPart):
     """Replicates feeds with one createHistoryStream call each."""
 
@@ -165,8 +174,6 @@ class HistoryCalls(CallPart):
             feed, is_live = taken
             if feed in state.ebt.sources.frozen:
                 continue
-            if feed == state.own and state.own_feed.is_guarded:
-                is_live = False  # the end of the stream is the answer that the guard waits for
             args = b'[{"id":"%s","seq":%d,"live":%s,"keys":false}]' % (
                 feed.encode(),
                 state.log.received(feed) + 1,
@@ -198,13 +205,11 @@ class HistoryCalls(CallPart):
         state.ingest(session, batch)
 
     def _ended(self, session: Session, event: CallEnded, now: float) -> None:
-        state, caller = self._state, session.caller
+        caller = session.caller
         assert caller is not None, "the call is one of the caller's"
-        feed = caller.ended(event.call, now)
+        caller.ended(event.call, now)
         if event.error == missing_method(HISTORY):
             session.refuses_history = True
             self.stop(session)
             return
-        if feed == state.own and event.error is None:
-            state.record_own_claim(session, 0, now)
         self._pump(session, now)

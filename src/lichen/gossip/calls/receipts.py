@@ -14,7 +14,7 @@ connection by requesting every feed.
 import msgspec
 
 from lichen.feed.message import FeedId, RawMessage, Reason
-from lichen.gossip.calls.history import HISTORY
+from lichen.gossip.calls.history import request_own
 from lichen.gossip.calls.part import CallPart
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveReceipt
@@ -27,7 +27,7 @@ from lichen.gossip.events import (
 )
 from lichen.gossip.exchange.slots import NOT_NOTED
 from lichen.gossip.state import CoreState
-from lichen.wire.events import CallEnded, CallKind, ItemsReceived
+from lichen.wire.events import CallEnded, ItemsReceived
 
 ASK_S_MIN = 0.3
 """Time for a peer to store what it was sent; a burst of messages costs one request."""
@@ -100,7 +100,7 @@ class Receipts(CallPart):
         for connection in self._receipts:
             self.expect(connection, now)
             session = self._state.sessions[connection]
-            if event.is_urgent and _has_begun(session):
+            if event.is_urgent and session.has_begun:
                 self._ask(session, self._state.log.received(self._state.own), now)
 
     def expect(self, connection: ConnectionId, now: float) -> None:
@@ -124,7 +124,7 @@ class Receipts(CallPart):
         # A peer that declines the feed (-1) says nothing about what it has.
         if claim is not None and 0 <= claim <= receipt.saved:
             self._confirm(session, claim)
-        if receipt.saved >= newest and (_has_begun(session) or not newest):
+        if receipt.saved >= newest and (session.has_begun or not newest):
             return
         is_returning = state.own_feed.is_guarded and (claim or 0) > newest
         if self._wants_own(session) and session.in_flight is None and not is_returning:
@@ -149,14 +149,9 @@ class Receipts(CallPart):
         state, receipt = self._state, self._receipts[session.connection]
         if receipt.call or receipt.answered or receipt.is_refuted:
             return
-        session.is_asked_for_receipt = True
         receipt.asked = max(1, sequence)
         receipt.claimed = min(self._claim(session) or 0, sequence)
-        args = b'[{"id":"%s","seq":%d,"limit":1,"keys":false}]' % (
-            state.own.encode(),
-            receipt.asked,
-        )
-        receipt.call = session.open_call(state.out, HISTORY, args, CallKind.SOURCE, self._listener)
+        receipt.call = request_own(state, session, receipt.asked, 1, self._listener)
         state.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
@@ -205,7 +200,7 @@ class Receipts(CallPart):
         refused = {each.sequence: each.reason for each in event.rejected if each.author == own}
         verdict = refused.get(receipt.answered) if receipt.answered else None
         is_other_branch = (
-            verdict is Reason.FORKED
+            Reason.FORKED in refused.values()
             or Reason.PREVIOUS in refused.values()
             or any(fork.first.author == own for fork in event.forks)
         )
@@ -247,7 +242,7 @@ class Receipts(CallPart):
             keeps_feeds=bool(has_noted or has_streamed or receipt.confirmed),
             wants_own=self._wants_own(session),
             is_asked=bool(receipt.call or receipt.answered),
-            has_begun=_has_begun(session),
+            has_begun=session.has_begun,
             is_busy=is_moving or moves_blobs or self._may_have_more(session),
             received=session.received_count,
             sent=session.sent_count,
@@ -264,8 +259,3 @@ class Receipts(CallPart):
             claims.get(feed, 0) > received(feed) and sources.is_behind(feed)
             for feed in sources.behind
         )
-
-
-def _has_begun(session: Session) -> bool:
-    has_noted = session.ebt is not None and session.ebt.has_heard
-    return has_noted or session.caller is not None or session.refuses_history

@@ -14,9 +14,11 @@ from lichen.gossip.calls.blob_downloads import BlobDownloads
 from lichen.gossip.calls.blobs import BlobCalls
 from lichen.gossip.calls.comparisons import Comparisons
 from lichen.gossip.calls.ebt import EbtCalls
+from lichen.gossip.calls.forks import ForkProofs
 from lichen.gossip.calls.history import HistoryCalls
 from lichen.gossip.calls.introducer import Introduced, Introducing
 from lichen.gossip.calls.introductions import Introductions
+from lichen.gossip.calls.newest import NewestOwn
 from lichen.gossip.calls.part import CallName, CallPart, Method
 from lichen.gossip.calls.ping import Pings
 from lichen.gossip.calls.receipts import Receipts
@@ -53,11 +55,13 @@ class Calls:
         "comparisons",
         "downloads",
         "events",
+        "forks",
         "history",
         "introduced",
         "introducer",
         "introductions",
         "methods",
+        "newest",
         "receipts",
         "rooms",
         "timers",
@@ -70,6 +74,8 @@ class Calls:
         self._ebt = EbtCalls(state, self.history)
         self.comparisons = Comparisons(state)
         self.receipts = Receipts(state)
+        self.newest = NewestOwn(state)
+        self.forks = ForkProofs(state)
         self.introductions = Introductions(state)
         self.blobs = BlobCalls(state)
         self.downloads = BlobDownloads(state)
@@ -83,6 +89,7 @@ class Calls:
             self._ebt,
             self.history,
             self.receipts,
+            self.newest,
             self.introductions,
             Pings(state),
             self.blobs,
@@ -93,6 +100,7 @@ class Calls:
             self.introducer,
             RelayedCalls(state, self.introducer),
             self.addresses,
+            self.forks,
         )
         self.methods: dict[CallName, Method] = {
             ("manifest",): Method(CallKind.ASYNC, self._answer_manifest, is_sync=True)

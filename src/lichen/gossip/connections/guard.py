@@ -4,7 +4,8 @@ The rule is in ``exchange.own_feed``. This module reports the claims of peers an
 to it.
 """
 
-from lichen.gossip.calls.history import HistoryCalls
+from lichen.gossip.calls.newest import NewestOwn
+from lichen.gossip.connections.session import Session
 from lichen.gossip.effects import Notify
 from lichen.gossip.events import ConnectionId, GuardLifted
 from lichen.gossip.limits import BROKEN_PROMISES_MAX
@@ -14,18 +15,18 @@ from lichen.gossip.state import CoreState
 class Guard:
     """Raises and lifts the publishing guard of a node."""
 
-    __slots__ = ("_history", "_state")
+    __slots__ = ("_newest", "_state")
 
-    def __init__(self, state: CoreState, history: HistoryCalls) -> None:
+    def __init__(self, state: CoreState, newest: NewestOwn) -> None:
         self._state = state
-        self._history = history
+        self._newest = newest
 
     def open(self, now: float) -> None:
         """Lift the guard if its time has come."""
         guard = self._state.own_feed
         opens_at = guard.opens_at
         if opens_at is not None and opens_at <= now:
-            words = f"{len(guard.asked)} peers were asked for the own feed"
+            words = f"{len(guard.holders)} peers have the newest own message"
             if guard.unmet:
                 words += f"; {len(guard.unmet)} that said to have more of it did not come back"
             self._lift(words)
@@ -41,32 +42,36 @@ class Guard:
         state.own_feed.lift()
         state.out.append(Notify("guard-lifted", detail=words))
         state.sync_guard()
+        if last := state.log.audited(state.own):
+            state.announce(state.own, last)
 
-    def grew(self, last: int, connection: ConnectionId | None, now: float) -> None:
+    def grew(self, connection: ConnectionId | None, now: float) -> None:
         """Handle growth of the own feed. Raise the guard if the messages came from a peer."""
         state = self._state
         guard = state.own_feed
-        if guard.is_guarded:
-            guard.grew(last, now)
-            state.sync_guard()
-        elif connection is not None:
-            guard.raise_guard(now)
-            self._ask(now)
-            state.out.append(
-                Notify("guard-set", detail="a peer had own messages that this log lacked")
-            )
-            state.sync_guard()
-
-    def _ask(self, now: float) -> None:
-        """Collect the claims of connected peers, which will not repeat them.
-
-        EBT peers have sent their notes; the others answer by ending a new stream.
-        """
-        state = self._state
+        if not guard.is_guarded:
+            if connection is None:
+                return
+            self._raise(now)
+        guard.grew(state.log.received(state.own), now)
         for session in state.sessions.values():
-            if session.ebt is not None and session.ebt.has_heard:
-                state.record_own_claim(session, session.ebt.claims.get(state.own, -1), now)
-            self._history.ask_again(session, (state.own,), now, now)
+            self._newest.ask_soon(session, now)
+        state.sync_guard()
+
+    def _raise(self, now: float) -> None:
+        """Raise the guard, and collect the notes of connected peers, which will not repeat them."""
+        state = self._state
+        state.own_feed.raise_guard(now)
+        for session in state.sessions.values():
+            if (claim := session.noted(state.own)) is not None:
+                state.record_own_claim(session, claim, now)
+        state.out.append(Notify("guard-set", detail="a peer had own messages that this log lacked"))
+
+    def refute(self, session: Session) -> None:
+        """Disregard a peer that has sent an own message that cannot be part of the log."""
+        session.is_own_refuted = True
+        self._state.own_feed.discredit(session.peer)
+        self._state.sync_guard()
 
     def check_liars(self) -> None:
         """Disregard peers that repeatedly failed to send the own messages that they claimed."""
@@ -75,6 +80,7 @@ class Guard:
             return
         for session in state.ebt.sessions.values():
             slot = session.slots.get(state.own)
-            if slot is not None and slot.broken >= BROKEN_PROMISES_MAX:
+            is_liar = slot is not None and slot.broken >= BROKEN_PROMISES_MAX
+            if is_liar and session.peer in state.own_feed.unmet:
                 state.own_feed.discredit(session.peer)
         state.sync_guard()

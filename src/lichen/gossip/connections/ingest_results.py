@@ -6,7 +6,7 @@ the peer that sent it and requested from another, which is the most harm that a 
 feed.
 """
 
-from lichen.feed.message import FeedId, Reason, Rejected
+from lichen.feed.message import FeedId, ForkProof, Reason, Rejected
 from lichen.gossip.calls.table import Calls
 from lichen.gossip.connections.guard import Guard
 from lichen.gossip.connections.lifecycle import Lifecycle
@@ -30,6 +30,7 @@ class IngestResults:
 
     __slots__ = (
         "_addresses",
+        "_forks",
         "_guard",
         "_history",
         "_introducer",
@@ -41,6 +42,7 @@ class IngestResults:
     def __init__(self, state: CoreState, lifecycle: Lifecycle, guard: Guard, calls: Calls) -> None:
         self._state = state
         self._addresses = calls.addresses
+        self._forks = calls.forks
         self._history = calls.history
         self._introducer = calls.introducer
         self._receipts = calls.receipts
@@ -65,12 +67,13 @@ class IngestResults:
         for progress in event.progress:
             audited = min(state.log.audited(progress.feed), progress.last)
             if audited >= progress.first:
-                self._announce(progress.feed, audited)
+                state.announce(progress.feed, audited)
             state.ebt.sources.grew(progress.feed, progress.last)
             state.ebt.spares.grew(progress.feed, event.connection, now)
             state.ebt.fastest.grew(progress.feed, now)
             if progress.feed == state.own:
-                self._guard.grew(progress.last, event.connection, now)
+                self._guard.grew(event.connection, now)
+                self._forks.compare()
         state.ebt.fastest.arm(state.timers)
         for refused in event.rejected:
             if refused.author is not None:
@@ -78,7 +81,7 @@ class IngestResults:
         if not state.ebt.sources.behind and not state.own_feed.is_guarded:
             state.timers.cancel("stalls")
         for fork in event.forks:
-            state.ebt.freeze(fork.first.author)
+            self._on_fork(fork, session)
         if session is not None and event.rejected:
             self._blame(session, event.rejected, now)
         is_changed = False
@@ -90,6 +93,15 @@ class IngestResults:
         if event.contacts:
             self._review_addresses(event, now)
             self._introducer.contacts_changed(event.contacts)
+
+    def _on_fork(self, fork: ForkProof, sender: Session | None) -> None:
+        """Stop requesting a forked feed, and tell its author."""
+        feed = fork.first.author
+        self._state.ebt.freeze(feed)
+        if feed == self._state.own and sender is not None:
+            self._guard.refute(sender)
+        elif (author := self._lifecycle.session_with(feed)) is not None:
+            self._forks.send(author, fork.first.data, fork.second.data)
 
     def _review_addresses(self, event: Ingested, now: float) -> None:
         """Act at once on follows of and by the owner, which need not change any hops."""
@@ -126,7 +138,7 @@ class IngestResults:
         """Forward messages that have passed their audit."""
         log, sources = self._state.log, self._state.ebt.sources
         for feed, last in event.progress:
-            self._announce(feed, last)
+            self._state.announce(feed, last)
             if last == log.received(feed):
                 sources.settle(feed, now)
 
@@ -154,14 +166,6 @@ class IngestResults:
     def on_peer_trusted(self, event: PeerTrusted, _now: float) -> None:
         """Trust a peer again, so that the audit of its messages may be deferred."""
         self._state.distrusted.pop(event.peer, None)
-
-    def _announce(self, feed: FeedId, last: int) -> None:
-        """Offer the newly audited messages of a feed."""
-        state = self._state
-        state.ebt.grew(feed, last)
-        for session in state.sessions.values():
-            if session.server.streams and session.server.grew(feed):
-                state.mark_dirty(session)
 
     def _blame(self, session: Session, rejected: tuple[Rejected, ...], now: float) -> None:
         """Ask again after a gap, and refuse a feed after an invalid message."""
@@ -192,3 +196,5 @@ class IngestResults:
         if session.ebt is not None:
             self._state.ebt.reject(session.ebt, feed, now)
         self._history.reject(session, feed)
+        if feed == self._state.own:
+            self._guard.refute(session)

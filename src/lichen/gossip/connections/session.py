@@ -21,9 +21,8 @@ from lichen.gossip.exchange.ebt import Ebt
 from lichen.gossip.exchange.history import HistoryCaller, HistoryServer, ServedStream
 from lichen.gossip.exchange.notes import encode_notes
 from lichen.gossip.exchange.ping import PingCall
-from lichen.gossip.exchange.slots import EbtSession
+from lichen.gossip.exchange.slots import NOT_NOTED, EbtSession
 from lichen.gossip.limits import CALLS_BURST_MAX, CALLS_PER_S_MAX, NOTES_PER_FRAME_MAX
-from lichen.gossip.ports import Log
 from lichen.wire.events import (
     Answer,
     AnswerReceived,
@@ -100,6 +99,8 @@ class Session(FlowControl):
     caller: HistoryCaller | None = None
     refuses_history: bool = False
     is_asked_for_receipt: bool = False
+    is_own_refuted: bool = False
+    """The peer has sent an own message that is invalid, or of another branch."""
     own_claim: int | None = None
     """The own sequence after which the peer requested a live history stream."""
     server: HistoryServer = field(default_factory=HistoryServer)
@@ -153,6 +154,19 @@ class Session(FlowControl):
         return 0 if self.faults else self.received_count
 
     @property
+    def has_begun(self) -> bool:
+        """Whether the way of replicating with the peer is settled, or it does not replicate."""
+        has_noted = self.ebt is not None and self.ebt.has_heard
+        return has_noted or self.caller is not None or self.refuses_history
+
+    def noted(self, feed: FeedId) -> int | None:
+        """Return the peer's claim on a feed in this session, or -1 if it declines the feed."""
+        if self.ebt is None:
+            return None
+        claim, slot = self.ebt.claims.get(feed), self.ebt.slots.get(feed)
+        return claim if claim == -1 or (slot is not None and slot.sent != NOT_NOTED) else None
+
+    @property
     def is_in_doubt(self) -> bool:
         """Whether a probe is outstanding that is overdue or more than routine."""
         return bool(self.test_call) and (self.is_silent or not self.patience_s)
@@ -191,17 +205,19 @@ class Session(FlowControl):
         self._calls_at = now
         return self._calls_left >= 0
 
-    def flush(self, out: list[Effect], ebt: Ebt, log: Log, now: float) -> None:
+    def flush(self, out: list[Effect], ebt: Ebt, now: float) -> None:
         """Send pending notes and messages while the buffer has space."""
         session = self.ebt
         while session is not None and (session.notes or session.must_note):
             if self.awaits_drain:
                 return
+            if ebt.is_guarded:
+                ebt.lower_own_note(session)
             self._send_notes(out, session, now)
         if not self.server.ready and (session is None or not session.is_ready):
             return
         while self.in_flight is None and not self.awaits_drain:
-            run = self._take_run(out, ebt, log)
+            run = self._take_run(out, ebt)
             if run is None:
                 return
             out.append(run)
@@ -220,7 +236,7 @@ class Session(FlowControl):
         self.send(out, SendItems(session.call, BodyType.JSON, (encode_notes(notes),)))
         self.throttle(out, now)
 
-    def _take_run(self, out: list[Effect], ebt: Ebt, log: Log) -> SendMessages | None:
+    def _take_run(self, out: list[Effect], ebt: Ebt) -> SendMessages | None:
         session = self.ebt
         while session is not None and session.is_ready:
             feed = session.take_ready()
@@ -230,16 +246,16 @@ class Session(FlowControl):
         while self.server.ready:
             call = next(iter(self.server.ready))
             stream = self.server.streams[call]
-            run = stream.take_run(log.audited(stream.feed))
+            run = stream.take_run(ebt.sendable(stream.feed))
             if run is not None:
                 return SendMessages(self.connection, call, stream.feed, *run, stream.form)
-            self._settle(out, stream, log)
+            self._settle(out, stream, ebt)
         return None
 
-    def _settle(self, out: list[Effect], stream: ServedStream, log: Log) -> None:
+    def _settle(self, out: list[Effect], stream: ServedStream, ebt: Ebt) -> None:
         """End a stream that has nothing to send, or park it if it is live."""
         del self.server.ready[stream.call]
-        if stream.is_over(log.audited(stream.feed)):
+        if stream.is_over(ebt.sendable(stream.feed)):
             self.end_history(out, stream.call)
         else:
             self.server.park(stream)
@@ -249,7 +265,7 @@ class Session(FlowControl):
         """Record how much of a run was sent."""
         run, self.in_flight = self.in_flight, None
         stream = self.server.streams.get(event.call)
-        is_receipt = stream is not None and stream.feed == self.peer and stream.left == 0
+        is_receipt = stream is not None and stream.feed == self.peer and stream.left in (0, 1)
         if not is_receipt:
             self.sent_count += event.last - event.first + 1
         self.report_drained(event.queued_bytes, now)

@@ -51,7 +51,7 @@ class Ebt:
         "confidants",
         "dirty",
         "fastest",
-        "mentions_own",
+        "is_guarded",
         "sessions",
         "sources",
         "spares",
@@ -69,8 +69,8 @@ class Ebt:
         self.spares = Spares(log, self.sources, self.sessions)
         self._compared: dict[FeedId, None] = {}
         self.confidants: set[FeedId] = set()
-        self.mentions_own = False
-        """Note the own feed to every peer, even those believed to be up to date."""
+        self.is_guarded = False
+        """The own feed is sent to nobody, and noted even to peers believed to be up to date."""
 
     def open(
         self,
@@ -140,7 +140,7 @@ class Ebt:
             claim = claims.get(feed, 0)
             own = received(feed)
             is_known = claim == own and own > 0 and not self._is_compared_with(session, feed)
-            if feed == self._own and self.mentions_own:
+            if feed == self._own and self.is_guarded:
                 is_known = False
             elif claim == -1:
                 continue
@@ -231,7 +231,7 @@ class Ebt:
             self.sources.release(session, feed)
             session.note(feed, audited, receives=False)
         if audited > sequence:
-            if slot.wants:
+            if slot.wants and not self._is_withheld(feed):
                 session.make_ready(feed)
             else:
                 session.note(feed, audited, receives=slot.is_asked)
@@ -291,16 +291,31 @@ class Ebt:
             elif slot.sent != NOT_NOTED and not (slot.is_asked and self._log.received(feed) > last):
                 session.note(feed, last, receives=slot.is_asked)
 
+    def sendable(self, feed: FeedId) -> int:
+        """Return the last sequence of a feed that may be sent."""
+        return 0 if self._is_withheld(feed) else self._log.audited(feed)
+
+    def _is_withheld(self, feed: FeedId) -> bool:
+        return self.is_guarded and feed == self._own
+
+    def lower_own_note(self, session: EbtSession) -> None:
+        """Note no more of the withheld own feed than a peer has, or it would wait for the rest."""
+        own, slot = self._own, session.slots.get(self._own)
+        if own in session.notes and slot is not None and slot.sent != NOT_NOTED:
+            note = decode_note(session.notes[own])
+            if note.sequence > slot.sent:
+                session.notes[own] = encode_note(slot.sent, receives=note.receives)
+
     def take_run(self, session: EbtSession, feed: FeedId) -> tuple[int, int] | None:
         """Return the next messages to send of a ready feed and count them as sent."""
         slot = session.slots.get(feed)
         if slot is None or not slot.wants or slot.is_refused:
             return None
-        audited = self._log.audited(feed)
+        sendable = self.sendable(feed)
         first = slot.sent + 1
-        if audited < first:
+        if sendable < first:
             return None
-        last = slot.sent = min(audited, first + MESSAGES_RUN_MAX - 1)
+        last = slot.sent = min(sendable, first + MESSAGES_RUN_MAX - 1)
         return first, last
 
     def confirm_run(

@@ -29,6 +29,13 @@ CHECKS: Final = (
 _NAMES = {message.partition(":")[0]: message for message in CHECKS}
 
 
+def _withholds(one: LabPeer, other: LabPeer, feed: FeedId) -> bool:
+    """Return whether the peer that has more of a feed is its author, and is guarded."""
+    behind, ahead = sorted((one, other), key=lambda peer: peer.log.received(feed))
+    is_ahead = ahead.log.received(feed) > behind.log.received(feed)
+    return is_ahead and ahead.id == feed and ahead.node.is_guarded
+
+
 class Liveness:
     """Checks a world that has settled."""
 
@@ -54,7 +61,7 @@ class Liveness:
             other = end.other.owner
             far = other.node._state.replication
             for feed in near.wanted:
-                if self._ledger.is_forked(feed):
+                if self._ledger.is_forked(feed) or _withholds(peer, other, feed):
                     continue
                 if near.is_shared(feed, other.id) and far.is_shared(feed, peer.id):
                     held = peer.log.received(feed), other.log.received(feed)
@@ -93,7 +100,7 @@ class Liveness:
         self._hold("joined", joined == may, f"{first.name} and {second.name}: {joined}, not {may}")
 
     def check_guard(self, peer: LabPeer) -> None:
-        """Check that a restored peer's guard was lifted; three friends are enough.
+        """Check that a restored peer's guard was lifted if three friends have its newest message.
 
         Only faulty peers may hold it, by claiming messages that they do not send.
         """
@@ -101,7 +108,7 @@ class Liveness:
             end
             for end in self._honest_ends(peer)
             if end.other.owner.node._state.replication.is_shared(peer.id, peer.id)
-            and end.other.owner.speaks_ebt
+            and end.other.owner.has(peer) >= peer.has(peer) > 0
         ]
         honest = [end for end in peer.ends.values() if end.other.owner.number not in self._faulty]
         if len(friends) >= 3 and len(friends) == len(honest):

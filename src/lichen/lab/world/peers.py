@@ -160,6 +160,7 @@ class LabPeer:
         self.dials_all = False
         """Dial all ``addresses`` from the next start on, for scenarios with a fixed graph."""
         self.is_guarded = False
+        self.own_claims: dict[FeedId, int] = {}
         self.asked_peers: tuple[FeedId, ...] = ()
 
     @property
@@ -205,6 +206,7 @@ class LabPeer:
                 hops_max=self.hops_max,
                 is_guarded=self.is_guarded,
                 asked_peers=self.asked_peers,
+                own_claims=tuple(self.own_claims.items()),
                 forked=tuple(self.log.forked),
                 pushes=tuple(self.pushes.items()),
                 distrusted=tuple(self.distrusted),
@@ -295,6 +297,7 @@ class LabPeer:
             self.log.restore(feed, self.log.received(feed) * shares[0] // shares[1])
         self.is_guarded = True
         self.asked_peers = ()
+        self.own_claims = {}
         self.distrust_clocks()
 
     def sync(self, run: int) -> None:

@@ -49,6 +49,7 @@ class SimulatedShell:
             effects.SaveClock: self._save_clock,
             effects.SaveReceipt: lambda _peer, _effect: None,
             effects.SaveGuard: self._save_guard,
+            effects.SaveClaims: self._save_claims,
             effects.SaveAddress: self._save_address,
             effects.ForgetAddress: lambda peer, effect: peer.addresses.pop(effect.address, None),
             effects.Notify: lambda peer, effect: peer.notices.append(effect),
@@ -145,6 +146,9 @@ class SimulatedShell:
     def _save_guard(self, peer: LabPeer, effect: effects.SaveGuard) -> None:
         peer.is_guarded = effect.is_guarded
         peer.asked_peers = effect.asked_peers
+
+    def _save_claims(self, peer: LabPeer, effect: effects.SaveClaims) -> None:
+        peer.own_claims = effect.claims
 
     def _save_address(self, peer: LabPeer, effect: effects.SaveAddress) -> None:
         peer.addresses[effect.address] = Address(effect.address, effect.peer, source=effect.source)

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from lichen.feed.invites import FriendLink
 from lichen.feed.short_links import code_of, commitment_to
+from lichen.node.automatic import automatic
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.circle_links import AWAITED_S_MAX, CircleLinks
@@ -70,6 +71,7 @@ class Approvals:
             theirs = (await self._call(link, commitment=commitment_to(nonce))).nonce
             code = code_of(link.friend.peer, self._context.keyring.id, theirs, nonce)
             await self._call(link, nonce=nonce, name=name)
+            self._context.shell.automatic.allow_link(code)
             try:
                 await self._save(link, OwnRequest(link, nonce, code, time.time()))
             finally:
@@ -97,7 +99,8 @@ class Approvals:
         while True:
             waited_s = time.time() - request.asked_s
             await asyncio.sleep(min(max(waited_s / 100, PAUSE_S_MIN), PAUSE_S_MAX))
-            with suppress(ApiError), store_errors():  # one side is offline, or cannot write
+            # An error means that one side is offline, or cannot write.
+            with suppress(ApiError), store_errors(), automatic(request.code):
                 if (answered := await self._poll(request)) is not None:
                     await self._save(request.link, answered)
                     peer = request.link.friend.peer

@@ -19,6 +19,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import MEMBER, Circle, encode_entry
 from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId
+from lichen.node.automatic import automatic
 from lichen.node.circles import LOCK, Circles, check_room
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, store_errors
@@ -56,7 +57,7 @@ class CircleLinks:
 
     def start(self) -> None:
         """Work in the background for as long as something is awaited."""
-        if (self._task is None or self._task.done()) and self._is_awaiting():
+        if (self._task is None or self._task.done()) and self.is_awaiting():
             self._task = asyncio.create_task(self._watch())
 
     async def close(self) -> None:
@@ -65,16 +66,19 @@ class CircleLinks:
             self._task.cancel()
             await asyncio.wait([self._task])
 
-    def _is_awaiting(self) -> bool:
+    def is_awaiting(self) -> bool:
+        """Return whether a link still needs a step of this peer."""
         return bool(self._links.awaiting() or pending_circles(self._context))
 
     async def _watch(self) -> None:
-        while self._is_awaiting():
+        while self.is_awaiting():
             grown = self._context.hub.growth()
             for given in self._links.awaiting():
-                await self._attempt(given.id, self._receive(given.id))
+                with automatic(given.id):
+                    await self._attempt(given.id, self._receive(given.id))
             for pending in pending_circles(self._context):
-                await self._attempt(pending.id, self._enter(pending.id))
+                with automatic(pending.id):
+                    await self._attempt(pending.id, self._enter(pending.id))
             await asyncio.sleep(REST_S)
             await wait_at_most(RETRY_S, grown.wait())
 
@@ -183,6 +187,7 @@ class CircleLinks:
     async def accept(self, circle: LinkedCircle, inviter: FeedId) -> None:
         """Begin to join the circle of a link that the inviter has just honoured."""
         pending = PendingCircle(**asdict(circle), inviter=inviter, accepted_s=time.time())
+        self._context.shell.automatic.allow_link(circle.id)
         async with self._context.lock(SETTING):
             await self._save(circle.id, pending)
         await self._attempt(circle.id, self._enter(circle.id))

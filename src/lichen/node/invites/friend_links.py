@@ -22,6 +22,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import code_of, commitment_to, parse_code
 from lichen.gossip.events import InvitesChanged
+from lichen.node.automatic import automatic
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.invites.guests import Options
@@ -211,6 +212,7 @@ class FriendLinks:
             with suppress(NotSaved):
                 await self._save()
             raise from_store_error(error.given_up()) from error
+        self._context.shell.automatic.allow_link(key)
         return given
 
     def find(self, prefix: str) -> IssuedLink:
@@ -252,13 +254,14 @@ class FriendLinks:
             if given is None or relation == BLOCKS or feed == context.keyring.id:
                 raise ApiError("refused", REFUSALS["revoked"])
             try:
-                if key != given.id:
-                    reply = await self._serve_request(given, feed, options or {})
-                    return msgspec.json.encode(reply)
-                if given.used_by != feed or relation not in (None, FOLLOWS):
-                    _require_open(given)
-                    given = given.after_use(feed)
-                await self._follow(given, feed)
+                with automatic(given.id):
+                    if key != given.id:
+                        reply = await self._serve_request(given, feed, options or {})
+                        return msgspec.json.encode(reply)
+                    if given.used_by != feed or relation not in (None, FOLLOWS):
+                        _require_open(given)
+                        given = given.after_use(feed)
+                    await self._follow(given, feed)
             except _RefusalError:
                 raise
             except (ApiError, StoreError) as error:  # their texts are only for the owner

@@ -115,7 +115,7 @@ def check_link(context: Context, days: int, text: str) -> None:
         raise ApiError("usage", N_("A link lasts from 1 to {most} days.", most=DAYS_MAX))
     if len(text.encode()) > TEXT_BYTES_MAX:
         raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
-    if context.shell.is_guarded:
+    if context.shell.is_guarded or context.store.pause:
         raise ApiError(
             "refused",
             N_("You cannot publish yet, so you could not follow your friend."),

@@ -187,7 +187,7 @@ class Candidates:
 
     def _offer(self) -> None:
         shell, best = self._context.shell, {}
-        # Two pubs that never had the own feed must not be the ones that lift the publishing guard.
+        # Two pubs with an old part of the own feed must not be the ones that lift the guard.
         if self.uses_pubs and not shell.is_guarded:
             unwanted = {self._context.keyring.id, *self._forgotten()}
             best = self._pubs.best(

@@ -1,5 +1,6 @@
 """Writes and reads bundles, and builds the clock that lists what a peer has and lacks."""
 
+import asyncio
 import hashlib
 import sys
 from collections.abc import AsyncGenerator, Generator, Iterator
@@ -33,6 +34,7 @@ from lichen.node.offline.formats import (
 )
 from lichen.node.private.boxes import unseal
 from lichen.node.service import Service
+from lichen.node.shell import ELSEWHERE
 from lichen.node.tasks import in_threads
 from lichen.node.values import finish
 from lichen.store.binding import read_binding
@@ -169,7 +171,7 @@ class BundleWriter:
 
     def _runs(self, feed: FeedId) -> Iterator[list[bytes]]:
         store = self._service.store
-        first, last = self._friend.feeds.get(feed, 0) + 1, store.log.audited(feed)
+        first, last = self._friend.feeds.get(feed, 0) + 1, self._service.shell.sendable(feed)
         self._report.feeds += first <= last
         while first <= last:
             run = store.log.run(feed, first, last, limits.RUN_BYTES_MAX)
@@ -181,6 +183,9 @@ class BundleWriter:
             first += len(run)
             self._report.messages += len(run)
             yield [stored.data for stored in run]
+        if feed == self._friend.id and (fork := store.log.fork(feed)):
+            self._report.messages += 2
+            yield [fork.first, fork.second]
 
     def _linked(self, stored: Stored) -> list[BlobId]:
         """Return the blobs of a message, of a private one only if the friend can read it."""
@@ -306,7 +311,8 @@ class BundleReader:
 
     async def _ingest(self, batch: list[RawMessage]) -> None:
         tally = self.tally
-        result = await self._service.context.ingest(batch, verifies_all=True)
+        result = await asyncio.wrap_future(self._service.store.ingest(batch))
+        self._service.shell.ingested(result, ELSEWHERE)
         tally.accepted += sum(grown.last - grown.first + 1 for grown in result.progress)
         tally.duplicates += len(result.duplicates)
         tally.refused += len(result.rejected)

@@ -22,8 +22,10 @@ from lichen.gossip.calls.receipts import Exchange
 from lichen.gossip.limits import GUARD_PEERS_MIN, GUARD_QUIET_S
 from lichen.gossip.status import NodeStatus
 from lichen.node import limits
+from lichen.node.automatic import automatic
 from lichen.node.errors import ApiError
 from lichen.node.net.connect import parse_peer_address, refuse_blocked
+from lichen.node.publishing import publishing_json
 from lichen.node.recovery.shares import answer_drills
 from lichen.node.service import Service
 from lichen.node.values import pause_json
@@ -76,6 +78,7 @@ class Report(msgspec.Struct, frozen=True, rename="camel"):
     paused: JsonValue = None
     limited_feeds: list[FeedId] = []
     is_guarded: bool = False
+    publishing: JsonValue = None
 
 
 class SyncRun:
@@ -142,7 +145,7 @@ class SyncRun:
         service, before, self._app_answers = self._service, self._app_answers, []
         own_count = partial(service.store.log.received, service.keyring.id)
         count_before, is_settled = own_count(), False
-        with suppress(TimeoutError):
+        with suppress(TimeoutError), automatic():
             async with asyncio.timeout_at(self._began + self._goal.timeout):
                 is_settled = await service.circle_feeds.settle()
                 self._app_answers.append(service.circle_feeds.needs)
@@ -184,7 +187,7 @@ class SyncRun:
         }
         if status.is_guarded:  # the own feed is coming back
             self._sequence = self._service.store.log.received(self._service.keyring.id)
-        self._is_guard_due = status.is_guarded and len(status.asked_peers) >= GUARD_PEERS_MIN
+        self._is_guard_due = len(shell.core.own_feed.holders) >= GUARD_PEERS_MIN
         self._open, self._behind = shell.core.exchanges(), status.messages_behind
         for each in self._open:
             self._seen.setdefault(each.peer, {})[each.connection] = each
@@ -238,7 +241,9 @@ class SyncRun:
         is_met = self._is_met()
         if is_met and self._named:
             return True
-        is_storing = any(self._state(each.peer) == "behind" for each in self._open)
+        is_storing = not self._service.shell.is_guarded and any(
+            self._state(each.peer) == "behind" for each in self._open
+        )
         if self._dialled or (is_storing and (not is_met or quiet_s < STRAGGLERS_S_MAX)):
             return False
         has_waited_for_lan = self._now() - self._began > limits.LAN_ANNOUNCE_S + QUIET_S
@@ -282,6 +287,7 @@ class SyncRun:
             is_caught_up=is_caught_up,
             is_timed_out=is_timed_out,
             is_guarded=self._service.shell.is_guarded,
+            publishing=publishing_json(self._service.context) if is_done else None,
             peers=peers,
             done=is_done,
             paused=pause_json(pause),

@@ -10,18 +10,16 @@ import msgspec
 from lichen.feed.message import FeedId, FeedState, Rejected
 from lichen.feed.packing import Previous, pack, unpack
 from lichen.feed.refs import msg_key_bytes
-from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.gossip.radio.frames import tag_of
 from lichen.node.context import Context
 from lichen.node.hub import content_of
 from lichen.node.radio.consent import Consents
+from lichen.node.shell import ELSEWHERE
 from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
 
-_AIR = ConnectionId(-1)
-"""No session has it. Own messages that come by it raise the publishing guard, as from a peer."""
 _find_box = re.compile(rb"[A-Za-z0-9+/=]{40}\.box").search
 
 
@@ -61,7 +59,8 @@ class Replicated:
 
     def sendable(self, feed: FeedId) -> int:
         """Return the last sequence that may go on air."""
-        return self.consents.covered(feed) if feed in self else 0
+        is_passed_on = feed in self and self._context.shell.sendable(feed) > 0
+        return self.consents.covered(feed) if is_passed_on else 0
 
     async def changes(self) -> list[FeedId]:
         """Catch up with log and core; return the feeds that changed. Raises ``StoreError``."""
@@ -127,7 +126,7 @@ class StationFeeds:
             if isinstance(chained := context.format.chain(raw, state), Rejected):
                 return
             result = await asyncio.wrap_future(context.store.ingest([chained], verifies_all=True))
-            source = _AIR if feed == context.keyring.id else None
+            source = ELSEWHERE if feed == context.keyring.id else None
             context.shell.ingested(msgspec.structs.replace(result, rejected=()), source)
 
     def _previous(self, feed: FeedId, sequence: int) -> Previous | None:

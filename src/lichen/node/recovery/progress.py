@@ -6,32 +6,22 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.feed.addresses import encode_address
-from lichen.feed.canonical import parse_json
 from lichen.feed.content import pub_address_of
-from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.limits import GUARD_PEERS_MIN, WANTS_OWN_MAX
 from lichen.node import limits
 from lichen.node.hub import content_of
 from lichen.node.net.blob_sharing import named_in
 from lichen.node.peer import Peer
+from lichen.node.publishing import Newest, newest_own
 from lichen.people.network import FOLLOWS
-from lichen.store.log import Stored
 from lichen.store.views.queries import LogPage
-from lichen.text.excerpts import first_words
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
 PUBS_MAX = 5
 """The latest pubs of the own feed that are offered."""
-
-
-class Newest(msgspec.Struct, frozen=True):
-    """The newest own message. ``text`` is the beginning of a public one, if it has a text."""
-
-    key: MsgId
-    timestamp: float
-    text: str
 
 
 class Returned(msgspec.Struct, frozen=True, rename="camel"):
@@ -50,6 +40,7 @@ class Returned(msgspec.Struct, frozen=True, rename="camel"):
     private: int
     blobs: int
     blobs_named: int
+    holders: list[FeedId]
 
 
 class _OwnBlobs:
@@ -96,23 +87,13 @@ async def read_returned(service: "Service") -> Returned:
             if relations.get(pub) == FOLLOWS and pub not in connected
         },
         sequence=sequence,
-        newest=_describe(newest) if (newest := peer.log.at(own, sequence)) else None,
+        newest=newest_own(service.context),
         follows=sum(relation == FOLLOWS for relation in relations.values()),
         circles=len(await asyncio.to_thread(peer.circles.joined)),
         private=await asyncio.to_thread(_count_private, peer),
         blobs=sum(map(service.blobs.want, blobs)),
         blobs_named=len(blobs),
-    )
-
-
-def _describe(stored: Stored) -> Newest:
-    value, content = parse_json(stored.signed.data), content_of(stored)
-    timestamp = value.get("timestamp") if isinstance(value, dict) else None
-    text = content.get("text") if isinstance(content, dict) else None
-    return Newest(
-        stored.key,
-        timestamp if isinstance(timestamp, int | float) else 0,
-        first_words(text) if isinstance(text, str) else "",
+        holders=core.own_feed.holders,
     )
 
 

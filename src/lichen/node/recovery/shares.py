@@ -17,7 +17,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.hooks import ActivityItem
+from lichen.node.hooks import ActivityItem, Duty
 from lichen.node.keyring import Keyring
 from lichen.node.peer import Peer
 from lichen.node.recovery.share_messages import (
@@ -232,12 +232,24 @@ async def answer_drills(context: Context, peer: Peer) -> bool:
             await peer.private.folded(SharesView.name)
             if not peer.private.views.shows(SharesView.name, last_no):
                 return False  # the own earlier answers may be missing
-            follows = [feed for feed, value in peer.relations().items() if value == FOLLOW]
-            proofs, is_all = await asyncio.to_thread(_due_proofs, context.keyring, peer, follows)
+            proofs, is_all = await _read_due(context, peer)
             if proofs:
                 await peer.publish(proofs)
             return is_all
     return False
+
+
+async def drill_duties(context: Context, peer: Peer) -> list[Duty]:
+    """Return a duty if any drill is unanswered."""
+    await peer.private.folded(SharesView.name)
+    proofs, _ = await _read_due(context, peer)
+    sentence = N_("Tell a friend that you still keep a share of their key")
+    return [Duty(sentence, "/recovery/shares#kept")] if proofs else []
+
+
+async def _read_due(context: Context, peer: Peer) -> tuple[list[JsonValue], bool]:
+    follows = [feed for feed, value in peer.relations().items() if value == FOLLOW]
+    return await asyncio.to_thread(_due_proofs, context.keyring, peer, follows)
 
 
 def _due_proofs(keys: Keyring, peer: Peer, follows: list[FeedId]) -> tuple[list[JsonValue], bool]:

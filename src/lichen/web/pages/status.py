@@ -1,6 +1,6 @@
 """The pages on the state of the peer: Status, the guide, and why publishing waits or is paused.
 
-A key that was used elsewhere cannot publish until two peers have been asked for its latest message.
+A key that was used elsewhere cannot publish until two peers have confirmed its newest message.
 The core enforces that. Here the user can reach them and see what returns, or confirm that no newer
 message exists. A pause (``api/pause.py``) is explained and ended here, too.
 """
@@ -13,6 +13,7 @@ from lichen.api.pause import SENTENCES, method_for
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.node.publishing import newest_own
 from lichen.node.recovery.progress import Returned, read_returned
 from lichen.people.faces import Face
 from lichen.version import __version__
@@ -104,6 +105,8 @@ class Comeback(msgspec.Struct, frozen=True):
     rooms: tuple[tuple[FeedId, str], ...]
     is_hidden: bool
     faces: dict[FeedId, Face]
+    is_behind: bool
+    """A peer reports own messages that are not here."""
 
 
 async def read_comeback(visit: OwnVisit) -> Comeback:
@@ -113,7 +116,8 @@ async def read_comeback(visit: OwnVisit) -> Comeback:
     offered = dict(status.nearby) | returned.pubs
     is_hidden = status.lan_mode == "listen" and not status.has_proxy
     faces = await visit.peer.faces([*people, *offered])
-    return Comeback(returned, people, offered, status.rooms, is_hidden, faces)
+    is_behind = bool(visit.service.shell.core.own_feed.unmet)
+    return Comeback(returned, people, offered, status.rooms, is_hidden, faces, is_behind)
 
 
 async def show_publishing(
@@ -133,6 +137,7 @@ async def show_publishing(
         "state": waiting_state(visit.service, visit.words),
         "override": visit.words.translate(SENTENCES[pause.reason] if pause else OVERRIDE_WORDS),
         "typed": typed,
+        "newest": newest_own(visit.service.context),
         "comeback": comeback,
         "version": digest_of(comeback),
         "faces": comeback.faces if comeback else {},
@@ -141,7 +146,12 @@ async def show_publishing(
 
 
 async def allow_publishing(visit: OwnVisit) -> Answer:
-    """Allow publishing if the user has typed the confirmation."""
+    """Allow publishing if the user has typed the confirmation, or resume the duties."""
+    if "last" in visit.form:
+        newest = newest_own(visit.service.context)
+        if newest and newest.key == visit.form["last"]:
+            visit.service.shell.resume_duties()
+        return Moved("/publishing")
     typed = visit.form.get("words", "")
     method = method_for(typed, visit.words)
     if method is None:

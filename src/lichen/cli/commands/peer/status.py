@@ -11,7 +11,7 @@ from lichen.cli.commands.recovery.backups import backup_words
 from lichen.cli.commands.storage import limited_words
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
-from lichen.cli.notices import format_backlog, format_indexing, pause_words, phrase_member
+from lichen.cli.notices import format_backlog, format_indexing, phrase_member, publishing_words
 from lichen.cli.output import Output
 from lichen.cli.session import (
     Session,
@@ -106,10 +106,8 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
     if damage:
         words = _("damaged: {reason}. Repair it with: lichen fsck --heal")
         rows.append((_("disk"), words.format(reason=WORDS.translate(phrase_of(damage)))))
-    if pause := pause_words(answer):
-        rows.append((_("publishing"), " ".join(pause)))
-    elif member(answer, "isGuarded"):
-        rows.append((_("publishing"), _("waiting until other peers have been asked for your feed")))
+    if publishing := publishing_words(answer):
+        rows.append((_("publishing"), " ".join(publishing)))
     if member(answer, "backups", "folder"):
         rows.append((_("backup"), " ".join(backup_words(member(answer, "backups")))))
     if limited := limited_words(answer):

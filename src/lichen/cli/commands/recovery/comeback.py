@@ -12,7 +12,7 @@ from lichen.cli.commands.recovery.handover import wait_for_identity
 from lichen.cli.commands.recovery.words import ask_identity, reading_words, words_option
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.notices import warn_if_paused
+from lichen.cli.notices import GUARD_WAITS, newest_words, publishing_words
 from lichen.cli.session import Session, list_member, member, number_member, text_member, with_counts
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
@@ -173,7 +173,7 @@ async def finish_import(session: Session, feed: str, *, is_exposed: bool = False
     )
     out.info(_("Imported into {path}.").format(path=secret))
     if is_guarded:
-        out.info(_("Publishing waits until two peers have been asked for this feed."))
+        out.info(GUARD_WAITS)
     if not member(status, "isRunning"):
         out.info(_("Next: lichen start, then lichen connect ADDRESS"))
     out.info(_("To see what has come back: lichen identity status"))
@@ -205,16 +205,23 @@ async def status_command(session: Session) -> None:
     )
     lines = [text_member(back, "id"), with_counts(counts, back)]
     if newest := member(back, "newest"):
-        time = WORDS.moment(number_member(newest, "timestamp") / 1000)
-        lines.append(_("Your newest message here is from {time}.").format(time=time))
-        lines.append(f"  {safe_line(text_member(newest, 'text')) or text_member(newest, 'key')}")
-    lines += [f"{names.name(peer)}: {_('has answered')}" for peer in asked]
+        lines += newest_words(newest)
+    lines += [f"{names.name(peer)}: {_answer_of(peer, back)}" for peer in asked]
     lines += [f"{names.name(peer)}: {_('does not keep your messages')}" for peer in unaware]
     session.out.value(back, "\n".join(lines))
     session.out.flush()
-    warn_if_paused(session.out, status)
+    for words in publishing_words(status) or [_("You can publish.")]:
+        session.out.info(words)
     for advice in _advice(back, is_running=bool(member(status, "isRunning"))):
         session.out.info(advice)
+
+
+def _answer_of(peer: str, back: JsonValue) -> str:
+    if peer in list_member(back, "holders"):
+        return _("has your newest message")
+    if member(back, "isGuarded") and member(back, "newest") and member(back, "holders") is not None:
+        return _("lacks your newest message")
+    return _("has answered")
 
 
 def _advice(back: JsonValue, *, is_running: bool) -> list[str]:
@@ -228,16 +235,11 @@ def _advice(back: JsonValue, *, is_running: bool) -> list[str]:
         ]
     if not member(back, "isGuarded"):
         return advice
-    advice.append(_("Publishing waits until two peers have been asked for this feed."))
     if not is_running:
         advice.append(_("Next: lichen start, then lichen connect ADDRESS"))
     advice.append(_("To use a friend's link or a pub's invite: lichen join LINK"))
     if isinstance(pubs := member(back, "pubs"), dict):
         advice += [f"  lichen connect '{safe_line(str(address))}'" for address in pubs.values()]
-    if member(back, "newest") and len(list_member(back, "asked")) == 1:
-        advice.append(
-            _("If that is your last message and nobody else can be asked: lichen allow-publishing")
-        )
     return advice
 
 
