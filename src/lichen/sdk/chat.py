@@ -134,7 +134,7 @@ class Line(msgspec.Struct, frozen=True):
     is_continued: bool
     """The previous message is by the same author, and only just older."""
     answers: MsgId | None
-    """What it quotes, or else the root of its thread if the previous message is in another."""
+    """What its author chose to quote. Its thread says nothing, because the chat chooses that."""
     answered: PrivatePost | None
     """That message, if it has the same readers."""
     reactions: Mapping[str, Sequence[FeedId]]
@@ -268,8 +268,7 @@ class Chat(msgspec.Struct, frozen=True):
         last, last_day = None, ""
         for post in window.posts:
             day = visit.words.day(post.shown_ms / 1000, visit.now)
-            is_same_thread = last.thread == post.thread if last else bool(window.earlier)
-            answers = post.said.quote or (None if is_same_thread else post.said.root)
+            answers = post.said.quote
             yield Line(
                 post,
                 "" if day == last_day else day,
