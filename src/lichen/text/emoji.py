@@ -10,6 +10,7 @@ from lichen.text.references import TEXT_CHARACTERS_MAX
 _NAME = re.compile(r":([\w+-]+):")
 _NAMES = re.compile(r"(?<![A-Za-z0-9:/=\\])(?::[\w+-]+:)+(?![A-Za-z0-9:])")
 """A run of names that is not part of a time, a path or ``a::b::c``."""
+_NO_SELECTORS = str.maketrans("", "", "\ufe0e\ufe0f")
 
 
 def with_emoji(text: str) -> str:
@@ -37,6 +38,16 @@ def emoji_beginning(typed: str) -> dict[str, str]:
     for name in names:
         found.setdefault(table[name], name)
     return found
+
+
+def qualified(sign: str) -> str:
+    """Return an emoji with the variation selectors that Unicode recommends; other text as it is."""
+    return sign if sign.isascii() else _spellings().get(sign.translate(_NO_SELECTORS), sign)
+
+
+@cache
+def _spellings() -> dict[str, str]:
+    return {sign.translate(_NO_SELECTORS): sign for sign in _table().values()}
 
 
 def _replaced(names: str) -> str:

@@ -2,6 +2,7 @@
 
 import re
 
+from lichen.text.emoji import qualified
 from lichen.text.lines import clean_line
 
 EXPRESSION_CHARACTERS_MAX = 32
@@ -23,6 +24,6 @@ def clean_expression(text: str) -> str:
 
 
 def plain_expression(expression: str) -> str:
-    """Return a vote's expression; empty for the words that clients use for a plain like."""
+    """Return a vote's expression in one spelling; empty for the words that mean a plain like."""
     cleaned = clean_expression(expression)
-    return "" if cleaned.casefold() in _PLAIN_LIKES else cleaned
+    return "" if cleaned.casefold() in _PLAIN_LIKES else qualified(cleaned)

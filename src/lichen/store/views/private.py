@@ -130,7 +130,7 @@ class PrivateVotesView:
 
     name = "private_votes"
     title = N_("Private messages")
-    version = 1
+    version = 2
     types = frozenset({VOTE})
     schema = """
         CREATE TABLE private_votes(

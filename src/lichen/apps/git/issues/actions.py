@@ -22,6 +22,7 @@ from lichen.apps.git.viewer.objects import checked_path, path_bytes
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, LinkedText, Peer, link_text, to_json
 from lichen.sdk.web import segment_of
+from lichen.text.emoji import qualified
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -171,12 +172,12 @@ async def react(peer: Peer, request: api.React) -> api.Published:
         raise ApiError(
             "not-found", N_("No single comment begins with {id}.", id=clean_line(start, 60))
         )
-    if request.emoji and queries.emoji_of(request.emoji) != request.emoji:
+    emoji = qualified(request.emoji)
+    if emoji and queries.emoji_of(emoji) != emoji:
         raise ApiError("usage", N_("A reaction is one emoji."))
     given = await asyncio.to_thread(queries.reactions_on, peer, issue.repo, keys[0])
-    if request.emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
+    if emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
         return api.Published(already=True)
-    emoji = request.emoji
     vote: Content = {"link": keys[0], "value": int(bool(emoji)), "expression": emoji or "Unlike"}
     return api.Published((await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key)
 

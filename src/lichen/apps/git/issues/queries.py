@@ -17,6 +17,7 @@ from lichen.feed.refs import RefError, extract_ref
 from lichen.feed.uris import from_uri
 from lichen.sdk import EVERYTHING, ApiError, LogPage, Peer, network_of
 from lichen.store.views.base import RevisionsView
+from lichen.text.emoji import qualified
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -145,7 +146,7 @@ def reactions_on(peer: Peer, repo: Repo, target: MsgId) -> dict[str, list[FeedId
 def emoji_of(expression: str) -> str:
     """Return the emoji of a vote. A word such as Like or Dig counts as thumbs up."""
     emoji = clean_line(expression, REACTION_CHARACTERS_MAX)
-    return LIKE if emoji.isascii() or emoji.isalpha() else emoji
+    return LIKE if emoji.isascii() or emoji.isalpha() else qualified(emoji)
 
 
 def add_reactions(peer: Peer, issue: Issue) -> None:
