@@ -262,7 +262,9 @@ class Chat(msgspec.Struct, frozen=True):
     def _lines(self, window: Window) -> Iterator[Line]:
         visit, posts = self.visit, {post.key: post for post in window.posts}
         reactions = visit.peer.private.reactions(posts)
-        unread = (post for post in window.posts if self._is_unread(window, post))
+        unread = (
+            post for post in window.posts if self._is_unread(window, post) and not post.is_deleted
+        )
         first_unread = None if self._begins_unread(window) else next(unread, None)
         own = [post for post in window.posts if post.feed == visit.peer.id]
         last, last_day = None, ""

@@ -15,7 +15,8 @@ from lichen.words import N_
 _REQUESTS = """
 SELECT max(last_no), people, (SELECT count(*) FROM private_said s
     WHERE s.conversation = c.conversation AND s.feed = c.feed
-    AND s.type IN (SELECT value FROM json_each(?1)))
+    AND s.type IN (SELECT value FROM json_each(?1)) AND NOT EXISTS
+    (SELECT 1 FROM private_revisions WHERE original = s.received_no AND is_deletion = 1))
 FROM private_conversations c WHERE conversation > x'' AND type IN (SELECT value FROM json_each(?1))
 AND +feed NOT IN (SELECT value FROM json_each(?2))
 AND NOT EXISTS (SELECT 1 FROM private_readers r
@@ -35,7 +36,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
     own = peer.private.own_ids
     values = shown_types(peer), as_marks(peer.known().union(own)), as_marks(own)
     found = peer.private.views.read(_REQUESTS, values)
-    rows = {int(str(number)): (str(people), int(str(count))) for number, people, count in found}
+    rows = {int(str(no)): (str(people), int(str(count))) for no, people, count in found if count}
     # One new message must not have the messages of all other requests read again.
     made = peer.shared(_made)
     kept = {no: item for no, (row, item) in made.copy().items() if rows.get(no) == row}

@@ -190,7 +190,7 @@ def mark_all_read(peer: Peer, newest_no: int, *, with_requests: bool = False) ->
 def _unread(
     peer: Peer, conversations: Iterable[tuple[FeedId, ...]], with_requests: bool
 ) -> Counter[tuple[FeedId, ...]]:
-    """Count the unread messages of others in each conversation."""
+    """Count the unread messages of others in each conversation, except deleted ones."""
     marks: dict[str, tuple[tuple[FeedId, ...], int]] = {}
     own = peer.private.own_ids
     for others in conversations:
@@ -205,6 +205,8 @@ def _unread(
         " AND (? OR feed IN (SELECT value FROM json_each(?)) OR EXISTS"
         "  (SELECT 1 FROM private_readers r"
         "  WHERE r.feed IN (SELECT value FROM json_each(?)) AND readers = conversation))"
+        " AND NOT EXISTS (SELECT 1 FROM private_revisions"
+        "  WHERE original = private_said.received_no AND is_deletion = 1)"
         " AND private_said.type IN (SELECT value FROM json_each(?))"
         " AND (claimed_ms >= ? OR claimed_ms < ? OR received_no > ?) GROUP BY 1",
         (
