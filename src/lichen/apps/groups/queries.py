@@ -202,6 +202,8 @@ def count_unread(
         " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
         " AND received_no > (t.value ->> 2)"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))"
+        " AND NOT EXISTS (SELECT 1 FROM private_revisions"
+        "  WHERE original = groups_said.received_no AND is_deletion = 1)"
         " AND groups_said.type IN (SELECT value FROM json_each(?)) GROUP BY 1",
         (orjson.dumps(unread).decode(), _never_unread(peer), types),
     )
