@@ -34,6 +34,7 @@ def test_payload_is_inert(number: int) -> None:
     inspect(render(payload, PATHS))
     inspect(render(f"before\n\n{payload}\n\nafter {payload} [x]({payload}) ![x]({payload})", PATHS))
     inspect(render(f"{payload}\n{payload}\n|-|-|\n{payload}", PATHS))
+    inspect(render(f"{payload}\n\n[x]({payload}) www.a.org/{payload}", PATHS, is_chat=True))
     inspect(plain(payload))
 
 
@@ -66,6 +67,7 @@ SYNTAX = st.sampled_from(
 @given(st.text(max_size=200) | st.lists(SYNTAX | st.text(max_size=3), max_size=60).map("".join))
 def test_any_text_is_inert(text: str) -> None:
     inspect(render(text, PATHS))
+    inspect(render(text, PATHS, is_chat=True))
     inspect(plain(text))
 
 
@@ -74,7 +76,7 @@ def test_the_sanitiser_backs_up_the_parser(monkeypatch: pytest.MonkeyPatch) -> N
         def render(self, text: str, _env: object) -> str:
             return text
 
-    monkeypatch.setattr("lichen.web.text.markdown._PARSER", Spoilt())
+    monkeypatch.setattr("lichen.web.text.markdown._PageParser.render", Spoilt.render)
     for payload in PAYLOADS:
         markup = render(payload, PATHS)
         assert not re.search(r"<[^>]*\son\w+\s*=", re.sub(r'"[^"]*"', '""', markup)), markup

@@ -18,7 +18,7 @@ TITLES_KEPT = 500
 def first_words(text: str) -> str:
     """Return the start of a Markdown text as one line without markup."""
     words = " ".join(blocks_of(text[:TITLE_SOURCE_CHARACTERS]))
-    return _shorten(clean_line(words, TITLE_SOURCE_CHARACTERS), WORDS_CHARACTERS_MAX)
+    return shorten(clean_line(words, TITLE_SOURCE_CHARACTERS))
 
 
 @lru_cache(maxsize=TITLES_KEPT)
@@ -28,11 +28,12 @@ def first_line(text: str) -> str:
         for line in block.splitlines():
             words = clean_line(line, 8 * TITLE_CHARACTERS_MAX)
             if any(character.isalnum() for character in words):
-                return _shorten(words, TITLE_CHARACTERS_MAX)
+                return shorten(words, TITLE_CHARACTERS_MAX)
     return ""
 
 
-def _shorten(words: str, characters_max: int) -> str:
+def shorten(words: str, characters_max: int = WORDS_CHARACTERS_MAX) -> str:
+    """Cut a long line after a word, and mark the cut."""
     if len(words) <= characters_max:
         return words
     cut = words[:characters_max]

@@ -5,6 +5,9 @@ import unicodedata
 
 _JOINERS = "\u200c\u200d"
 _NO_JOINERS = str.maketrans("", "", _JOINERS)
+_CONTROLS = re.compile(
+    "[\0-\x08\x0e-\x1b\x7f-\x9f\u200b\u202a-\u202e\u2060-\u2069\ufeff\ud800-\udfff]"
+)
 
 
 def clean_line(text: str, characters_max: int) -> str:
@@ -19,6 +22,14 @@ def clean_line(text: str, characters_max: int) -> str:
         line = "".join(sign for sign in line if sign.isprintable() or sign in _JOINERS)
         line = " ".join(line.split()).strip(_JOINERS)
     return line if len(line) <= characters_max else f"{line[: characters_max - 1].rstrip()}…"
+
+
+def join_lines(text: str) -> str:
+    """Return a whole text as one line, without control characters or direction overrides.
+
+    Unlike ``clean_line``, it keeps the emoji that are newer than Python's tables.
+    """
+    return " ".join(_CONTROLS.sub("", text).split())
 
 
 def split_commas(text: str) -> list[str]:

@@ -38,10 +38,11 @@ def links_in(text: str) -> Iterator[Link]:
     if len(text) > TEXT_CHARACTERS_MAX:
         return
     for block in parse_text(text):
-        yield from _links(block.children or ())
+        yield from links_among(block.children or ())
 
 
-def _links(tokens: Sequence["Token"]) -> Iterator[Link]:
+def links_among(tokens: Sequence["Token"]) -> Iterator[Link]:
+    """Yield the links and pictures among the tokens of one block."""
     for place, token in enumerate(tokens):
         if token.type not in {"link_open", "image"}:
             continue

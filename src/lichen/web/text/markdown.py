@@ -21,6 +21,7 @@ from markdown_it.token import Token
 
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.paths import segment_of
+from lichen.text.chat_parser import ChatParser
 from lichen.text.parser import Parser, make_text, tables_fit
 from lichen.text.pieces import readable_pieces
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
@@ -75,12 +76,12 @@ _GRID = re.compile(r'<div class="photos">.*?</div>', re.DOTALL)
 _BROAD = re.compile("[\u2e80-\ud7a3\uff01-\uff60\U0001f300-\U0001faff]+")
 
 
-def render(text: str, links: Links, *, is_piece: bool = False) -> str:
+def render(text: str, links: Links, *, is_piece: bool = False, is_chat: bool = False) -> str:
     """Render a text as safe HTML. With ``is_piece``, pass the results to ``join_pieces``."""
     text = _readable(text)
     if len(text) > TEXT_CHARACTERS_MAX:
         return plain(text)
-    parser = _PARSER if tables_fit(text) else _PARSER_WITHOUT_TABLES
+    parser = _PARSERS[is_chat, tables_fit(text)]
     env = {"links": links, "pictures": iter(range(PICTURES_MAX)), "is_piece": is_piece}
     return _cleaner.clean(parser.render(text, env))
 
@@ -211,8 +212,15 @@ class _PageParser(Parser):
         self.core.ruler.push("rewrite_links", _rewrite_links)
 
 
-_PARSER = _PageParser(has_tables=True)
-_PARSER_WITHOUT_TABLES = _PageParser(has_tables=False)
+class _ChatPageParser(_PageParser, ChatParser):
+    """Parses chat messages for this peer's pages."""
+
+
+_PARSERS = {
+    (is_chat, has_tables): (_ChatPageParser if is_chat else _PageParser)(has_tables=has_tables)
+    for is_chat in (False, True)
+    for has_tables in (False, True)
+}
 
 
 class PathLinks:
