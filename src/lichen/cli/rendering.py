@@ -15,6 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
 from lichen.node.logs import log
 from lichen.people.rules import believable_ms
+from lichen.text.chat import chat_text
 from lichen.text.markdown import blocks_of
 from lichen.words import moment_at
 
@@ -139,7 +140,8 @@ async def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
     )
     lines = ["  ".join(head)]
     if not post.deleted:
-        lines.append(indented(safe_block(post_text(post)).strip("\n")))
+        text = post_text(post) if post.label else chat_text(post.text, with_targets=True)
+        lines.append(indented(safe_block(text).strip("\n")))
     # Indented less than the text, which therefore cannot imitate them.
     lines += [
         f"  [{safe_line(expression) or _('Like')}] {', '.join(map(names.name, feeds))}"
@@ -171,9 +173,9 @@ def indented(text: str) -> str:
     return "\n".join(INDENT + line for line in text.split("\n"))
 
 
-def text_preview(text: str) -> str:
-    """Return the start of a Markdown text on one line, without markup."""
-    return safe_line(" ".join(blocks_of(text)), PREVIEW_CELLS)
+def text_preview(text: str, *, is_public: bool = False) -> str:
+    """Return the start of a chat message or a public post on one line, without markup."""
+    return safe_line(" ".join(blocks_of(text)) if is_public else chat_text(text), PREVIEW_CELLS)
 
 
 def summarize_message(item: JsonValue, names: NameLookup) -> str:

@@ -6,7 +6,8 @@ changed since. Submitting a form twice publishes it once, even across a restart.
 
 The page's script fetches the lines again with the query ``part``, and sends forms with it.
 ``size`` is then the number of messages, ``seen`` says that the newest is in view, and ``has`` lists
-the stamps of the lines that need not be rendered again.
+the stamps of the lines that need not be rendered again. ``answer`` asks for the current words of
+the message in the reply bar.
 """
 
 import asyncio
@@ -28,13 +29,14 @@ from lichen.node.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.people.mentions import Resolved, resolve, was_typed_as
+from lichen.sdk.entries import read_entry
 from lichen.sdk.forms import message_in, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.sdk.private_changes import delete_private, edit_private, react_privately
 from lichen.sdk.private_posts import Prepared, PrivatePost, blocked, moved_among, open_among
 from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.store.errors import StoreError
-from lichen.text.excerpts import first_words
+from lichen.text.chat import chat_words
 from lichen.words import N_
 
 FORM_ID_CHARACTERS_MAX = 60
@@ -73,7 +75,7 @@ class FormDraft(msgspec.Struct, frozen=True):
     @property
     def words(self) -> str:
         """Return its first words, for a list."""
-        return first_words(self.text)
+        return chat_words(self.text)
 
     @property
     def answers(self) -> MsgId | None:
@@ -134,7 +136,7 @@ class Line(msgspec.Struct, frozen=True):
     is_continued: bool
     """The previous message is by the same author, and only just older."""
     answers: MsgId | None
-    """What its author chose to quote. Its thread says nothing, because the chat chooses that."""
+    """What its author chose to quote, or the public thread that it answers privately."""
     answered: PrivatePost | None
     """That message, if it has the same readers."""
     reactions: Mapping[str, Sequence[FeedId]]
@@ -270,7 +272,7 @@ class Chat(msgspec.Struct, frozen=True):
         last, last_day = None, ""
         for post in window.posts:
             day = visit.words.day(post.shown_ms / 1000, visit.now)
-            answers = post.said.quote
+            answers = post.said.quote or self._public_root(post, posts)
             yield Line(
                 post,
                 "" if day == last_day else day,
@@ -284,6 +286,14 @@ class Chat(msgspec.Struct, frozen=True):
                 reactions.get(post.key, {}),
             )
             last, last_day = post, day
+
+    def _public_root(self, post: PrivatePost, shown: Collection[MsgId]) -> MsgId | None:
+        """Return the root if a post answers only public messages. The chat chooses other roots."""
+        if any(key in shown for key in post.causes):
+            return None
+        causes = map(self.visit.peer.log.get, post.causes)
+        is_public = all(each and not read_entry(each).is_private for each in causes)
+        return post.said.root if is_public else None
 
     async def resume(self) -> Form:
         """Return the composer that the query asks for, by default with the latest draft."""

@@ -46,12 +46,12 @@ async def edit_private(
             hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
             raise AmbiguousNamesError(said.open_names, hint)
         content: Content = {"type": EDIT, "original": key, "text": said.text}
-        files = await asyncio.to_thread(file_mentions, peer.blobs, said.text)
+        files = await asyncio.to_thread(file_mentions, peer.blobs, said.text, is_chat=True)
         if mentions := [*linked_in(said.text), *files]:
             content["mentions"] = mentions
         result = await _publish(peer, post, content, said.text == post.content.get("text"), dry_run)
     if result.message:
-        share_files(peer.blobs, said.text)
+        share_files(peer.blobs, said.text, is_chat=True)
     elif not result.already and (said.named or said.unknown):
         people, unknown = describe_names(said)
         return replace(result, people=people, unknown=unknown)

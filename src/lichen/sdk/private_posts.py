@@ -34,8 +34,9 @@ from lichen.sdk.private_requests import (
 )
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
-from lichen.text.excerpts import TITLE_CHARACTERS_MAX, first_words
-from lichen.text.lines import clean_line
+from lichen.text.chat import chat_words
+from lichen.text.excerpts import TITLE_CHARACTERS_MAX, shorten
+from lichen.text.lines import clean_line, join_lines
 from lichen.words import N_
 
 Argument = TypeVar("Argument")
@@ -104,7 +105,9 @@ class PrivatePost(msgspec.Struct, frozen=True):
     @property
     def words(self) -> str:
         """Return a one-line summary: the content warning, or else the first words."""
-        return first_words(self.said.warning or self.said.text)
+        if self.said.warning or self.entry:  # warnings and titles have no formatting
+            return shorten(join_lines(self.said.warning or self.said.text))
+        return chat_words(self.said.text)
 
     @property
     def thread(self) -> MsgId:
@@ -237,7 +240,7 @@ class Prepared(Hidden, frozen=True):
             stored = await peer.groups.publish(self.content, self.group)
         else:
             stored = await peer.private.publish(self.content, sorted([peer.id, *self.people]))
-        share_files(peer.blobs, self.said.text)
+        share_files(peer.blobs, self.said.text, is_chat=True)
         return stored
 
     async def answer(self, peer: Peer, request: PrivatePostRequest) -> PublishedPrivately:
@@ -268,7 +271,7 @@ async def compose(
     said, choices = Resolved(request.text), parse_choices(request.mentions)
     if not request.as_written:
         said = await asyncio.to_thread(resolve, peer, peer.id, said.text, choices, people)
-    files = await asyncio.to_thread(file_mentions, peer.blobs, said.text)
+    files = await asyncio.to_thread(file_mentions, peer.blobs, said.text, is_chat=True)
     root, branch = place or (None, ())
     warning = parse_warning(request.content_warning)
     post = PostContent(said.text, root, branch, warning, (*linked_in(said.text), *files), quote)

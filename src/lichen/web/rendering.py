@@ -27,6 +27,7 @@ from lichen.node.paths import segment_of
 from lichen.people.faces import Face
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
+from lichen.text.direction import direction_of
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
 from lichen.web.cards import CardCache
@@ -110,6 +111,7 @@ class Renderer:
         self._kinds = Kinds(apps)
         self._environment = cache(self._make_environment)
         self._posts = RenderCache(render_post)
+        self._chats = RenderCache(partial(render, links=PATHS, is_chat=True))
         self._pieces = RenderCache(partial(render, links=PATHS, is_piece=True))
         self._cards = CardCache(self._kinds, self._voice)
 
@@ -162,6 +164,8 @@ class Renderer:
             "short_id": lambda ref: words.isolate(short_id(ref)),
             "label": label_of,
             "voice": self._voice,
+            "chat_voice": self._chat_voice,
+            "direction": direction_of,
             "long_voice": self._long_voice,
             "voice_preview": voice_preview,
             "json_units": json_units,
@@ -172,6 +176,11 @@ class Renderer:
     def _voice(self, context: Context, text: str, key: MsgId) -> Markup:
         """Render a post's Markdown, sanitised and cached, with the current state of its files."""
         return _with_files(context, self._posts.html(key, text), key)
+
+    @jinja2.pass_context
+    def _chat_voice(self, context: Context, text: str, key: MsgId | None = None) -> Markup:
+        """Render a chat message; without a key, one that is not sent yet."""
+        return _with_files(context, self._chats.html(key or "", text), key)
 
     @jinja2.pass_context
     def _long_voice(self, context: Context, text: str, key: MsgId | None = None) -> Markup:

@@ -137,3 +137,32 @@ def test_no_chat_costs_more_when_it_is_longer(
         return sum(steps), len(decrypted)
 
     visit(scene)
+
+
+def test_a_thread_is_no_quote(visit: Visit, member: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = member(1)
+        oak = anna.say("Shall we fell the old oak?")
+        supper = anna.say("Supper?")
+        anna.say("Yes, good idea!", root=oak, branch=oak)
+        anna.say("At eight", root=supper, branch=supper, quote=supper)
+        page = (await site.get(await join(site, anna))).text
+        assert re.findall(r'"chat-quote" href="/thread/([^"]+)', page) == [segment_of(supper)]
+        found = (await site.get("/search?q=is:private+idea")).text
+        assert "Yes, good" in found
+        assert "old oak" not in found
+
+    visit(scene)
+
+
+def test_a_deleted_message_is_not_unread(visit: Visit, member: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = member(1)
+        await join(site, anna)
+        anna.say("Hello")
+        key = anna.say("Oops")
+        anna.say(type="drop-content-request", sequence=len(anna.writer.messages), hash=key)
+        await site.receive(anna.writer)
+        assert (await site.get("/groups.json")).json()["groups"][0]["unread"] == 1
+
+    visit(scene)

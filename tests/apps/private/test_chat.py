@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from lichen.apps.private import news
 from lichen.node.errors import ApiError
 from lichen.node.paths import message_of, segment_of
 from lichen.sdk.chat import PAGE_SIZE
@@ -144,5 +145,51 @@ def test_the_script_marks_messages_as_read_only_when_they_are_seen(
         assert await unread(site) == PAGE_SIZE + 5
         await site.get(f"{path}?part=1&seen=1")
         assert await unread(site) == 0
+
+    visit(scene)
+
+
+def test_every_page_shows_the_typed_text(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        path, typed = f"/private/{segment_of(writer(1).id)}", "- 20*30*40 box"
+        key = await say(site, path, typed)
+        assert f"<p>{typed}</p>" in await line_of(site, path, key)
+        assert typed in (await site.get("/private")).text
+        assert "- 20*30*40 <mark>" in (await site.get("/search?q=is:private+box")).text
+        assert typed in await line_of(site, path, await say(site, path, "Yes", answers=key))
+        preview = await site.post(path, {"text": "+ 1*2*3", "act": "preview", "draft": "a"})
+        assert "<p>+ 1*2*3</p>" in preview.text
+        assert "+ 1*2*3" in (await site.get("/private")).text
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("is_followed", [True, False])
+def test_a_deleted_message_is_not_unread(
+    visit: Visit, writer: Any, seal: Any, follow: Any, is_followed: bool
+) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        await follow(site, anna if is_followed else writer(2))
+        key = seal(anna, [site.own], text="Oops")
+        await site.receive(anna)
+        assert await unread(site) == 1
+        seal(anna, [site.own], type="drop-content-request", sequence=1, hash=key)
+        await site.receive(anna)
+        assert await unread(site) == 0
+        assert await news.items(site.service.peer_for("private"), 0) == []
+        assert 'id="new"' not in (await site.get(f"/private/{segment_of(anna.id)}")).text
+
+    visit(scene)
+
+
+def test_two_spellings_of_a_heart_are_one_reaction(visit: Visit, writer: Any, seal: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        path, key = f"/private/{segment_of(anna.id)}", seal(anna, [site.own], text="Done")
+        seal(anna, [site.own], type="vote", vote={"link": key, "value": 1, "expression": "❤"})
+        await site.receive(anna)
+        await site.post(path, {"act": "react", "message": key, "expression": "❤\ufe0f"})
+        assert "❤\ufe0f</bdi> 2" in await line_of(site, path, key)
 
     visit(scene)

@@ -71,3 +71,10 @@ def test_refusals_and_their_exit_codes(lichen: Lichen, writer: Any) -> None:
     assert long.returncode == 8
     assert json.loads(long.stderr)["error"] == "invalid"
     assert lichen("private", "--json").stdout == ""
+
+
+def test_the_terminal_shows_the_words_of_the_chat(lichen: Lichen, writer: Any) -> None:
+    anna = writer(1).id
+    lichen("post", "--to", anna, "1. Mai: **only** 20*30*40")
+    for shown in (lichen("private"), lichen("private", anna)):
+        assert "    1. Mai: only 20*30*40\n" in shown.stdout

@@ -255,7 +255,7 @@ def test_threads_are_in_order_and_older_messages_are_paginated(
         seal(anna, [site.own], text="Between us", root=elsewhere, branch=elsewhere)
         await site.receive(anna)
         page = (await site.get(path_of(anna.id))).text
-        assert re.search(rf'data-to="m-{segment_of(bread)}">.*>About bread</span></a>', page)
+        assert f'data-to="m-{segment_of(bread)}"' not in page
         assert f' href="/thread/{segment_of(elsewhere)}">In a thread that started' in page
         assert page.index(">About bees<") < page.index("More of the first")
         for number in range(MESSAGES_MAX):

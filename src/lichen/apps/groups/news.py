@@ -4,7 +4,7 @@ import asyncio
 
 from lichen.apps.groups.pages.paths import path_of
 from lichen.sdk import ActivityItem, Peer, cached
-from lichen.text.excerpts import first_words
+from lichen.text.chat import chat_words
 from lichen.words import N_
 
 
@@ -22,7 +22,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
             each.message,
             each.invited_by,
             N_("{name} invites you to a group", name="{name}"),
-            first_words(each.text),
+            chat_words(each.text),
             f"{path_of(each.root)}/invitation",
             stored.received_ms,
             is_private=True,

@@ -45,6 +45,7 @@ from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
 from lichen.node.page import Upload, Visit
 from lichen.node.peer import Peer
 from lichen.node.processes import run_limited
+from lichen.text.chat import chat_links
 from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
 from lichen.text.markdown import Link, links_in
@@ -205,16 +206,17 @@ def _escaped(line: str) -> str:
     return _SPECIAL.sub(r"\\\1", _ENTITY.sub("&amp;", line))
 
 
-def file_links(text: str) -> Iterator[Link]:
-    """Yield the links to blobs in a text."""
+def file_links(text: str, *, is_chat: bool = False) -> Iterator[Link]:
+    """Yield the links to blobs in a text; with ``is_chat``, those that a chat shows."""
     if "&" in text or "ssb:" in text:  # skip parsing for most texts
-        yield from (link for link in links_in(text) if link.target.kind == "blob")
+        links = chat_links(text) if is_chat else links_in(text)
+        yield from (link for link in links if link.target.kind == "blob")
 
 
-def file_mentions(blobs: PeerBlobs, text: str) -> list[JsonValue]:
+def file_mentions(blobs: PeerBlobs, text: str, *, is_chat: bool = False) -> list[JsonValue]:
     """Return the entries of a message's ``mentions`` for the files that its text links."""
     found: dict[tuple[str, str], JsonValue] = {}
-    for link in file_links(text):
+    for link in file_links(text, is_chat=is_chat):
         blob, unbox = BlobId(link.target.to), link.target.unbox
         info = file_info(blobs, blob, unbox)
         mention: dict[str, JsonValue] = {"link": blob}
@@ -230,9 +232,10 @@ def file_mentions(blobs: PeerBlobs, text: str) -> list[JsonValue]:
     return list(found.values())
 
 
-def share_files(blobs: PeerBlobs, text: str) -> None:
+def share_files(blobs: PeerBlobs, text: str, *, is_chat: bool = False) -> None:
     """Push the files that a text links to other peers. Call it after publishing the text."""
-    for blob in dict.fromkeys(BlobId(link.target.to) for link in file_links(text)):
+    links = file_links(text, is_chat=is_chat)
+    for blob in dict.fromkeys(BlobId(link.target.to) for link in links):
         blobs.share(blob)
 
 

@@ -8,7 +8,7 @@ from lichen.apps.groups.view import GroupsView
 from lichen.sdk import Circle, Peer
 from lichen.sdk.chat import version_of
 from lichen.sdk.web import Shown, Visit
-from lichen.text.excerpts import first_words
+from lichen.text.chat import chat_words
 
 LINES_SHOWN = 4
 """The messages on the page of a circle."""
@@ -42,7 +42,7 @@ async def _groups(peer: Peer) -> Shown:
         "unread": unread,
         "circles": await asyncio.to_thread(lambda: {i: queries.circles_in(peer, i) for i in ids}),
         "path_of": path_of,
-        "first_words": first_words,
+        "first_words": chat_words,
         "faces": await peer.faces(people | {each.invited_by for each in invitations}),
     }
     return Shown("groups/among_circles.html", data)

@@ -29,7 +29,7 @@ from lichen.sdk.chat import Chat, Form, Window, version_of
 from lichen.sdk.private_posts import Prepared
 from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, number_in, query_number
-from lichen.text.excerpts import first_words
+from lichen.text.chat import chat_words
 
 LATEST_SEARCHED = 10
 """How many of the newest messages are searched for a thread to continue."""
@@ -64,7 +64,7 @@ async def show_all(visit: Visit) -> Answer:
             "invitations": [each for each in invitations if not each.is_declined],
             "declined": [each for each in invitations if each.is_declined],
             "path_of": path_of,
-            "first_words": first_words,
+            "first_words": chat_words,
             "faces": await peer.faces(people, unpictured=unknown),
         },
     )

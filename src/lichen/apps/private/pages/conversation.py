@@ -19,7 +19,7 @@ from lichen.sdk.chat import Chat, Form, FormDraft, Window, saved_drafts, version
 from lichen.sdk.private_posts import Prepared
 from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.sdk.web import Answer, Sent, Visit, query_number
-from lichen.text.excerpts import first_words
+from lichen.text.chat import chat_words
 
 
 class Draft(msgspec.Struct, frozen=True):
@@ -40,7 +40,7 @@ class Draft(msgspec.Struct, frozen=True):
     @property
     def words(self) -> str:
         """Return its first words, for a list."""
-        return first_words(self.text)
+        return chat_words(self.text)
 
 
 def drafts_of(peer: Peer) -> list[Draft]:

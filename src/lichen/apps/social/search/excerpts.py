@@ -11,7 +11,8 @@ from functools import lru_cache
 from lichen.apps.social.api import Excerpt
 from lichen.apps.social.search.query import Term
 from lichen.apps.social.search.words import folded_with_places, is_dense
-from lichen.text.lines import clean_line
+from lichen.text.chat import chat_text
+from lichen.text.lines import clean_line, join_lines
 from lichen.text.markdown import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX
 
@@ -29,18 +30,21 @@ _ELLIPSIS = "…"
 
 
 @lru_cache(maxsize=TEXTS_KEPT)
-def plain_text(markdown: str) -> str:
+def plain_text(markdown: str, *, is_chat: bool = False) -> str:
     """Return a Markdown text as one line of plain text.
 
     Paragraphs are separated by a dot, so that a heading does not run into the first sentence.
     """
-    blocks = (clean_line(each, TEXT_CHARACTERS_MAX) for each in blocks_of(markdown))
+    if is_chat:
+        blocks = (join_lines(each) for each in chat_text(markdown).split("\n\n"))
+    else:
+        blocks = (clean_line(each, TEXT_CHARACTERS_MAX) for each in blocks_of(markdown))
     return _BETWEEN.join(filter(None, blocks))
 
 
-def excerpt_of(markdown: str, terms: Sequence[Term]) -> Excerpt:
+def excerpt_of(markdown: str, terms: Sequence[Term], *, is_chat: bool = False) -> Excerpt:
     """Return the part of a text around the first match, or else its beginning."""
-    text = plain_text(markdown)
+    text = plain_text(markdown, is_chat=is_chat)
     first = _start(text, _place_of(text, terms)) if len(text) > EXCERPT_CHARACTERS else 0
     last = _end(text, first + EXCERPT_CHARACTERS)
     before, after = (_ELLIPSIS if cut else "" for cut in (first > 0, last < len(text)))

@@ -93,7 +93,7 @@ class Cursor(msgspec.Struct, frozen=True):
 class Found(msgspec.Struct, frozen=True):
     """A matching message. ``care`` is its content warning, or empty.
 
-    ``thread_title`` is the title of a reply's thread, if the root is stored.
+    ``thread_title`` is the title of a reply's thread, if the root is stored and no chat message.
     """
 
     entry: Entry
@@ -332,7 +332,7 @@ def _shown(
     """Yield the matches with their excerpts and thread titles."""
     threads = {entry.place.root for entry in entries if entry.place.root}
     titles = {
-        thread: title_of(index.read(root))
+        thread: _thread_title(index.read(root))
         for thread, root in store.log.with_keys(threads).items()
         if root.author not in network.hidden
     }
@@ -343,10 +343,15 @@ def _shown(
         care = content.get("contentWarning")
         yield Found(
             entry=entry,
-            excerpt=excerpt_of("\n\n".join(texts), words),
+            excerpt=excerpt_of("\n\n".join(texts), words, is_chat=entry.is_private),
             care=care if isinstance(care, str) else "",
             thread_title=titles.get(thread, "") if thread else "",
         )
+
+
+def _thread_title(root: Entry) -> str:
+    """Return the title of a thread. A chat chooses threads itself, so its posts name no topic."""
+    return "" if root.is_private and root.type == "post" else title_of(root)
 
 
 @lru_cache(maxsize=4)

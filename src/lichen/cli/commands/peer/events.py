@@ -177,7 +177,8 @@ def _named_in(notice: JsonValue) -> tuple[str, str]:
 
 async def _message_words(client: "Client", notice: JsonValue, names: Names) -> str:
     """Return the author with the start of the text, or else the kind of message."""
-    feed, text = text_member(notice, "feed"), text_preview(text_member(notice, "text"))
+    feed = text_member(notice, "feed")
+    text = text_preview(text_member(notice, "text"), is_public=True)
     if text:
         await names.learn([feed])
         return f"{names.name(feed)}: {text}"
