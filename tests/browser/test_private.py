@@ -359,3 +359,61 @@ def test_a_reply_moves_a_request_to_chats(
     expect(page.get_by_text("This is a request")).to_have_count(0)
     window.go("/private")
     expect(page.get_by_role("main").get_by_role("link", name="Eve")).to_be_visible()
+
+
+def test_enter_during_an_upload_waits_for_the_file(window: Window) -> None:
+    page, held = window.page, list[Route]()
+    window.go(f"/private/{segment_of(Person(301, 'Cy').id)}")
+    field, lines = page.get_by_label("Your text"), page.get_by_role("article")
+    page.route("**/files", lambda route: held.append(route))  # noqa: PLW0108
+
+    def enter(text: str, name: str) -> Route:
+        page.locator(".files-pick:not(.camera) > input").set_input_files(
+            {"name": name, "mimeType": "text/plain", "buffer": b"words"}
+        )
+        field.fill(text)
+        field.press("Enter")
+        while not held:
+            page.wait_for_timeout(10)
+        return held.pop()
+
+    upload = enter("First", "a.txt")
+    field.fill("Second")
+    field.press("Enter")
+    field.fill("Half a thought")
+    upload.continue_()
+    expect(lines).to_contain_text(["First a.txt", "Second"])
+    expect(field).to_have_value("Half a thought")
+    enter("", "b.txt").continue_()
+    expect(lines.last).to_contain_text("b.txt")
+    enter("Not without it", "c.txt").abort()
+    expect(field).to_have_value("Not without it")
+    enter("Nor this", "d.txt")
+    page.get_by_role("listitem").filter(has_text="d.txt").locator("[data-remove]").click()
+    expect(field).to_have_value("Nor this")
+
+    choose(page, "Second").get_by_role("link", name="Edit").click()
+    page.wait_for_url(lambda url: "edit=" in url)
+    enter("Edited", "e.txt").continue_()
+    expect(lines.nth(1)).to_contain_text("Edited e.txt")
+    expect(lines).to_have_count(3)
+
+
+def test_direction_avatar_and_reply_bar(window: Window) -> None:
+    page = window.page
+    window.go(f"/private/{segment_of(Person(302, 'Di').id)}")
+    send(page, "https://example.org שלום לכולם")
+    link, text, face = (
+        page.locator(selector).evaluate("(each) => each.getBoundingClientRect().toJSON()")
+        for selector in ("article .voice a", "article .voice p", ".chat-head .ava")
+    )
+    assert link["right"] == pytest.approx(text["right"], abs=1)
+    assert face["width"] == face["height"]
+
+    choose(page, "שלום").get_by_role("link", name="Reply").click()
+    bar = page.locator("[data-answering] [data-words]")
+    expect(bar).to_have_css("direction", "rtl")
+    line = choose(page, "שלום")
+    line.get_by_text("Delete", exact=True).click()
+    line.get_by_role("button", name="Delete this message").click()
+    expect(bar).to_have_text("This message was deleted.")

@@ -44,13 +44,18 @@ async function refresh(then, size = current.size - articles().filter(isAbove).le
   const [isSeen, keepsMark] = [isWatched(), isWatched() && !wasHidden];
   wasHidden = false;
   const has = [...rendered.values()].flatMap(({ dataset }) => dataset.stamp || []).join(".");
-  const query = new URLSearchParams({ part: 1, size, read, before, has, ...(isSeen && { seen: 1 }) });
+  const quoted = fields?.answers?.value;
+  const answer = quoted?.slice(1, 44).replaceAll("+", "-").replaceAll("/", "_");
+  const query = new URLSearchParams({ part: 1, size, read, before, has, ...(answer && { answer }), ...(isSeen && { seen: 1 }) });
   const response = await request(`${path}?${query}`);
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
   if (!lines) return false;
   const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));
   if (anchor && !lines.children.namedItem(anchor.id) && size < most) return refresh(then, Number(most));
   const [newest, top] = [articles().at(-1), anchor && topOf(anchor)];
+  // The message that is being answered may have been edited or deleted.
+  if (quoted && quoted === fields.answers.value) form.querySelector("[data-words]").textContent = lines.dataset.quoted ?? "";
+  delete lines.dataset.quoted;
   const isChanged = show(lines, keepsMark);
   then?.();
   if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
@@ -193,11 +198,11 @@ async function explain(response) {
   return isRefused;
 }
 
-function quote({ answer = "", who = "", words = "" } = {}) {
+function quote({ answer = "", who = "", words = "", dir = "auto" } = {}) {
   const bar = form.querySelector("[data-answering]");
   [fields.answers.value, bar.hidden] = [answer, !answer];
   bar.querySelector("[data-who]").textContent = who;
-  bar.querySelector("[data-words]").textContent = words;
+  Object.assign(bar.querySelector("[data-words]"), { textContent: words, dir });
   fields.text.focus();
   saveSoon();
 }
@@ -228,15 +233,36 @@ async function saveDraft() {
   tell(isEmpty() ? "" : state);
 }
 
+const newUploads = () => [...form.querySelectorAll("[data-uploads] progress:not([hidden], [data-awaited])")];
+
+function afterUpload(upload, listener) {
+  upload.toggleAttribute("data-awaited", true);
+  upload.addEventListener("uploaded", listener, { once: true });
+}
+
+// Adds a file to the message that waits for it. Without the file, the message returns to the composer.
+function complete(message, event) {
+  const { body, kept } = message;
+  if (event.detail) {
+    event.preventDefault();
+    body.set("attached", `${body.get("attached")} ${event.detail}`);
+    message.kept = kept.then(() => remember(body));
+  } else message.lacksFile = true;
+  if (--message.uploading === 0) inTurn(deliver);
+}
+
 // The composer is free for the next message at once. Until the peer has this one, the browser keeps it.
 function send() {
-  if (isEmpty()) return;
+  const uploads = newUploads();
+  if (isEmpty() && !uploads.length) return;
   const [body, bar] = [bodyOf(), form.querySelector("[data-answering]")];
   const text = Object.assign(make("div", "voice", fields.text.value.trim() || pending.dataset.attachment), { dir: "auto" });
   const note = make("footer", "", pending.dataset.sending);
   const line = make("div", "chat-line mine", make("div", "chat-bubble", make("div", "chat-text", text), note));
   const [who, words] = ["[data-who]", "[data-words]"].map((part) => bar.querySelector(part).textContent);
-  outbox.push({ body, line, note, quoted: { answer: fields.answers.value, who, words }, kept: remember(body) });
+  const message = { body, line, note, quoted: { answer: fields.answers.value, who, words }, kept: remember(body), uploading: uploads.length };
+  for (const each of uploads) afterUpload(each, (event) => complete(message, event));
+  outbox.push(message);
   pending.append(line);
   history.replaceState(null, "", path);
   [fields.draft.value, fields.continues.value, before] = [crypto.randomUUID(), "", ""];
@@ -252,10 +278,10 @@ function send() {
 // A message leaves the outbox together with a newer `since`. Sending it again before that publishes
 // it once; the next message, even with the same text, is published too.
 async function deliver() {
-  while (outbox.length) {
-    const { body, line, quoted, kept } = outbox[0];
-    const response = await request(`${path}?part=1`, body);
-    const isRefused = response && (await explain(response));
+  while (outbox.length && !outbox[0].uploading) {
+    const { body, line, quoted, kept, lacksFile } = outbox[0];
+    const response = !lacksFile && (await request(`${path}?part=1`, body));
+    const isRefused = lacksFile || (response && (await explain(response)));
     if (!isRefused && !(response && (await refresh(() => line.remove())))) {
       for (const { note } of outbox) note.textContent = pending.dataset.held;
       clearTimeout(retry);
@@ -301,6 +327,16 @@ if (form) {
   focus();
   addEventListener("load", () => setTimeout(focus)); // going to the fragment of the address takes the focus away
   grow();
+}
+
+// An edit loads the page again, so it is submitted after its files have arrived.
+if (form && !hasDrafts) {
+  form.addEventListener("submit", async (event) => {
+    if (!form.querySelector("[data-uploads] progress:not([hidden])")) return;
+    event.preventDefault();
+    const ended = await Promise.all(newUploads().map((each) => new Promise((done) => afterUpload(each, done))));
+    if (ended.length && ended.every(({ detail }) => detail)) event.submitter.click();
+  });
 }
 
 if (hasDrafts) {

@@ -136,12 +136,15 @@ function send(box, file, bar, signal) {
   });
 }
 
-// A form cannot be sent while a file is on its way.
+// A form cannot be sent while a file is on its way, unless its button has data-send. Then its script
+// waits for "uploaded" on each progress bar. The detail is the file's Markdown, or null if the user must
+// look first. Cancelling the event takes the file, which is then not added to the form.
 const isBusy = (form) => Boolean(form.querySelector("[data-uploads] progress:not([hidden])"));
+const announce = (bar, detail = null) => bar.dispatchEvent(new CustomEvent("uploaded", { detail, cancelable: true }));
 
 function hold(form) {
   const isHeld = isBusy(form);
-  for (const button of form.querySelectorAll("button:not([type=button], [disabled]), [data-waits]")) {
+  for (const button of form.querySelectorAll("button:not([type=button], [disabled], [data-send]), [data-waits]")) {
     button.disabled = button.toggleAttribute("data-waits", isHeld);
   }
 }
@@ -153,7 +156,7 @@ function upload(box, file) {
   const [bar, why, retry, cancel] = item.querySelectorAll("progress, [data-why], button");
   const [form, state, stop] = [box.closest("form"), box.querySelector("[data-state]"), new AbortController()];
   const drop = () => (stop.abort(), item.remove(), hold(form));
-  cancel.onclick = drop;
+  cancel.onclick = () => (announce(bar), drop());
   retry.onclick = () => (drop(), upload(box, file).querySelector("[data-remove]").focus());
   bar.value = 0;
   box.querySelector("[data-uploads]").append(item);
@@ -163,6 +166,8 @@ function upload(box, file) {
     const { markdown, located = [], fault, mayRetry } = await send(box, file, bar, stop.signal);
     state.textContent = "";
     if (stop.signal.aborted) return;
+    const isTaken = !announce(bar, fault || located.length ? null : markdown);
+    if (isTaken) return drop();
     if (fault) {
       [bar.hidden, retry.hidden, why.textContent] = [true, !mayRetry, fault];
       return hold(form);
@@ -204,7 +209,7 @@ document.addEventListener("click", (event) => {
   if (dataset.link) rewrite(box, dataset.link, "");
 }, true);
 document.addEventListener("submit", (event) => {
-  if (!isBusy(event.target)) return;
+  if (!isBusy(event.target) || event.submitter?.matches("[data-send]")) return;
   event.preventDefault();
   event.stopPropagation();
 }, true);
