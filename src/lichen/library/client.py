@@ -78,7 +78,7 @@ class Client(Calls):
         return [each.key for each in made]
 
     async def follow(self, feed: str, *, following: bool = True) -> Message:
-        """Follow a feed, or stop following it."""
+        """Follow a feed, or stop following it. Either also ends a block."""
         contact = parse_feed_id(feed)
         return await self.publish({"type": "contact", "contact": contact, "following": following})
 

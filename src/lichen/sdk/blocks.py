@@ -1,11 +1,12 @@
-"""Builds the contact messages that start and end a block, public or private, with a reason.
+"""Builds the contact messages that start and end a block, public or private, or end a follow.
 
 The latest contact message about a person counts, here and in ssb-friends, and one without
-``following: true`` unfollows. So ending a private block repeats the follow that preceded it.
+``following: true`` unfollows. So ending a private block repeats the follow that preceded it, and
+ending that follow repeats the block.
 """
 
 import asyncio
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 
 import msgspec
 
@@ -75,9 +76,7 @@ async def block_contents(
     is_same = contacts and (contacts[-1].value, contacts[-1].is_private) == (BLOCKS, is_private)
     if is_same and reason in {"", contacts[-1].reason}:
         return []
-    content = encode_block(feed)
-    if reason:
-        content["reason"] = reason
+    content = _encode_block(feed, reason)
     return [*_public_end(contacts), {**content, "recps": [peer.id]}] if is_private else [content]
 
 
@@ -86,9 +85,34 @@ async def unblock_contents(peer: Peer, feed: FeedId) -> list[Content]:
     if peer.relation(feed) != BLOCKS:
         return []
     contacts = await _history(peer, feed)
-    before = next((each.value for each in reversed(contacts) if each.value != BLOCKS), None)
-    content = encode_follow(feed) if before == FOLLOWS else encode_unfollow(feed)
+    content = encode_follow(feed) if _has_follow(contacts) else encode_unfollow(feed)
     return _public_end(contacts) or [{**content, "recps": [peer.id]}]
+
+
+async def unfollow_contents(peer: Peer, feed: FeedId) -> list[Content]:
+    """Return the contents that end a follow or, if there is none, a block; perhaps an empty list.
+
+    What others can see ends in public, and anything else in private.
+    """
+    contacts = await _history(peer, feed)
+    public = next((each.value for each in contacts if not each.is_private), None)
+    relation, end = peer.relation(feed), encode_unfollow(feed)
+    if not {public, relation} & {FOLLOWS, BLOCKS}:
+        return []
+    contents: list[Content] = [end if public in {FOLLOWS, BLOCKS} else {**end, "recps": [peer.id]}]
+    if relation == BLOCKS and (public == FOLLOWS or _has_follow(contacts)):
+        contents.append({**_encode_block(feed, contacts[-1].reason), "recps": [peer.id]})
+    return contents
+
+
+def _has_follow(contacts: Sequence[ContactMessage]) -> bool:
+    """Return whether a follow is in force, or is only covered by a private block."""
+    others = [each for each in contacts if not (each.is_private and each.value == BLOCKS)]
+    return bool(others) and others[-1].value == FOLLOWS
+
+
+def _encode_block(feed: FeedId, reason: str) -> Content:
+    return encode_block(feed) | ({"reason": reason} if reason else {})
 
 
 async def _history(peer: Peer, feed: FeedId) -> list[ContactMessage]:

@@ -122,7 +122,10 @@ class Follow(ContactRequest):
 
 
 class Unfollow(ContactRequest):
-    """Stop following or blocking a feed. A private block ends privately."""
+    """Stop following a feed; a private block of it stays. Without a follow, end a block.
+
+    A follow or block that was only private ends privately.
+    """
 
     METHOD = "social.unfollow"
 

@@ -49,7 +49,7 @@ async def publish(
     peer: Peer, content: dict[str, JsonValue], request: PublishRequest, *, is_already: bool = False
 ) -> Published:
     """Publish a content, unless it is already in effect or the request is a dry run."""
-    _check_content(content, request.recps)
+    check_content(content, request.recps)
     if is_already:
         return Published(already=True, content=content)
     used, limit = social.post_size(content, peer.log.received(peer.id) + 1)
@@ -61,7 +61,7 @@ async def publish(
     return Published(message_json(peer, stored))
 
 
-def _check_content(content: Mapping[str, JsonValue], recps: JsonValue) -> None:
+def check_content(content: Mapping[str, JsonValue], recps: JsonValue) -> None:
     """Refuse an unpublishable content, or ``recps``, with the same errors as ``publish``."""
     try:
         check_publishable({**content, "recps": recps})

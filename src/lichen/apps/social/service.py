@@ -8,7 +8,7 @@ from itertools import islice
 from lichen.apps.social import api, holds, names, revisions
 from lichen.apps.social import content as social
 from lichen.apps.social.posts import post
-from lichen.apps.social.publish import check_id, folded, is_encrypted, publish
+from lichen.apps.social.publish import check_content, check_id, folded, is_encrypted, publish
 from lichen.apps.social.queries import threads
 from lichen.apps.social.queries.entries import Gap, later_title
 from lichen.apps.social.queries.reactions import own_vote
@@ -20,7 +20,6 @@ from lichen.node.net.runs import encode_for_program
 from lichen.people import abouts
 from lichen.people.faces import faces
 from lichen.sdk import (
-    BLOCKS,
     FOLLOWS,
     ApiError,
     Json,
@@ -35,7 +34,7 @@ from lichen.sdk import (
     react_privately,
     to_json,
 )
-from lichen.sdk.blocks import unblock_contents
+from lichen.sdk.blocks import block_contents, unblock_contents, unfollow_contents
 from lichen.words import N_, Phrase
 
 TIMELINE_MAX = 1000
@@ -113,20 +112,29 @@ async def follow(peer: Peer, request: api.Follow) -> Published:
 
 
 async def unfollow(peer: Peer, request: api.Unfollow) -> Published:
-    """Stop following or blocking a feed."""
+    """Stop following a feed or, if it is not followed, blocking it."""
     feed = _other_feed(peer, request, N_("You cannot unfollow yourself."))
-    if (end := await unblock_contents(peer, feed)) and "recps" in end[0]:  # it was a private block
-        if request.dry_run:
-            return Published(content=end[0])
-        return Published(message_json(peer, (await peer.publish(end))[0]))
-    is_already = peer.relation(feed) not in {FOLLOWS, BLOCKS}
-    return await publish(peer, abouts.encode_unfollow(feed), request, is_already=is_already)
+    end, contents = abouts.encode_unfollow(feed), await unfollow_contents(peer, feed)
+    if not contents:
+        return await publish(peer, end, request, is_already=True)
+    if "recps" not in contents[0]:
+        check_content(end, request.recps)
+    if request.dry_run:
+        return Published(content=contents[0])
+    stored, *_ = await peer.publish(contents)
+    return Published(message_json(peer, stored))
+
+
+async def unblock(peer: Peer, feed: FeedId) -> None:
+    """End a block, for the button beside a person."""
+    if contents := await unblock_contents(peer, feed):
+        await peer.publish(contents)
 
 
 async def block(peer: Peer, request: api.Block) -> Published:
-    """Block a feed."""
+    """Block a feed in public."""
     feed = _other_feed(peer, request, N_("You cannot block yourself."))
-    is_already = peer.relation(feed) == BLOCKS
+    is_already = not await block_contents(peer, feed, "", is_private=False)
     return await publish(peer, abouts.encode_block(feed), request, is_already=is_already)
 
 

@@ -51,7 +51,7 @@ def require_running(context: Context) -> None:
 def refuse_blocked(context: Context, peer: FeedId) -> None:
     """Raise ApiError if the owner blocks a peer."""
     if context.relation(peer) == BLOCKS:
-        hint = N_("Unblock it first: lichen unfollow {peer}", peer=peer)
+        hint = N_("Unblock it first: lichen unblock {peer}", peer=peer)
         raise ApiError("refused", N_("You block this peer."), hint)
 
 

@@ -19,7 +19,7 @@ COMMANDS = Commands(
             "delete": ("posts", _("Ask everybody to hide your post or article.")),
             "react": ("posts", _("Like a message, or react with an emoji.")),
             "follow": ("people", _("Follow a feed.")),
-            "unfollow": ("people", _("Unfollow or unblock a feed.")),
+            "unfollow": ("people", _("Unfollow a feed.")),
             "block": ("people", _("Block a feed.")),
             "name": ("names", _("Give somebody a name.")),
             "moves": ("moves", _("Accept or dismiss the new identities of others.")),

@@ -43,7 +43,11 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 @click.argument("who", metavar="ID")
 @dry_run_option
 async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None:
-    """Unfollow or unblock a feed. Messages already fetched are kept."""
+    """Unfollow a feed. Messages already fetched are kept.
+
+    If you follow it and block it privately, the block stays. If you only block it, the block ends,
+    as with unblock.
+    """
     await _relate(session, api.Unfollow, who, is_dry_run, "")
 
 
@@ -81,7 +85,7 @@ async def block_command(
             asked = {**more, "id": await resolve_id(client, who, FEED), "dryRun": is_dry_run}
             report_published(session.out, await client.call("moderation.block", {**asked}), "")
         return
-    await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unfollow ID"))
+    await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unblock ID"))
 
 
 async def _warn_of_circles(session: Session, who: str, *, asks: bool) -> None:
