@@ -100,3 +100,14 @@ def test_commands_show_the_state_and_warn(writer: Any) -> None:
         assert "waiting" in anna.run("private", stranger).stdout
         trial = anna.call("private.write", {"people": [stranger], "text": "Hi", "dryRun": True})
         assert trial["unreachable"] == {stranger: "no-route"}
+
+
+def test_a_private_block_is_not_said_to_stop_a_message() -> None:
+    with peers(3) as (anna, ben, _friend):
+        anna.call("moderation.block", {"id": ben.id, "private": True})
+        sent = anna.run("post", "--to", ben.id, "The ferry is late.")
+        assert "Others may still pass this on" in sent.stderr
+        assert "Others may still pass this on" in anna.get(path_of([ben.id])).text
+        deadline = time.monotonic() + WAIT_S_MAX
+        while "The ferry is late." not in ben.get(path_of([anna.id])).text:
+            assert time.monotonic() < deadline, "the friend passes it on"

@@ -70,7 +70,7 @@ def _reported(out: Output, sent: PublishedPrivately, names: Names) -> Iterator[N
     # A group's members are not known to have joined until they write.
     if not sent.group or len(unreachable) == len(sent.people):
         words = {
-            "you-block": _("You block {name}, so your messages are not sent there."),
+            "you-block": _("You block {name}. Others may still pass this on to them."),
             "blocks-you": _("{name} blocks you, so this will not arrive."),
             "no-route": _(
                 "No route to {name} is known. Ask them to follow you, or send them a link: "

@@ -13,6 +13,7 @@ from lichen.node.context import Context
 from lichen.node.delivery_state import Delivery, Obstacle
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
+from lichen.node.radio.sent import was_sent
 from lichen.node.references import BATCH, References, has_written_in
 from lichen.store.errors import StoreError
 from lichen.store.views.private import PRIVATE_FILE
@@ -43,7 +44,7 @@ class Deliveries:
         pending = tuple(each for each in readers if each in missing)
         if not pending:
             return Delivery("delivered", reached, pending)
-        has_left = reached or copies.count(sequence)
+        has_left = reached or copies.count(sequence) or was_sent(self._context, sequence)
         return Delivery("on-its-way" if has_left else "waiting", reached, pending)
 
     def obstacles(self, feeds: Iterable[FeedId], groups: Groups) -> dict[FeedId, Obstacle]:

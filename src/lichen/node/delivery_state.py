@@ -12,7 +12,8 @@ class Delivery(Hidden, frozen=True):
     """How far one of the owner's private messages has come."""
 
     state: Literal["waiting", "on-its-way", "delivered"]
-    """``waiting``: no peer has confirmed it. ``delivered``: every reader has it."""
+    """``waiting``: neither confirmed by a peer nor sent by radio. ``delivered``: every reader has
+    it."""
     reached: tuple[FeedId, ...]
     """The readers whose peer has confirmed it, or who have referred to it or a later message."""
     pending: tuple[FeedId, ...]

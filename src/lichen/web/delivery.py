@@ -56,7 +56,7 @@ class DeliveryTexts:
         delivery = self._peer.delivery(stored.key)
         if delivery is None:
             return None
-        text, title = self._describe(delivery)
+        text, title = self._describe(delivery, stored.sequence)
         return {
             "state": delivery.state,
             "text": text,
@@ -64,7 +64,7 @@ class DeliveryTexts:
             "mayChange": bool(delivery.pending),
         }
 
-    def _describe(self, delivery: Delivery) -> tuple[str, str]:
+    def _describe(self, delivery: Delivery, sequence: int) -> tuple[str, str]:
         words, reached, pending = self._words, delivery.reached, delivery.pending
         if delivery.state == "waiting" and any(not modem.call for modem in self._modems):
             return words.gettext("Not confirmed"), words.gettext(
@@ -74,6 +74,10 @@ class DeliveryTexts:
             return words.gettext("Waiting"), words.gettext(
                 "No other computer has confirmed it yet. Lichen passes it on when it is connected "
                 "to one that takes your messages."
+            )
+        if not reached and not self._peer.copies(sequence):
+            return words.gettext("Sent by radio"), words.gettext(
+                "Radio confirms nothing. It counts as delivered once an answer arrives."
             )
         if not reached:
             title = words.gettext("Another computer has it. {people} may already have it.")
@@ -98,7 +102,9 @@ class DeliveryTexts:
         if not found or (is_group and len(found) < len({*readers} - {self._peer.id})):
             return None
         sentences = {
-            "you-block": words.gettext("You block {people}, so your messages are not sent there."),
+            "you-block": words.gettext(
+                "You block {people}. Others may still pass this on to them."
+            ),
             "blocks-you": words.gettext("You are blocked by {people}, so this will not arrive."),
             "no-route": words.gettext(
                 "Lichen knows no way to reach {people}, so this may never arrive. "

@@ -10,6 +10,7 @@ import zlib
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import apsw
@@ -26,7 +27,9 @@ from lichen.gossip.radio.interface import Channel
 from lichen.node.hub import content_of
 from lichen.node.radio import ledger, transceiver
 from lichen.node.service import Service
+from lichen.web.delivery import DeliveryTexts
 from lichen.wire import kiss
+from lichen.words import words_for
 
 POST: Any = {"type": "post", "text": "The bridge is closed."}
 ALLOW: Any = {"type": "radio", "allowed": True}
@@ -357,3 +360,27 @@ print([name for name in sys.modules if "radio" in name or "packing" in name or "
 """
     command = [sys.executable, "-c", program, str(tmp_path / "peer")]
     assert subprocess.run(command, capture_output=True, check=True).stdout.strip() == b"[]"
+
+
+def test_a_private_message_that_was_on_air_does_not_wait(
+    open_peer: Any, plug: Any, until: Any
+) -> None:
+    async def run() -> None:
+        async with open_peer("a") as a, open_peer("b") as b:
+            await follow(b, a.keyring.id)
+            letter = POST | {"recps": [a.keyring.id, b.keyring.id]}
+            withdrawal = ALLOW | {"allowed": False}
+            _, sent, _, kept = await a.context.publish([ALLOW, letter, withdrawal, letter])
+            assert a.peer_for("").delivery(sent.key).state == "waiting"
+            await plug(a)
+            await plug(b)
+            await until(lambda: held(b, a) == 3)
+            await call(a, "lichen.removeRadio", "")
+        async with open_peer("a") as a:
+            peer = a.peer_for("")
+            states = [peer.delivery(each.key).state for each in (sent, kept)]
+            assert states == ["on-its-way", "waiting"]
+            visit: Any = SimpleNamespace(peer=peer, words=words_for("en"))
+            assert DeliveryTexts(visit).state(sent)["text"] == "Sent by radio"
+
+    asyncio.run(run())

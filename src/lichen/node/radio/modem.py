@@ -117,10 +117,12 @@ class Modem:
         if self._closing is not None:
             await self._closing
 
-    def send(self, frame: bytes) -> None:
-        """Write a frame, or drop it if the modem is absent or has not taken the last one yet."""
-        if self.is_ready and self._next is not None and not self._next.done():
-            self._next.set_result(kiss.encode_frame(self._header + frame))
+    def send(self, frame: bytes) -> bool:
+        """Write a frame; return False if the modem is absent or has not taken the last one yet."""
+        if not self.is_ready or self._next is None or self._next.done():
+            return False
+        self._next.set_result(kiss.encode_frame(self._header + frame))
+        return True
 
     async def _keep_open(self) -> None:
         address = _split_address(self._device)

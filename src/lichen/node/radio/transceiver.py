@@ -15,6 +15,7 @@ from lichen.node.logs import log
 from lichen.node.radio.feeds import Replicated, StationFeeds
 from lichen.node.radio.ledger import Spent
 from lichen.node.radio.modem import Modem
+from lichen.node.radio.sent import note_sent
 from lichen.node.radio.setup import channel_of
 from lichen.node.radio.status import ModemStatus, Setup, StationHeard, Waiting
 from lichen.node.tasks import wait_at_most
@@ -39,6 +40,7 @@ class Transceiver:
         save: Callable[[Spent], Awaitable[None]],
     ) -> None:
         self.setup = setup
+        self._context = context
         self._save = save
         self._loop = asyncio.get_running_loop()
         self._feeds = StationFeeds(context, replicated, is_plain=bool(setup.call))
@@ -145,8 +147,8 @@ class Transceiver:
         for effect in self._station.handle(event, self._loop.time()):
             match effect:
                 case interface.Transmit():
-                    if await self._account():
-                        self._modem.send(effect.frame)
+                    if await self._account() and self._modem.send(effect.frame):
+                        note_sent(self._context, effect.frame)
                 case interface.Unpack():
                     await self._feeds.store(effect.feed, effect.sequence, effect.packed)
                 case interface.WakeAt():
