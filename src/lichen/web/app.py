@@ -39,7 +39,6 @@ _WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
 _EVERYDAY_PAGES = everyday(
     Page("/network", network.show_network),
     _button("/network/disconnect", "conn.disconnect", "peer"),
-    _button("/network/forget", "conn.forget", "address"),
     Page("/guide", status.show_guide),
     Page("/publishing", status.show_publishing),
     Page("/settings", settings.show_settings),
@@ -57,6 +56,7 @@ PAGES = (
     *reach.PAGES,
     *radio.PAGES,
     *recovery.PAGES,
+    _button("/network/forget", "conn.forget", "address"),
     Page("/network/lan", network.allow_lan, "POST"),
     Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/publishing", status.allow_publishing, "POST"),

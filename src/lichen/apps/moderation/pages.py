@@ -15,6 +15,8 @@ PAGE_PEOPLE = 40
 NAMED_MAX = 8
 """The most people listed to identify a nameless conversation or account."""
 MEGABYTE = 1_000_000
+EVERYDAY_ACTS = frozenset({"mute", "unmute", "block", "unblock", "list", "shown", "threshold"})
+"""What a paired device may do. Every form takes every act, so closing a path is not enough."""
 
 
 Show = Callable[[Visit, ApiError | None], Awaitable[Answer]]
@@ -119,6 +121,8 @@ async def decide(path: str, show: Show, visit: Visit) -> Answer:
     action = _actions(visit.peer, feed, visit.form).get(act)
     if action is None:
         raise ApiError("usage", N_("This form could not be read."))
+    if visit.device and act not in EVERYDAY_ACTS:
+        return Shown("web/devices/closed.html", status=403)
     try:
         await action()
     except ApiError as error:
@@ -160,15 +164,17 @@ def _part(visit: Visit) -> slice:
     return slice(first, first + PAGE_PEOPLE)
 
 
-PAGES = tuple(
-    page
-    for path, show in (
-        ("/moderation", show_all),
-        ("/moderation/{feed}", show_person),
-        ("/moderation/{feed}/list", show_list),
-        ("/moderation/{feed}/remove", show_removal),
-        ("/storage", show_storage),
-    )
-    for page in everyday(Page(path, show), Page(path, partial(decide, path, show), "POST"))
+def _with_form(path: str, show: Show) -> tuple[Page, Page]:
+    return Page(path, show), Page(path, partial(decide, path, show), "POST")
+
+
+PAGES = (
+    *everyday(
+        *_with_form("/moderation", show_all),
+        *_with_form("/moderation/{feed}", show_person),
+        *_with_form("/moderation/{feed}/list", show_list),
+    ),
+    *_with_form("/moderation/{feed}/remove", show_removal),
+    *_with_form("/storage", show_storage),
 )
 PATHS = tuple(page.path for page in PAGES)

@@ -22,6 +22,7 @@ from lichen.node.page import Answer, Moved, OwnVisit, Page, Sent, Shown, Watch, 
 from lichen.node.paths import message_of, segment_of
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
+from lichen.web.devices.invites import join_from_device
 from lichen.web.pages.network import back_of, feed_named, rows_of
 from lichen.words import N_
 
@@ -57,7 +58,10 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
             question = await _question(visit, opened)
             if question or not may_act:
                 return Shown("web/join.html", data | question | {"is_short": opened is not invite})
-        joined = await finish(join.join(visit.service, invite, joins_circle=True))
+        if visit.device:
+            joined = await finish(join_from_device(visit.service, invite))
+        else:
+            joined = await finish(join.join(visit.service, invite, joins_circle=True))
     except ApiError as error:
         for app in visit.service.apps:
             for page in app.pages:
@@ -348,6 +352,8 @@ async def watch_room(visit: OwnVisit) -> JsonValue:
 async def act_in_room(visit: OwnVisit) -> Answer:
     """Handle the page's buttons."""
     room, act = _room(visit), visit.form.get("act", "")
+    if visit.device and act not in {"sign-in", "sign-out"}:
+        return Shown("web/devices/closed.html", status=403)
     args = room.id, visit.form.get("alias", ""), bool(visit.form.get("publish"))
     try:
         done = (

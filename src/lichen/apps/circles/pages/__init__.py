@@ -4,7 +4,8 @@ from lichen.apps.circles.pages import ask, circle, members, overview, question
 from lichen.apps.circles.pages.frame import watch_version
 from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = everyday(
+_EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
+PAGES = _EXPORTS + everyday(
     Page("/circles", overview.show),
     Page("/circles/new", members.create),
     Page("/circles/new", members.create, "POST"),
@@ -12,7 +13,6 @@ PAGES = everyday(
     Page("/circles/{circle}", members.act, "POST"),
     Page("/circles/{circle}/questions", overview.show_questions),
     Page("/circles/{circle}/minutes", circle.show_minutes),
-    Page("/circles/{circle}/minutes.csv", circle.download_minutes),
     Page("/circles/{circle}/settings", members.show_settings),
     Page("/circles/{circle}/invite", members.show_invite),
     Page("/circles/{circle}/members/{feed}", members.show_member),

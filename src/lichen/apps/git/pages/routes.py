@@ -11,18 +11,18 @@ from lichen.apps.git.process import no_git_hosting
 from lichen.node.processes import HAS_SHELL
 from lichen.sdk.web import Page, Visit, Watch, everyday
 
-_FOR_GIT = (
+_EXPORTS = (
     Page("/git/{repo}.git/info/refs", code.advertise, is_fetch=True),
     Page("/git/{repo}.git/git-upload-pack", code.upload, "POST", is_fetch=True),
+    Page("/git/{repo}/source.zip", in_repo(code.send_archive)),
 )
-PAGES = _FOR_GIT + everyday(
+PAGES = _EXPORTS + everyday(
     *issues.PAGES,
     Page("/git", repos.show_repos),
     Page("/git", repos.create, "POST"),
     Page("/git/message/{message}", repos.open_message),
     Page("/git/{repo}", in_repo(code.show_code)),
     Page("/git/{repo}/raw", in_repo(code.send_file)),
-    Page("/git/{repo}/source.zip", in_repo(code.send_archive)),
     Page("/git/{repo}/commits", in_repo(history.show_commits)),
     Page("/git/{repo}/commit/{sha}", in_repo(history.show_commit)),
     Page("/git/{repo}/compare", in_repo(history.show_comparison)),

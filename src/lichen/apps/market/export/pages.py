@@ -1,4 +1,4 @@
-"""The download page. The files contain private text, so none is offered as a feed."""
+"""The download page. The files contain private text, so neither feeds nor devices get them."""
 
 from contextlib import suppress
 from functools import partial
@@ -7,7 +7,7 @@ from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.queries import PRIVATE, PUBLIC
 from lichen.apps.market.export.formats import read_records
 from lichen.apps.market.export.service import FORMATS, Format
-from lichen.sdk.web import Answer, Download, Page, Shown, Visit, everyday, message_of
+from lichen.sdk.web import Answer, Download, Page, Shown, Visit, message_of
 from lichen.words import words_for
 
 _VIEWS = (AccountsView.name, PRIVATE, PUBLIC)
@@ -30,7 +30,7 @@ async def send_file(kind: Format, visit: Visit) -> Answer:
     return Download((piece.encode() for piece in kind.pieces(records)), kind.media_type, kind.file)
 
 
-PAGES = everyday(
+PAGES = (
     Page("/market/export", show_exports),
     *(Page(f"/market/export/{each.file}", partial(send_file, each)) for each in FORMATS.values()),
 )
