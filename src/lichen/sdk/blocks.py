@@ -99,7 +99,9 @@ async def unfollow_contents(peer: Peer, feed: FeedId) -> list[Content]:
     relation, end = peer.relation(feed), encode_unfollow(feed)
     if not {public, relation} & {FOLLOWS, BLOCKS}:
         return []
-    contents: list[Content] = [end if public in {FOLLOWS, BLOCKS} else {**end, "recps": [peer.id]}]
+    # While the views are being built, a follow can be missing from them.
+    is_public = public in {FOLLOWS, BLOCKS} or (relation == FOLLOWS and not contacts)
+    contents: list[Content] = [end if is_public else {**end, "recps": [peer.id]}]
     if relation == BLOCKS and (public == FOLLOWS or _has_follow(contacts)):
         contents.append({**_encode_block(feed, contacts[-1].reason), "recps": [peer.id]})
     return contents

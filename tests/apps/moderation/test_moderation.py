@@ -117,11 +117,12 @@ def test_a_private_block_ends_privately(visit: Any, writer: Any, is_followed: bo
         path = f"/moderation/{segment_of(feed)}"
         if is_followed:
             await site.call("social.follow", feed)
-        for form in (path, f"/people/{segment_of(feed)}/relate"):
+        other = "moderation.unblock" if is_followed else "social.unfollow"
+        for method in ("moderation.unblock", other):
             for _ in range(2):
                 await send(site, path, act="block", private="yes", reason="Rude")
             assert (await text(site, path)).count("Rude") == 1
-            await site.post(form, {"act": "unblock"})
+            await site.call(method, {"id": feed})
             assert last_private(site)["following"] is is_followed
         assert [*map(type, site.own_messages())] == [dict] * is_followed + [str] * 4
         await send(site, path, act="block", reason="Spam")

@@ -34,7 +34,7 @@ from lichen.sdk import (
     react_privately,
     to_json,
 )
-from lichen.sdk.blocks import block_contents, unblock_contents, unfollow_contents
+from lichen.sdk.blocks import block_contents, unfollow_contents
 from lichen.words import N_, Phrase
 
 TIMELINE_MAX = 1000
@@ -123,12 +123,6 @@ async def unfollow(peer: Peer, request: api.Unfollow) -> Published:
         return Published(content=contents[0])
     stored, *_ = await peer.publish(contents)
     return Published(message_json(peer, stored))
-
-
-async def unblock(peer: Peer, feed: FeedId) -> None:
-    """End a block, for the button beside a person."""
-    if contents := await unblock_contents(peer, feed):
-        await peer.publish(contents)
 
 
 async def block(peer: Peer, request: api.Block) -> Published:

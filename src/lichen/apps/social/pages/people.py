@@ -23,7 +23,7 @@ from lichen.apps.social.pages.moves import moves_part
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, timeline
 from lichen.apps.social.queries.reactions import reactions
-from lichen.apps.social.service import block, follow, shared_circles, unblock, unfollow
+from lichen.apps.social.service import block, follow, shared_circles, unfollow
 from lichen.feed.message import FeedId
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.files import prepare_face
@@ -32,11 +32,10 @@ from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import ApiError, Peer, Published, SocialNetwork, StoreError, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, query_number, segment_of
 
-RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published | None]]] = {
+RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {
     "follow": lambda peer, feed: follow(peer, Follow(feed)),
     "unfollow": lambda peer, feed: unfollow(peer, Unfollow(feed)),
     "block": lambda peer, feed: block(peer, Block(feed)),
-    "unblock": unblock,
 }
 _may_go_back_to = re.compile(
     r"/requests(?:\?dismissed|\?before=\d{1,18})?|/private/[\w.-]{43,400}|"
@@ -142,7 +141,7 @@ async def _replies(
 
 
 async def relate(visit: Visit) -> Answer:
-    """Follow, unfollow, block or unblock a person."""
+    """Follow, unfollow or block a person."""
     feed = feed_at(visit)
     act = RELATIONS.get(visit.form.get("act", ""))
     if act is None:
