@@ -25,8 +25,8 @@ from lichen.store.views.groups import (
     GroupsView,
     answers_of,
     is_excluded,
-    members_of,
     offers,
+    people_of,
     tips_of,
 )
 
@@ -50,6 +50,10 @@ class Tables:
     def dump(self) -> dict[str, list[tuple[Any, ...]]]:
         tables = self.read("SELECT name FROM sqlite_schema WHERE type = 'table'")
         return {name: sorted(self.read(f"SELECT * FROM {name}"), key=repr) for (name,) in tables}
+
+
+def members_of(views: Any, group: str, limit: int) -> list[str]:
+    return [feed for feed, has_left in people_of(views, group, limit).items() if not has_left]
 
 
 def row(number: int, feed: FeedId, content: Any, group: Group | None = GROUP) -> FoldRow:

@@ -10,7 +10,7 @@ from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
 from lichen.cli.mentions import TypedText, publish_text
 from lichen.cli.output import Output
 from lichen.cli.private_groups import find_group, group_label, warn_if_exposed
-from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.session import Session, list_member, number_member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
@@ -55,20 +55,26 @@ async def write_to_group(
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
     count = len(sent.people) + 1  # with the owner
-    people = WORDS.ngettext("{n} person", "{n} people", count).format(n=WORDS.number(count))
-    with _reported(session.out, sent, names):
+    people = (
+        WORDS.ngettext("at least {n} person", "at least {n} people", count)
+        if sent.may_have_more
+        else WORDS.ngettext("{n} person", "{n} people", count)
+    ).format(n=WORDS.number(count))
+    with _reported(session.out, sent, names, len(list_member(found, "former"))):
         words = _("To everyone in {group}, {people}")
         session.out.info(words.format(group=group_label(found, names), people=people))
 
 
 @contextmanager
-def _reported(out: Output, sent: PublishedPrivately, names: Names) -> Iterator[None]:
+def _reported(
+    out: Output, sent: PublishedPrivately, names: Names, former_count: int = 0
+) -> Iterator[None]:
     """Print the id of a post or, after a dry run, its content. The block prints its readers."""
     out.value(sent, text_member(sent.message, "key") or encode_compact(sent.content))
     yield
     unreachable = sent.unreachable or {}
     # A group's members are not known to have joined until they write.
-    if not sent.group or len(unreachable) == len(sent.people):
+    if not sent.group or len(unreachable) == len(sent.people) - former_count:
         words = {
             "you-block": _("You block {name}. Others may still pass this on to them."),
             "blocks-you": _("{name} blocks you, so this will not arrive."),

@@ -56,6 +56,8 @@ class Tie(msgspec.Struct, frozen=True, rename="camel"):
     is_exempt: bool = False
     """The limit per feed does not apply. Only for what the owner has agreed to: anybody can write
     a message or propose a deal."""
+    group: str | None = None
+    """Its id, if it is a private group."""
 
 
 TiesOf = Callable[[FeedId], Awaitable[list[Tie]]]

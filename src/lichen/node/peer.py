@@ -362,7 +362,8 @@ class Peer:
     @property
     def storage(self) -> Storage:
         """The sizes of feeds, the limit per feed, and the removal of a feed."""
-        return Storage(self._service.context, self._service.feed_limit)
+        service = self._service
+        return Storage(service.context, service.feed_limit, service.groups.memberships)
 
     def shared(self, make: "Callable[[Peer], Made]") -> Made:
         """Return ``make(peer)``, called once in a run, for the app's work, methods and pages.

@@ -12,6 +12,8 @@ from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.feed_limit import FeedLimit, Tie
 from lichen.node.net.blob_quota import linked_only_by
+from lichen.node.private.memberships import Memberships
+from lichen.node.private.saved_groups import SavedGroup
 from lichen.node.replication import held_blobs
 from lichen.node.tasks import wait_at_most
 from lichen.people.network import BLOCKS
@@ -56,10 +58,11 @@ class Space(msgspec.Struct, frozen=True, rename="camel"):
 class Storage:
     """The disk usage of feeds and their removal, as ``peer.storage``."""
 
-    __slots__ = ("_context", "limit")
+    __slots__ = ("_context", "_memberships", "limit")
 
-    def __init__(self, context: Context, limit: FeedLimit) -> None:
+    def __init__(self, context: Context, limit: FeedLimit, memberships: Memberships) -> None:
         self._context = context
+        self._memberships = memberships
         self.limit = limit
 
     def disk_bytes(self) -> int:
@@ -105,6 +108,7 @@ class Storage:
         store, before = self._context.store, self.disk_bytes()
         size = await asyncio.to_thread(store.log.size, feed, sequence, store.log.received(feed))
         try:
+            await self._save_groups(feed)
             await asyncio.wrap_future(store.register.delete(feed, sequence))
         except StoreWriteFailed as error:
             converted = from_store_error(error.given_up())
@@ -124,6 +128,18 @@ class Storage:
         with store_errors():
             await asyncio.wrap_future(self._context.store.compact())
         return Space(before, self.disk_bytes(), self.unused_bytes())
+
+    async def _save_groups(self, feed: FeedId) -> None:
+        """Save the members of a feed's groups, and the names of those that it has created."""
+        memberships, groups = self._memberships, dict[str, SavedGroup]()
+        joined = await asyncio.to_thread(memberships.joined)
+        names = {tie.group: tie.name for tie in await self.limit.ties_of(feed)} if joined else {}
+        for group, membership in joined.items():
+            if feed in (people := await asyncio.to_thread(memberships.people, group)):
+                name = names.get(group) if feed == membership.creator else None
+                groups[group] = SavedGroup(name or memberships.saved.get(group).name, people)
+        if groups:
+            await memberships.saved.update(groups)
 
     async def _is_folded(self) -> bool:
         store = self._context.store

@@ -56,7 +56,9 @@ class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
     group: str | None = None
     """Absent in a conversation."""
     people: list[FeedId]
-    """Who can read it besides the owner."""
+    """Who can read it besides the owner; in a group, also those who have left."""
+    may_have_more: bool = msgspec.field(default=False, name="mayHaveMore")
+    """True if the group may have members who are unknown here; otherwise absent."""
     named: list[Json] | None = None
     """In a dry run of a text with names: ``{name, id, isOpen, candidates}`` for each of them."""
     unknown: list[str] | None = None

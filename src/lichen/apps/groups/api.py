@@ -39,6 +39,10 @@ class GroupSummary(Hidden, frozen=True, rename="camel"):
     """Only an identity from which the owner has moved was in it, so it counts as left."""
     is_exposed: bool = False
     """Such an identity has its key, and can read what is written there."""
+    former: Sequence[FeedId] = ()
+    """The others who have left. They keep the key, and can read what reaches them."""
+    may_have_more: bool = False
+    """Somebody's invitations do not arrive here, as after a block, so members may be missing."""
 
 
 class GroupInvitation(Hidden, frozen=True, rename="camel"):

@@ -105,8 +105,10 @@ async def _leave(peer: Peer, request: api.LeaveGroup) -> api.GroupSummary:
 
 
 async def _write(peer: Peer, request: api.WriteToGroup) -> PublishedPrivately:
-    prepared = await actions.prepare(peer, await _group(peer, request.group), request)
-    return await prepared.answer(peer, request)
+    group = await _group(peer, request.group)
+    prepared = await actions.prepare(peer, group, request)
+    sent, info = await prepared.answer(peer, request), group.info
+    return replace(sent, people=[*sent.people, *info.former], may_have_more=info.may_have_more)
 
 
 async def _group(peer: Peer, text: str) -> Group:
@@ -161,6 +163,8 @@ def _summary(found: Summary) -> api.GroupSummary:
         last=_message(found.last) if found.last else None,
         is_earlier=info.is_earlier,
         is_exposed=info.is_exposed,
+        former=[*info.former],
+        may_have_more=info.may_have_more,
     )
 
 

@@ -14,8 +14,6 @@ from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from typing import Final, Protocol
 
-import msgspec
-
 from lichen.feed.boxes.answers import Decline, Join, encode_answer
 from lichen.feed.boxes.curves import KEY_BYTES, curve_public
 from lichen.feed.boxes.groups import (
@@ -38,7 +36,7 @@ from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error
-from lichen.node.private.memberships import Membership, Memberships, Offer
+from lichen.node.private.memberships import MEMBERS_MAX, Membership, Memberships, Offer
 from lichen.node.private.messages import Opened
 from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
@@ -59,14 +57,16 @@ INVITE_NEW: Final = N_("To write here, ask a member to invite your new identity.
 _TO_EARLIER: Final = N_("Your old identity could read this, so it is not sent.")
 
 
-class GroupInfo(msgspec.Struct, frozen=True):
+class GroupInfo(Hidden, frozen=True):
     """A group that the owner has joined, and perhaps left since.
 
     ``members``: the known members, oldest first, including the owner until leaving. ``is_left``:
     also true if a member removed the owner, as some programs can. ``invited_by``: whose invitation
     the owner accepted; None if the owner created the group. ``is_earlier``: only an
     identity from which the owner has moved was in it, so it counts as left. ``is_exposed``: such an
-    identity has its key.
+    identity has its key. ``former``: the others who have left; they keep the key.
+    ``may_have_more``: somebody's invitations do not arrive here, so there may be unknown members.
+    ``saved_name``: its name when the feed of its creator was removed.
     """
 
     id: GroupId
@@ -77,6 +77,9 @@ class GroupInfo(msgspec.Struct, frozen=True):
     invited_by: FeedId | None = None
     is_earlier: bool = False
     is_exposed: bool = False
+    former: tuple[FeedId, ...] = ()
+    may_have_more: bool = False
+    saved_name: str = ""
 
 
 class Invitation(Hidden, frozen=True):
@@ -400,13 +403,27 @@ class Groups:
 
     def _info(self, membership: Membership) -> GroupInfo:
         group, own = membership.group, self._context.keyring.id
-        members, is_left = self.memberships.members(group.id), self.memberships.is_left(group.id)
+        people, is_left = self.memberships.people(group.id), self.memberships.is_left(group.id)
+        members = tuple(feed for feed, has_left in people.items() if not has_left)
+        former = tuple(feed for feed, has_left in people.items() if has_left and feed != own)
         if not is_left and own not in members:  # the owner's own entry is not folded yet
             members = (*members, own)
         return GroupInfo(
             *(group.id, group.root, membership.creator, members, is_left, membership.invited_by),
             is_earlier=membership.is_earlier,
             is_exposed=self.memberships.is_exposed(group.id),
+            former=former,
+            may_have_more=bool(former) or self._lacks_feeds(membership, members),
+            saved_name=self.memberships.saved.get(group.id).name,
+        )
+
+    def _lacks_feeds(self, membership: Membership, members: Sequence[FeedId]) -> bool:
+        """Return whether the feed of the creator is missing, or that of a member is not fetched."""
+        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        return (
+            len(members) >= MEMBERS_MAX
+            or not self._context.store.log.received(membership.creator)
+            or any(BLOCK in (graph.value(own, feed), graph.value(feed, own)) for feed in members)
         )
 
     async def _own_group(self, group: str) -> Group:

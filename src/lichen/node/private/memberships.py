@@ -25,6 +25,7 @@ from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.private.boxes import unseal
 from lichen.node.private.messages import PrivateMessages
+from lichen.node.private.saved_groups import SavedGroups
 from lichen.node.recovery.earlier_keys import EarlierKeys, load_earlier_keys
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
@@ -68,6 +69,8 @@ class Memberships:
     def __init__(self, context: Context) -> None:
         self._context = context
         self.private = PrivateMessages(context)
+        self.saved = SavedGroups(context)
+        self._joins: dict[GroupId, Join] = {}
         self._earlier_keys = EarlierKeys(context)
         self._own_contents: dict[int, AddMember | Join | Decline | None] = {}
         self._earlier_numbers: set[int] = set()
@@ -155,6 +158,7 @@ class Memberships:
         with self._lock:
             # Copy, since other threads may be iterating.
             self._own_contents = {**self._own_contents, **new}
+            self._joins |= {each.group.id: each for each in new.values() if isinstance(each, Join)}
 
     def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
         keyring, own = self._context.keyring, stored.author
@@ -170,13 +174,26 @@ class Memberships:
 
     def members(self, group: GroupId) -> tuple[FeedId, ...]:
         """Return the known members of a group, oldest first."""
-        return tuple(tables.members_of(self.private.views, group, MEMBERS_MAX))
+        members = [feed for feed, has_left in self.people(group).items() if not has_left]
+        return tuple(members[:MEMBERS_MAX])
+
+    def people(self, group: GroupId) -> dict[FeedId, bool]:
+        """Return who is known to have the key of a group, and whether each has left."""
+        found = {**self.saved.get(group).people}
+        for feed, has_left in tables.people_of(self.private.views, group, MEMBERS_MAX).items():
+            found[feed] = has_left or found.get(feed, False)
+        if join := self._joins.get(group):  # the messages that add these two may be missing
+            for feed in (join.creator, join.invited_by):
+                if feed not in found:
+                    found[feed] = self.is_left(group, feed)
+        return found
 
     def is_left(self, group: GroupId, feed: FeedId | None = None) -> bool:
         """Return whether a member, by default the owner, has left a group or was removed."""
         if feed is None and (group in self._left or group in self.earlier()):
             return True
-        return tables.is_excluded(self.private.views, group, feed or self._context.keyring.id)
+        feed, saved = feed or self._context.keyring.id, self.saved.get(group).people
+        return saved.get(feed) or tables.is_excluded(self.private.views, group, feed)
 
     def mark_left(self, group: GroupId) -> None:
         """Record that the owner has just left a group, before that is folded."""

@@ -134,14 +134,14 @@ def offers(
     return _numbers(rows)
 
 
-def members_of(views: Views, group: str, limit: int) -> list[FeedId]:
-    """Return the known members of a group, in the order in which they were added."""
+def people_of(views: Views, group: str, limit: int) -> dict[FeedId, bool]:
+    """Return who was added to a group and whether each has left: members first, oldest first."""
     rows = views.read(
-        "SELECT feed FROM group_members WHERE group_id = ? GROUP BY feed"
-        " HAVING max(is_excluded) = 0 ORDER BY min(received_no) LIMIT ?",
+        "SELECT feed, max(is_excluded) FROM group_members WHERE group_id = ? GROUP BY feed"
+        " ORDER BY 2, min(received_no) LIMIT ?",
         (group, limit),
     )
-    return [FeedId(str(feed)) for (feed,) in rows]
+    return {FeedId(str(feed)): bool(has_left) for feed, has_left in rows}
 
 
 def additions_of(views: Views, group: str, feed: FeedId, limit: int) -> list[int]:

@@ -178,6 +178,10 @@ async def _print_members(session: Session, client: "Client", group: api.GroupSum
     session.out.info(_title(group, names))
     people = ", ".join(map(names.name, group.members))
     session.out.info(_("Members: {people}").format(people=people))
+    if group.may_have_more:
+        session.out.info(
+            _("There may be more: you do not get the messages of everybody who can invite people.")
+        )
     warn_if_exposed(session.out, msgspec.to_builtins(group))
 
 

@@ -22,7 +22,7 @@ async def show(visit: Visit) -> Answer:
 
 async def _show(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
     invited_by = await asyncio.to_thread(queries.inviters, visit.peer, group)
-    people = {*group.info.members, *invited_by.values()}
+    people = {*group.info.members, *group.info.former, *invited_by.values()}
     data = {
         "group": group,
         "group_path": path_of(group.info.root),

@@ -87,6 +87,7 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
             path_of(group.info.root),
             group.first_members,
             is_exempt=not group.info.is_left,
+            group=group.info.id,
         )
         for group in groups_of(peer, shared)
     ]
