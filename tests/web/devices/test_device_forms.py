@@ -104,7 +104,7 @@ def test_public_and_known_addresses_are_used(
         ben, room, phone = writer(1).id, at("127.0.0.1", writer(2).id), await phones.paired(site)
         public, nearby = at(PUBLIC_HOST, ben), at(NEARBY_HOST, ben)
         site.service.shell.deliver(events.PeerSeen(nearby.address, ben, True))
-        site.service.rooms.joined[room.peer] = JoinedRoom(room.peer, room.address)
+        site.service.rooms.joined[room.peer] = JoinedRoom(room.peer, f"127.0.0.1:8008:{room.peer}")
         for target in (public, nearby, room, PeerAddress(tunnel_address(room.peer, ben), ben)):
             await paste(phone, target.address)
             assert used.pop() == target

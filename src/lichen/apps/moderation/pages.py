@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
+from typing import Protocol
 
 from lichen.apps.moderation import api, queries, service
 from lichen.people.mutes import threshold
@@ -19,7 +20,11 @@ EVERYDAY_ACTS = frozenset({"mute", "unmute", "block", "unblock", "list", "shown"
 """What a paired device may do. Every form takes every act, so closing a path is not enough."""
 
 
-Show = Callable[[Visit, ApiError | None], Awaitable[Answer]]
+class Show(Protocol):
+    """A function that shows a page."""
+
+    async def __call__(self, visit: Visit, error: ApiError | None = None) -> Answer:
+        """Show it, perhaps with the error of its form."""
 
 
 async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:

@@ -8,7 +8,7 @@ check here: they lead only to public hosts, whoever uses them.
 from msgspec.structs import replace
 
 from lichen.feed.addresses import parse_net_address
-from lichen.feed.invites import FriendLink, Invite, OpenRoom, PeerAddress, PubInvite
+from lichen.feed.invites import FriendLink, Invite, OpenRoom, PeerAddress, PubInvite, parse_invite
 from lichen.feed.rooms import room_of
 from lichen.feed.short_links import ShortLink
 from lichen.node.errors import ApiError
@@ -69,4 +69,6 @@ def _known_addresses(service: Service) -> set[str]:
         # A device can announce an address itself.
         *(each.address for each in nearby if parse_net_address(each.address).host not in own),
     ]
-    return {part for address in addresses for part in address.split(";")}
+    # A saved address can be in another notation than the one that reading an invite gives.
+    parsed = [each for each in map(parse_invite, addresses) if isinstance(each, PeerAddress)]
+    return {part for each in parsed for part in each.address.split(";")}
