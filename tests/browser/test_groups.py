@@ -75,19 +75,8 @@ def test_two_people_share_a_group(
     expect(bo.page.get_by_text("Leaving is final")).to_be_visible()
     bo.page.get_by_role("button", name="Leave for good").click()
     expect(bo.page.get_by_text("You have left this group.")).to_be_visible()
-    ada.page.get_by_role("link", name="2 members").click()
-    until_there(ada, "you")
-    until_gone(ada, "Bo")
-
-
-def until_gone(window: Window, name: str) -> None:
-    """Open the page again until somebody is not on it."""
-    for _attempt in range(100):
-        if not window.page.get_by_role("main").get_by_text(name, exact=True).count():
-            return
-        window.page.wait_for_timeout(100)
-        window.reload()
-    raise AssertionError(f"{name} never left")
+    ada.page.locator("#chat-readers a").click()
+    until_there(ada, "no longer a member, but can still read")
 
 
 @pytest.fixture
