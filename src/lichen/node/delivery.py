@@ -11,9 +11,9 @@ from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.context import Context
 from lichen.node.delivery_state import Delivery, Obstacle
+from lichen.node.on_air import was_sent
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
-from lichen.node.radio.sent import was_sent
 from lichen.node.references import BATCH, References, has_written_in
 from lichen.store.errors import StoreError
 from lichen.store.views.private import PRIVATE_FILE

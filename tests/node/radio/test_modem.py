@@ -254,7 +254,7 @@ def test_a_modem_that_takes_nothing_is_reported(
     async def run() -> None:
         far.plug()
         async with running(far.device) as modem:
-            await until(lambda: modem.send(bytes(1 << 20)) or any(modem.changes))
+            await until(lambda: not modem.send(bytes(1 << 20)) and any(modem.changes))
             assert "does not respond" in str(modem.changes[1])
 
     asyncio.run(run())

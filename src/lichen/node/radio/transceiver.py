@@ -9,13 +9,14 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.gossip.radio import interface
+from lichen.gossip.radio.frames import Part, parse_frame, tag_of
 from lichen.gossip.radio.station import Station
 from lichen.node.context import Context
 from lichen.node.logs import log
+from lichen.node.on_air import note_sent
 from lichen.node.radio.feeds import Replicated, StationFeeds
 from lichen.node.radio.ledger import Spent
 from lichen.node.radio.modem import Modem
-from lichen.node.radio.sent import note_sent
 from lichen.node.radio.setup import channel_of
 from lichen.node.radio.status import ModemStatus, Setup, StationHeard, Waiting
 from lichen.node.tasks import wait_at_most
@@ -148,11 +149,18 @@ class Transceiver:
             match effect:
                 case interface.Transmit():
                     if await self._account() and self._modem.send(effect.frame):
-                        note_sent(self._context, effect.frame)
+                        self._note_sent(effect.frame)
                 case interface.Unpack():
                     await self._feeds.store(effect.feed, effect.sequence, effect.packed)
                 case interface.WakeAt():
                     self._wake_at = effect.at
+
+    def _note_sent(self, frame: bytes) -> None:
+        """Record an own message as sent, if this frame is its last part."""
+        parsed, own_tag = parse_frame(frame), tag_of(self._context.keyring.id)
+        part = parsed.body if parsed else None
+        if isinstance(part, Part) and part.tag == own_tag and part.index + 1 == part.count:
+            note_sent(self._context, part.sequence)
 
     async def _account(self) -> bool:
         """Save the airtime; return whether that worked."""

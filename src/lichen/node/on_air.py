@@ -2,7 +2,6 @@
 
 import msgspec
 
-from lichen.gossip.radio.frames import Part, parse_frame, tag_of
 from lichen.node.context import Context
 from lichen.store.views.intervals import Interval, first_gap, with_interval
 
@@ -12,14 +11,10 @@ INTERVALS_MAX = 256
 """The newest intervals that are saved. Each break in the use of radio adds one."""
 
 
-def note_sent(context: Context, frame: bytes) -> None:
-    """Record a frame that a modem has taken, if it is the last part of an own message."""
-    own, parsed = context.keyring.id, parse_frame(frame)
-    part = parsed.body if parsed else None
-    if not isinstance(part, Part) or part.tag != tag_of(own) or part.index + 1 < part.count:
-        return
-    sent = with_interval(_read(context), (part.sequence, part.sequence))[-INTERVALS_MAX:]
-    if newest := context.store.log.at(own, sent[-1][1]):
+def note_sent(context: Context, sequence: int) -> None:
+    """Record that a modem has sent an own message."""
+    sent = with_interval(_read(context), (sequence, sequence))[-INTERVALS_MAX:]
+    if newest := context.store.log.at(context.keyring.id, sent[-1][1]):
         context.store.local.set_setting(SETTING, [newest.key, [[*each] for each in sent]])
         context.shell.copies.on_change()
 
