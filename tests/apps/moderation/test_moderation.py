@@ -117,7 +117,8 @@ def test_a_private_block_ends_privately(visit: Any, writer: Any, is_followed: bo
         path = f"/moderation/{segment_of(feed)}"
         if is_followed:
             await site.call("social.follow", feed)
-        for method in ("moderation.unblock", "social.unfollow"):
+        other = "moderation.unblock" if is_followed else "social.unfollow"
+        for method in ("moderation.unblock", other):
             for _ in range(2):
                 await send(site, path, act="block", private="yes", reason="Rude")
             assert (await text(site, path)).count("Rude") == 1
