@@ -50,7 +50,7 @@ def test_a_removed_feed_takes_no_member_away(
 
     visit(scene)
     assert run_command(tmp_path / "site", "rebuild").returncode == 0
-    written = run_command(tmp_path / "site", "group", "write", people[0].group.id, "Hello")
+    written = run_command(tmp_path / "site", "group", "write", "Orchard", "Hello")
     assert "at least 4 people" in written.stderr
 
 

@@ -30,7 +30,7 @@ def used(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
         return join.Joined("peer", service.keyring.id)
 
     monkeypatch.setattr(join, "join", record)
-    monkeypatch.setattr(join, "_befriend", record)
+    monkeypatch.setattr(join, "befriend", record)
     monkeypatch.setattr(invites, "interface_addresses", lambda: {OWN_HOST})
     return found
 

@@ -100,18 +100,23 @@ class Threads(msgspec.Struct, frozen=True):
 
 
 def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
-    """Return groups with their names."""
+    """Return groups with their names. That of a blocked creator counts if there is no other."""
     known = {group_mark(info.id): info for info in infos}
     blocks = frozenset(map(feed_mark, blocked(peer)))
     claims: dict[bytes, list[Claim]] = {mark: [] for mark in known}
+    by_creator = {mark: info.saved_name for mark, info in known.items()}
     for mark, feed, said_ms, name in peer.private.views.read(
         "SELECT group_id, feed, said_ms, name FROM json_each(?) g"
         " CROSS JOIN groups_names ON group_id = unhex(g.value)",
         (_listed(known),),
     ):
+        if feed == feed_mark(known[_bytes(mark)].creator):
+            by_creator[_bytes(mark)] = str(name)
         if feed not in blocks:
             claims[_bytes(mark)].append(Claim(str(name), _number(said_ms)))
-    return [Group(info, choose_name(claims[mark])) for mark, info in known.items()]
+    return [
+        Group(info, choose_name(claims[mark]) or by_creator[mark]) for mark, info in known.items()
+    ]
 
 
 def find_group(peer: Peer, root: MsgId) -> Group | None:

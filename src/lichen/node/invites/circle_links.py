@@ -174,7 +174,7 @@ class CircleLinks:
             raise ApiError(
                 "refused",
                 N_("To join this circle you would have to follow somebody whom you block."),
-                N_("Unblock it first: lichen unfollow {peer}", peer=circle.creator),
+                N_("Unblock it first: lichen unblock {peer}", peer=circle.creator),
             )
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
         if group is not None and group.is_left and not group.is_earlier:

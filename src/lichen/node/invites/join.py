@@ -86,10 +86,10 @@ async def join(service: Service, invite: Invite, *, joins_circle: bool = False) 
     require_running(service.context)
     match invite:
         case invites.FriendLink():
-            return await _befriend(service, invite, None, joins_circle=joins_circle)
+            return await befriend(service, invite, None, joins_circle=joins_circle)
         case ShortLink():
             link = await websites.open_link(service.http_client, invite)
-            return await _befriend(service, link, invite, joins_circle=joins_circle)
+            return await befriend(service, link, invite, joins_circle=joins_circle)
         case invites.PubInvite():
             return await _join_pub(service, invite)
         case invites.OpenRoom():
@@ -115,9 +115,10 @@ async def open_invite(service: Service, invite: Invite) -> Invite:
     return invite
 
 
-async def _befriend(
+async def befriend(
     service: Service, link: invites.FriendLink, short: ShortLink | None, *, joins_circle: bool
 ) -> Joined:
+    """Accept a friend link; ``short`` is the short link that led to it. Raises ApiError."""
     friend, circle = link.friend, link.circle if joins_circle else None
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))

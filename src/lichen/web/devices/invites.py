@@ -28,7 +28,7 @@ async def join_from_device(service: Service, invite: Invite) -> join.Joined:
             opened = replace(opened, friend=friend, room=room)
             if isinstance(invite, ShortLink):
                 # Asked a second time, the room could answer with another link.
-                return await join._befriend(service, opened, invite, joins_circle=True)
+                return await join.befriend(service, opened, invite, joins_circle=True)
         case PubInvite():
             opened = replace(opened, pub=await _permitted(service, http, opened.pub))
         case OpenRoom():
