@@ -21,7 +21,7 @@ def answer(probe: Any, connection: int, first: int, *messages: bytes) -> None:
     """Wait for the request for own messages from ``first`` on, and answer it."""
     probe.wait(1.0)
     sent = [each for each in probe.everything if getattr(each, "connection", 0) == connection]
-    request = [call for call in probe.opened(sent) if b'"limit"' in call.args][-1]
+    request = [call for call in probe.opened(sent) if b'"live":false' in call.args][-1]
     assert orjson.loads(request.args)[0]["seq"] == first
     probe.give(connection, *messages, call=request.call)
     probe.ingest()
@@ -265,7 +265,7 @@ def test_a_peer_without_notes_counts_if_it_sends_just_the_newest_message(
     probe.connect_ebt(1, {0: 4})
     silent = probe.connect_ebt(2) if speaks_ebt else connect_without_ebt(probe, 2)
     answer(probe, silent, 2, *(probe.message(0, each) for each in sent))
-    assert (probe.ids[2] in probe.node.own_feed.holders) is (sent == (2,))
+    assert (probe.ids[2] in probe.node.own_feed.holders) is (2 in sent)
     probe.wait(11.0)
     assert probe.node.is_guarded is (sent != (2,))
 

@@ -25,11 +25,12 @@ HISTORY = ("createHistoryStream",)
 
 
 def request_own(
-    state: CoreState, session: Session, first: int, limit: int, listener: Listener
+    state: CoreState, session: Session, first: int, listener: Listener, *, only_one: bool = False
 ) -> int:
-    """Ask a peer for a few own messages, to learn whether it has them; return the call."""
+    """Ask a peer for own messages from a sequence on, to learn what it has; return the call."""
     session.is_asked_for_receipt = True
-    args = b'[{"id":"%s","seq":%d,"limit":%d,"keys":false}]' % (state.own.encode(), first, limit)
+    extent = b'"limit":1' if only_one else b'"live":false'
+    args = b'[{"id":"%s","seq":%d,%s,"keys":false}]' % (state.own.encode(), first, extent)
     return session.open_call(state.out, HISTORY, args, CallKind.SOURCE, listener)
 
 

@@ -1,8 +1,9 @@
 """Asks peers for the newest own message while the publishing guard is up.
 
 Some peers send no notes, none notes what it gets later from a third, and a sequence does not
-identify a branch. So each is asked for two messages with ``createHistoryStream``, from the newest
-one here. If only that comes, the peer has nothing newer. The store compares it with the log.
+identify a branch. ssb-server does not even send by EBT what it believes we once had. So each is
+asked with ``createHistoryStream`` for all from the newest message here, which the store compares
+with the log. The last message before the end of the stream is the peer's newest.
 """
 
 import msgspec
@@ -19,18 +20,19 @@ ASK_S_MIN = 0.3
 """The pause after a connection or an own message; a burst of messages costs one request."""
 ASK_S_MAX = 30.0
 """The longest interval between requests to a peer that lacks the newest message."""
-_LIMIT = 2
+EBT_WAIT_S = 1.0
+"""Until the interval has grown to this, a peer that notes more is left to send it by EBT."""
+_MORE = 2**31
+"""The claim of a peer that is sending newer messages, until its stream ends."""
 
 
 class _Request(msgspec.Struct):
     """The last request to one peer."""
 
-    first: int = 0
+    last: int = 0
+    """The sequence of the last message that came in order."""
     count: int = 0
-    """How many messages came, in order from ``first``."""
     is_open: bool = False
-    is_final: bool = False
-    """Asking again for the same sequence would add nothing."""
     wait_s: float = ASK_S_MIN
 
 
@@ -65,30 +67,41 @@ class NewestOwn(CallPart):
         is_futile = session.is_own_refuted or state.own in state.ebt.sources.frozen
         if not state.own_feed.is_guarded or session.refuses_history or is_futile:
             return
-        if request.is_final and request.first == first:
+        if request.is_open:
+            return  # its end sets the timer again
+        if request.count and request.last == first:
             return
-        # A peer that declines the feed (-1) has none, and one that notes more sends it by EBT.
-        is_useful = 0 <= (session.noted(state.own) or 0) <= state.log.received(state.own)
-        if session.has_begun and is_useful and not request.is_open:
-            request.first, request.count, request.is_open, request.is_final = first, 0, True, False
-            request_own(state, session, first, _LIMIT, self._listener)
+        noted = session.noted(state.own) or 0  # -1 if it declines the feed
+        is_coming = noted > state.log.received(state.own) and request.wait_s < EBT_WAIT_S
         request.wait_s = min(request.wait_s * 1.5, ASK_S_MAX)
-        state.timers.set("newest-own", now + request.wait_s, connection)
+        if session.has_begun and noted >= 0 and not is_coming:
+            request.last, request.count, request.is_open = first - 1, 0, True
+            request_own(state, session, first, self._listener)
+        else:
+            state.timers.set("newest-own", now + request.wait_s, connection)
 
-    def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
+    def _receive(self, session: Session, event: ItemsReceived, now: float) -> None:
         state, request = self._state, self._requests[session.connection]
-        for item in event.items[: _LIMIT - request.count]:
-            raw, due = state.parse(item), (state.own, request.first + request.count)
+        batch = []
+        for raw in map(state.parse, () if session.is_own_refuted else event.items):
+            due = state.own, request.last + 1
             if isinstance(raw, RawMessage) and (raw.author, raw.sequence) == due:
-                request.count += 1
-                session.ingest(state.out, [raw], session.peer, verifies_all=True)
+                request.last += 1
+                batch.append(raw)
+        request.count += len(batch)
+        session.ingest(state.out, batch, session.peer, verifies_all=True)
+        if request.last > state.log.received(state.own):
+            self._record(session, _MORE, now)
 
     def _ended(self, session: Session, event: CallEnded, now: float) -> None:
-        state, request = self._state, self._requests[session.connection]
+        request = self._requests[session.connection]
         request.is_open = False
-        if event.error is not None:
-            return
-        request.is_final = request.count == 1
-        # After two messages a third may exist, which is assumed until the next answer.
-        claim = (0, request.first, request.first + _LIMIT)[request.count]
+        if event.error is None:
+            self._record(session, request.last if request.count else 0, now)
+        else:
+            request.count = 0
+        self._state.timers.set("newest-own", now + request.wait_s, session.connection)
+
+    def _record(self, session: Session, claim: int, now: float) -> None:
+        state = self._state
         state.record_own_claim(session, max(claim, session.noted(state.own) or 0), now)

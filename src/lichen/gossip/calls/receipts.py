@@ -151,7 +151,7 @@ class Receipts(CallPart):
             return
         receipt.asked = max(1, sequence)
         receipt.claimed = min(self._claim(session) or 0, sequence)
-        receipt.call = request_own(state, session, receipt.asked, 1, self._listener)
+        receipt.call = request_own(state, session, receipt.asked, self._listener, only_one=True)
         state.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:

@@ -265,7 +265,7 @@ class Session(FlowControl):
         """Record how much of a run was sent."""
         run, self.in_flight = self.in_flight, None
         stream = self.server.streams.get(event.call)
-        is_receipt = stream is not None and stream.feed == self.peer and stream.left in (0, 1)
+        is_receipt = stream is not None and stream.feed == self.peer and stream.left == 0
         if not is_receipt:
             self.sent_count += event.last - event.first + 1
         self.report_drained(event.queued_bytes, now)
