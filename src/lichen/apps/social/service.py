@@ -35,6 +35,7 @@ from lichen.sdk import (
     to_json,
 )
 from lichen.sdk.blocks import block_contents, unfollow_contents
+from lichen.text.emoji import qualified
 from lichen.words import N_, Phrase
 
 TIMELINE_MAX = 1000
@@ -99,8 +100,13 @@ async def vote(peer: Peer, request: api.Vote) -> Published:
         wish = expression if value else None
         return await react_privately(peer, key, wish, dry_run=request.dry_run)
     content = social.encode_vote(social.Vote(key, *wanted))
+    is_same = (
+        current is not None
+        and current[0] == value
+        and qualified(current[1]) == qualified(wanted[1])
+    )
     # Without a vote, or after a withdrawal, there is nothing to withdraw.
-    is_already = current == wanted or (value == 0 and (current is None or current[0] == 0))
+    is_already = is_same or (value == 0 and (current is None or current[0] == 0))
     return await publish(peer, content, request, is_already=is_already)
 
 
