@@ -19,7 +19,7 @@ from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError, store_errors
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.system.drives import data_folder
-from lichen.system.files import make_folder, write_file
+from lichen.system.files import atomic_file, make_folder
 from lichen.system.locks import take_turn
 from lichen.words import phrase_of
 
@@ -93,7 +93,8 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
             for name, value in changes.items():
                 text = _with_value(text, name, value)
             _parse(path, text)
-            write_file(path, text.encode(errors="replace"))
+            with atomic_file(path) as file:
+                file.write(text.encode(errors="replace"))
     except OSError as error:
         raise _disk_error(path, error) from error
 

@@ -31,7 +31,6 @@ from lichen.system.files import (
     flush_folders,
     link_or_copy,
     remove_file,
-    remove_folder,
     replace_file,
 )
 from lichen.system.permissions import is_exposed, restrict
@@ -74,7 +73,10 @@ class Blobs:
         """Open or create the folder, remove leftovers of a crash, and list the blobs."""
         blobs = cls(directory)
         directory = blobs._directory
-        remove_folder(directory / _TEMPORARY)
+        for path in (directory / _TEMPORARY).glob("*"):
+            if path.name.isdecimal():
+                with suppress(OSError):
+                    remove_file(path)
         for folder in (directory, directory / _TEMPORARY, directory / _ALGORITHM):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             with suppress(OSError):  # some file systems have no permissions

@@ -91,7 +91,7 @@ def remove_file(path: Path) -> None:
 
 
 def remove_folder(path: Path) -> None:
-    """Delete a folder and its content, as far as that is possible."""
+    """Delete a folder and its content, as far as possible. Not for one that the user chose."""
     shutil.rmtree(path, ignore_errors=True)
     if HAS_BUSY_FILES and path.is_dir():
         with suppress(OSError):
@@ -99,6 +99,12 @@ def remove_folder(path: Path) -> None:
                 for name in names:
                     remove_file(Path(folder, name))
         shutil.rmtree(path, ignore_errors=True)
+
+
+def remove_if_empty(folder: Path) -> None:
+    """Delete a folder if it exists and has nothing in it."""
+    with suppress(OSError):
+        _retry(folder.rmdir)
 
 
 def flush(descriptor: int) -> None:

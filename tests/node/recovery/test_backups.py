@@ -240,3 +240,32 @@ def test_one_at_a_time_and_a_shutdown_leaves_nothing(
     play(scene)
     assert [each.name for each in stick.iterdir()] == [backup_folder.MARKER_FILE]
     assert not (tmp_path / "peer" / "backup.staging").exists()
+
+
+def test_pruning_deletes_only_the_parts_in_folders_that_lichen_named(
+    play: Any, stick: Path
+) -> None:
+    def files() -> set[Path]:
+        return set(stick.rglob("*"))
+
+    async def scene(owner: Owner) -> None:
+        await owner.tick(0)
+        (first,) = (each.path for each in find_backups(stick))
+        for name in ("Documents", "KEEP", f"{first.name} (copy)", f"{first.name[:-8]}00000000"):
+            shutil.copytree(first, stick / name)
+        part = first / "part-0001.lichen"
+        for copy in (stick, first / "part-0001 (copy).lichen", first / "part-0007.lichen"):
+            shutil.copy(part, copy)
+        for path in (
+            stick / "Documents" / "tax.pdf",
+            first / "tax.pdf",
+            first / "part-0002.lichen",
+        ):
+            path.write_text("mine")
+        before = files()
+        for day in range(1, 6):
+            await owner.tick(day)
+        assert before - files() == {part}
+        assert [day for day in days_of(stick) if day] == [3, 4, 5]
+
+    play(scene)

@@ -35,6 +35,7 @@ from lichen.store.errors import (
 )
 from lichen.store.maintenance import backup as plain
 from lichen.store.maintenance import parts
+from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.encrypted import (
     STAGING_FOLDER,
     EncryptedBackup,
@@ -262,6 +263,32 @@ def test_the_newest_own_backup_is_taken(peer: Peer, stick: Path, home: Path) -> 
     assert str(old) in caught.value.hint
     remove_backup(new, me)
     assert {path.name for path in stick.glob("lichen-*")} == {old.name, oldest.name}
+
+
+@pytest.mark.parametrize("is_encrypted", [True, False])
+def test_a_backup_that_is_given_up_leaves_the_files_of_others(
+    is_encrypted: bool, peer: Peer, stick: Path
+) -> None:
+    plain = Backup(peer.directory, stick / "plain", has_secret=False, program="", now_ms=0)
+    steps = (begin(peer, stick) if is_encrypted else plain).run()
+    next(each for each in steps if each.stage in {"verify", "blobs"})
+    [folder] = stick.iterdir()
+    (folder / "tax.pdf").touch()
+    steps.close()
+    assert list(folder.iterdir()) == [folder / "tax.pdf"]
+    back_up(peer, stick)
+    assert list(stick.glob("*/tax.pdf"))
+
+
+def test_a_failed_restore_leaves_the_files_of_others(peer: Peer, stick: Path, home: Path) -> None:
+    backup = back_up(peer, stick)
+    steps = EncryptedRestore(backup, home, peer.me.identity).run()
+    next(each for each in steps if each.stage == "decrypt")
+    (home / "tax.pdf").touch()
+    max(backup.iterdir()).unlink()
+    with pytest.raises(BackupDamaged):
+        list(steps)
+    assert {path.name for path in home.iterdir()} == {"lock", "tax.pdf"}
 
 
 def test_a_newer_format_is_refused(

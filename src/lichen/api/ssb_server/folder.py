@@ -17,7 +17,7 @@ from lichen.node.migration.config import encode_config
 from lichen.node.migration.folder import CONFIG_FILE, in_use, without_server
 from lichen.node.service import Service
 from lichen.store.binding import read_binding
-from lichen.system.files import make_folder, write_file
+from lichen.system.files import atomic_file, make_folder
 from lichen.system.locks import lock
 from lichen.system.sockets import unix_socket
 
@@ -49,15 +49,21 @@ async def serve_folder(service: Service) -> AsyncIterator[None]:
                 link.symlink_to(home.socket)
                 stack.callback(link.unlink, missing_ok=True)
         with _if_possible(folder / MANIFEST_FILE) as path:
-            write_file(path, manifest)
+            if served or not _is_foreign(path):
+                with atomic_file(path) as file:
+                    file.write(manifest)
         await service.listen()
         with _if_possible(folder / CONFIG_FILE) as path:
             assert service.listeners is not None, "it listens"
             if served and not path.exists() and (bound := read_binding(home.directory)):
-                write_file(
-                    path, encode_config(service.settings.host, service.listeners.port, bound)
-                )
+                with atomic_file(path) as file:
+                    file.write(encode_config(service.settings.host, service.listeners.port, bound))
         yield
+
+
+def _is_foreign(manifest: Path) -> bool:
+    """Return whether the file lists no methods. Backups and other programs use its name too."""
+    return manifest.exists() and b'"whoami"' not in manifest.read_bytes()
 
 
 def _lock_secret(service: Service, folder: Path) -> BinaryIO:

@@ -108,8 +108,15 @@ def back_up(
 
 
 def _prune(new: Path, manifest: Manifest, identity: Identity) -> Iterator[Progress]:
-    """Delete the identity's oldest backups, until few are left and the next one has room."""
-    older = [e for e in find_backups(new.parent) if e.path != new and e.belongs_to(identity)]
+    """Delete the identity's oldest backups, until few are left and the next one has room.
+
+    One that the owner has renamed or copied is neither counted nor deleted.
+    """
+    older = [
+        each
+        for each in find_backups(new.parent)
+        if each.path not in (new, new.parent) and each.has_given_name and each.belongs_to(identity)
+    ]
     # A date after the new one's means that a clock was wrong; such a backup must not stay for ever.
     older.sort(key=lambda each: (each.created_ms <= manifest.created_ms, each.created_ms))
     needed_bytes = GROWTH * sum(part.stat().st_size for part in new.iterdir())

@@ -8,7 +8,7 @@ written.
 """
 
 from collections.abc import Generator, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 
 import apsw
@@ -29,6 +29,7 @@ from lichen.store.maintenance.files import (
 from lichen.store.maintenance.manifest import (
     BACKUP_KIND,
     BACKUP_VERSION,
+    MANIFEST_FILE,
     BackupFile,
     Manifest,
     copying_to,
@@ -37,6 +38,7 @@ from lichen.store.maintenance.manifest import (
     write_manifest,
 )
 from lichen.store.maintenance.report import Progress
+from lichen.store.schema import delete_database
 from lichen.system.files import (
     copy_file,
     flush_file,
@@ -44,7 +46,7 @@ from lichen.system.files import (
     link_or_copy,
     make_folder,
     remove_file,
-    remove_folder,
+    remove_if_empty,
 )
 from lichen.system.permissions import restrict
 from lichen.words import N_
@@ -54,6 +56,7 @@ PAGES_AT_ONCE = 256
 BLOBS_AT_ONCE = 50
 """Blobs between two progress reports."""
 COPIED_FILES = (LOCAL_FILE, LOG_FILE)
+SCRATCH_SUFFIX = ".new"
 OTHER_PLACE_HINT = N_("Choose another place, preferably on another disk.")
 
 
@@ -87,9 +90,10 @@ class Backup:
             with copying_to(self._to):
                 yield from self._copy()
         except BaseException:
-            empty_folder(self._to)
+            with suppress(OSError):
+                remove_copies(self._to)
             if is_new:
-                self._to.rmdir()
+                remove_if_empty(self._to)
             raise
 
     def _check_source(self) -> None:
@@ -223,13 +227,19 @@ def _copy_rows(old: apsw.Connection, to: Path) -> Iterator[Progress]:
     yield Progress(to.name, pages, pages)
 
 
-def empty_folder(folder: Path, *but: str) -> None:
-    """Delete everything in a folder, except the files named in ``but``."""
-    for path in folder.iterdir():
-        if path.is_dir():
-            remove_folder(path)
-        elif path.name not in but:
-            remove_file(path)
+def remove_copies(folder: Path) -> None:
+    """Delete the files that a backup or a restore writes into a folder, and no others."""
+    manifest, blobs = folder / MANIFEST_FILE, folder / BLOBS_FOLDER
+    remove_file(manifest)
+    remove_file(manifest.with_suffix(SCRATCH_SUFFIX))
+    for suffix in ("", SCRATCH_SUFFIX):
+        remove_file(folder / f"{SECRET_FILE}{suffix}")
+        for name in COPIED_FILES:
+            delete_database(folder / f"{name}{suffix}")
+    for _, path, _ in list(find_blobs(blobs)):
+        remove_file(path)
+    for path in (*blobs.glob("sha256/??"), blobs / "sha256", blobs):
+        remove_if_empty(path)
 
 
 def read_facts(path: Path) -> Facts:

@@ -8,7 +8,6 @@ folder renamed. A restore authenticates the whole backup before it touches the t
 import hashlib
 import os
 import re
-import shutil
 import struct
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
@@ -28,7 +27,13 @@ from lichen.store.errors import (
 )
 from lichen.store.lock import DirectoryLock
 from lichen.store.maintenance import parts
-from lichen.store.maintenance.backup import COPIED_FILES, OTHER_PLACE_HINT, Backup, blob_name
+from lichen.store.maintenance.backup import (
+    COPIED_FILES,
+    OTHER_PLACE_HINT,
+    Backup,
+    blob_name,
+    remove_copies,
+)
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.manifest import (
     MANIFEST_BYTES_MAX,
@@ -44,13 +49,20 @@ from lichen.store.maintenance.manifest import (
 )
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import Restore, check_manifest, refuse_used_target
-from lichen.system.files import flush_folder, flush_folders, remove_folder, replace_file
+from lichen.system.files import (
+    flush_folder,
+    flush_folders,
+    remove_file,
+    remove_if_empty,
+    replace_file,
+)
 from lichen.words import N_, moment_at
 
 STAGING_FOLDER = "backup.staging"
 """In the data directory: the copies of the databases, while they are encrypted."""
 BACKUP_LOCK_FILE = "lock.backup"
 _UNFINISHED = "lichen-unfinished-"
+_FINISHED = re.compile(r"lichen-[0-9]{4}-[0-9]{2}-[0-9]{2}-[0-9]{4}-(?P<salt>[0-9a-f]{8})")
 _ENTRY = struct.Struct(">BQ")
 """Precedes each file: the length of its name, and its size."""
 _BLOB_NAME = re.compile(r"blobs/sha256/[0-9a-f]{2}/[0-9a-f]{62}")
@@ -68,6 +80,14 @@ class FoundBackup(msgspec.Struct, frozen=True):
         """Whether this version can tell whose it is."""
         return self.header is not None and self.header.version == parts.VERSION
 
+    @property
+    def has_given_name(self) -> bool:
+        """Whether its folder is named as when it was made, in whichever time zone."""
+        name = _FINISHED.fullmatch(self.path.name)
+        if name is None or self.header is None or self.path.is_symlink():
+            return False
+        return name["salt"] == self.header.salt[:4].hex()
+
     def belongs_to(self, identity: Identity) -> bool:
         """Return whether the header says that this identity's key opens it."""
         if self.header is None or not self.is_readable:
@@ -76,28 +96,34 @@ class FoundBackup(msgspec.Struct, frozen=True):
 
 
 def find_backups(folder: Path) -> list[FoundBackup]:
-    """Return the encrypted backup that a folder is, or else those in it, newest first."""
-    found: list[FoundBackup | None] = [_look_at(folder)]
-    if found == [None]:
-        with suppress(OSError):
-            found = [_look_at(path) for path in folder.iterdir()]
+    """Return the encrypted backups in a folder and its subfolders, newest first."""
+    found = [_look_at(folder)]
+    with suppress(OSError):
+        found += map(_look_at, sorted(folder.iterdir()))
     return sorted(filter(None, found), key=lambda each: each.created_ms, reverse=True)
 
 
 def remove_backup(path: Path, identity: Identity) -> None:
-    """Delete a backup; if that is interrupted, the identity's next backup deletes the rest."""
-    unfinished = _unfinished_folder(path.parent, identity)
-    remove_folder(unfinished)
-    replace_file(path, unfinished)
-    flush_folder(path.parent)
-    remove_folder(unfinished)
-    if unfinished.exists():
-        shutil.rmtree(unfinished)  # raises the reason
+    """Delete the parts of a backup, and then its folder if that is empty.
+
+    If that is interrupted, the identity's next backup deletes the rest.
+    """
+    found, unfinished = _look_at(path), _unfinished_folder(path.parent, identity)
+    own = [
+        each for each in parts.find_parts(path) if found and parts.is_part_of(each, found.header)
+    ]
+    if set(own) == set(path.iterdir()) and not unfinished.exists():
+        replace_file(path, unfinished)  # so that an interruption leaves no incomplete backup
+        flush_folder(path.parent)
+        path = unfinished
+    for part in own:
+        remove_file(path / part.name)
+    remove_if_empty(path)
 
 
 def _look_at(folder: Path) -> FoundBackup | None:
     with suppress(OSError):
-        paths = sorted(folder.glob(parts.PART_PATTERN))
+        paths = parts.find_parts(folder)
         if paths and not folder.name.startswith(_UNFINISHED):
             for path in paths:
                 with suppress(OSError, BackupDamaged), path.open("rb") as file:
@@ -141,7 +167,7 @@ class EncryptedBackup(Backup):
         self._check_source()
         with DirectoryLock(self._directory, BACKUP_LOCK_FILE), self._temporary_folders():
             with copying_to(self._directory):
-                self._to.mkdir(0o700)
+                self._to.mkdir(0o700, exist_ok=True)
                 manifest = yield from self._copy_databases()
             if manifest.feed not in (None, self._identity.id):
                 raise WrongIdentity(manifest.feed, self._identity.id)
@@ -160,14 +186,19 @@ class EncryptedBackup(Backup):
         try:
             self._refuse_inside(self.path)
             with using_folder(self.path.parent, OTHER_PLACE_HINT):
-                self._unfinished.mkdir(0o700)
+                self._unfinished.mkdir(0o700, exist_ok=True)
             yield
         finally:
             self._remove_temporary()
 
     def _remove_temporary(self) -> None:
-        for folder in (self._to, self._unfinished):
-            remove_folder(folder)
+        with suppress(OSError):
+            remove_copies(self._to)
+        with suppress(OSError):
+            for part in parts.find_parts(self._unfinished):
+                remove_file(part)
+        remove_if_empty(self._to)
+        remove_if_empty(self._unfinished)
 
     def _encrypt(self, manifest: Manifest) -> Iterator[Progress]:
         total = sum(file.bytes for file in manifest.files.values())
@@ -208,7 +239,7 @@ class EncryptedBackup(Backup):
         replace_file(self._unfinished, self.path)
         flush_folder(self.path.parent)
         if _look_at(self.path) is None:  # fusefat empties a folder that is renamed
-            remove_folder(self.path)
+            remove_if_empty(self.path)
             raise lost
         self.manifest = manifest
 

@@ -5,6 +5,7 @@ The header has the backup's salt and the part's number, so a part is valid in on
 ``docs/explanation/storage.md`` specifies the format.
 """
 
+import re
 import struct
 from collections.abc import Iterable, Iterator
 from itertools import count
@@ -28,6 +29,7 @@ PART_BYTES_MAX = 2_000_000_000
 RECORD_BYTES_MAX = 1 << 18
 """The most plain text in one record. Larger buffers were measured to be slower."""
 PART_PATTERN = "part-*.lichen"
+_PART_NAME = re.compile(r"part-[0-9]{4}\.lichen")
 _KEY_LABEL = b"lichen encrypted backup key"
 _HEADER = struct.Struct(">16sHQ32s32sI")
 _CHECKSUM_BYTES = 16
@@ -121,6 +123,23 @@ def read_parts(folder: Path, header: Header, key: bytes) -> Iterator[bytes]:
             raise BackupRefused(words, reconnect_hint(folder)) from error
         if tag == _END_OF_BACKUP:
             return
+
+
+def find_parts(folder: Path) -> list[Path]:
+    """Return the files in a folder that are named as parts, in order."""
+    return sorted(path for path in folder.glob(PART_PATTERN) if _PART_NAME.fullmatch(path.name))
+
+
+def is_part_of(path: Path, header: Header | None) -> bool:
+    """Return whether a file is a part of this backup under its own name, or an empty one."""
+    if path.is_symlink() or not path.is_file():
+        return False
+    try:
+        with path.open("rb") as file:
+            found, number = read_header(file)
+    except BackupDamaged:
+        return path.stat().st_size == 0
+    return found == header and path == _part_path(path.parent, number)
 
 
 def reconnect_hint(folder: Path) -> str:

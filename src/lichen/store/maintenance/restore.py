@@ -17,7 +17,7 @@ from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
-from lichen.store.maintenance.backup import blob_name, empty_folder, read_facts
+from lichen.store.maintenance.backup import SCRATCH_SUFFIX, blob_name, read_facts, remove_copies
 from lichen.store.maintenance.files import LOCAL_FILE, RESTORING_FILE, SCHEMAS, SECRET_FILE
 from lichen.store.maintenance.manifest import (
     Manifest,
@@ -44,7 +44,6 @@ from lichen.words import N_
 
 BLOBS_AT_ONCE = 20
 """Blobs between two progress reports."""
-_SCRATCH = ".new"
 _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
 _NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
@@ -106,7 +105,7 @@ class Restore:
     def _undo(self) -> None:
         """Leave the folder as it was before a restore that failed."""
         with suppress(OSError):
-            empty_folder(self._directory, *_NO_DATA, RESTORING_FILE)
+            remove_copies(self._directory)
             flush_folder(self._directory)
             remove_file(self._mark)
 
@@ -145,7 +144,7 @@ class Restore:
         kept = self.manifest.files.get(SECRET_FILE)
         if name == SECRET_FILE and kept is not None:
             return hash_file(self._directory / name) == kept
-        return name.partition(_SCRATCH)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
+        return name.partition(SCRATCH_SUFFIX)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
 
     def _copy(self) -> Iterator[Progress]:
         yield from self._copy_blobs()
@@ -157,7 +156,7 @@ class Restore:
         yield Progress("restore", len(names), len(names))
 
     def _copy_file(self, name: str, pieces: Iterable[bytes | memoryview]) -> None:
-        scratch = self._directory / f"{name}{_SCRATCH}"
+        scratch = self._directory / f"{name}{SCRATCH_SUFFIX}"
         delete_database(scratch)
         with new_file(scratch, 0o400 if name == SECRET_FILE else 0o600) as file:
             file.writelines(pieces)
