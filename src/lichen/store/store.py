@@ -239,6 +239,11 @@ class Store:
             return OwnFeedForked(self.directory, fork.sequence)
         return DataDirCopied(self.directory) if self._is_copy else None
 
+    @property
+    def is_copy(self) -> bool:
+        """Whether this directory is a copy that its owner has not confirmed."""
+        return self._is_copy
+
     def confirm_only_copy(self) -> None:
         """Record this directory as the original. Blocks; raises ``StoreError``."""
         if self._is_copy:

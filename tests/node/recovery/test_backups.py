@@ -269,3 +269,17 @@ def test_pruning_deletes_only_the_parts_in_folders_that_lichen_named(
         assert [day for day in days_of(stick) if day] == [3, 4, 5]
 
     play(scene)
+
+
+def test_a_copy_makes_none_until_it_is_confirmed(play: Any, tmp_path: Path) -> None:
+    async def copy(owner: Owner) -> None:
+        assert not await owner.tick(1)
+        assert "only copy" in (await owner.finding())[1]
+        with pytest.raises(ApiError, match="only copy"):
+            owner.backups.begin()
+        await owner.call("lichen.confirmOnlyCopy")
+        assert await owner.tick(1)
+
+    play(Owner.post)
+    shutil.copytree(tmp_path / "peer", tmp_path / "copy")
+    play(copy, "copy")

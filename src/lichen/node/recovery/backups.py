@@ -21,6 +21,7 @@ from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.tasks import in_threads
 from lichen.node.values import to_json
+from lichen.store.errors import DataDirCopied
 from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S, HOUR_S
 
@@ -127,6 +128,9 @@ class Backups:
         if not words.is_checked(self._context.store.local, self._context.keyring.id):
             message = N_("Backups wait until you have checked the recovery words that open them.")
             return ApiError("refused", message, N_("In a terminal: lichen identity check"))
+        if self._context.store.is_copy:  # its backups would push out those of the original
+            message = N_("Backups wait until you confirm that this is the only copy of your data.")
+            return ApiError("refused", message, DataDirCopied(self._context.home.directory).hint)
         if self._context.shell.is_guarded:
             message = N_("Backups wait until your own messages are back and you can publish.")
             hint = N_("Connect to people who know you, or: lichen allow-publishing")
