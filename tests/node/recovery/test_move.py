@@ -1,6 +1,7 @@
 """A move takes over what was previewed, once, and keeps private what was private."""
 
 import asyncio
+import time
 from typing import Any
 
 import pytest
@@ -129,6 +130,31 @@ def test_a_date_undoes_what_a_thief_wrote_even_if_later_messages_are_backdated(v
         await site.reopen()
         assert public(site) == [follow(ANA)]
         assert site.service.keyring.earlier == {old: 1}
+
+    visit(scene)
+
+
+def test_an_old_message_with_a_future_date_does_not_end_the_feed(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        service, future_ms = site.service, time.time() * 1000 + 3e9
+        block = {"type": "contact", "contact": CY, "blocking": True, "recps": [site.own]}
+        written = (
+            (follow(ANA), future_ms),
+            (follow(BO), future_ms + 1000),
+            (block, 1500.0),
+            (follow(ANA, following=False), future_ms),
+            (follow(BO, following=False), 3000.0),
+        )
+        for content, at_ms in written:
+            texts = await service.groups.seal([content])
+            await asyncio.wrap_future(service.store.publish(texts, service.keyring.identity, at_ms))
+        preview = await site.call("lichen.previewMove", {"asOfMs": 2000})
+        assert [(each["kind"], each["subject"]) for each in preview["entries"]] == [
+            ("block", CY), ("follow", BO), ("follow", ANA),
+        ]  # fmt: skip
+        old = (await move(site.call, asOfMs=2000))["old"]
+        await site.reopen()
+        assert site.service.keyring.earlier == {old: 3}
 
     visit(scene)
 

@@ -4,6 +4,7 @@ It reads the log and no view, because the state must be that after a given messa
 """
 
 import math
+import time
 from collections.abc import Iterator
 
 import msgspec
@@ -27,6 +28,8 @@ from lichen.store.views.rows import decode_value
 from lichen.text.references import channel_meant
 
 Content = dict[str, JsonValue]
+SKEW_MS_MAX = 300_000
+"""How far a date may lie after the message's arrival before it counts as wrong."""
 
 
 class Entry(msgspec.Struct, frozen=True, rename="camel"):
@@ -65,13 +68,8 @@ class Decisions:
         """Read up to a sequence, and stop at the first message after a time. Blocks."""
         keyring = context.keyring
         has_key = self.feed in (keyring.id, *keyring.earlier)
-        for stored in _messages(context, self.feed, last):
-            value = decode_value(stored.data)
-            claimed_ms, content = value.get("timestamp"), value.get("content")
-            at_ms = stored.received_ms  # a clock that was ahead must not end the feed early
-            at_ms = min(at_ms, claimed_ms) if isinstance(claimed_ms, int | float) else at_ms
-            if at_ms > until_ms:
-                break
+        for stored, at_ms in _until(_messages(context, self.feed, last), until_ms):
+            content = decode_value(stored.data).get("content")
             self.sequence, self.at_ms = stored.sequence, max(at_ms, 0)
             if isinstance(content, dict):
                 self._fold_public(content)
@@ -146,6 +144,27 @@ class Decisions:
 def encode_fact(kind: str, name: str, value: JsonValue) -> Content:
     """Return the content of a fact, without its recipient."""
     return {"type": facts.TYPE, "kind": kind, "name": name, "value": value}
+
+
+def _until(messages: Iterator[Stored], until_ms: float) -> Iterator[tuple[Stored, float]]:
+    """Yield the messages up to a time, each with the latest time at which it can have been written.
+
+    A date after the message's arrival is wrong. The arrival may be years late, as after a return
+    from the recovery words, so the next message with a possible date decides about such a message.
+    """
+    now_ms = time.time() * 1000
+    undated: list[Stored] = []
+    for stored in messages:
+        claimed = decode_value(stored.data).get("timestamp")
+        claimed_ms = claimed if isinstance(claimed, int | float) else math.inf
+        at_ms = min(claimed_ms, stored.received_ms, now_ms)
+        if at_ms <= until_ms:
+            yield from ((each, at_ms) for each in (*undated, stored))
+            undated.clear()
+        elif claimed_ms > at_ms + SKEW_MS_MAX:
+            undated.append(stored)
+        else:
+            return
 
 
 def _messages(context: Context, feed: FeedId, last: int) -> Iterator[Stored]:
