@@ -60,6 +60,11 @@ class OfflineClient:
     def __init__(self, service: Service) -> None:
         self._service = service
 
+    @property
+    def is_new_identity(self) -> bool:
+        """Whether opening the data directory created its identity."""
+        return self._service.is_new_identity
+
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
         """Call an async method. Raises ApiError."""
         async with aclosing(self._run(name, "async", args)) as answers:

@@ -142,7 +142,7 @@ class Output:
     def alert(self, text: str) -> None:
         """Print a warning that scripts must see too: with ``--json``, as ``{"warning": text}``."""
         if self.is_json:
-            click.echo(json_line({"warning": text}).decode(), nl=False, err=True)
+            _write_error(json_line({"warning": text}).decode().removesuffix("\n"))
         self.warning(text)
 
     def progress(self, text: str) -> None:

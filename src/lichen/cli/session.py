@@ -133,10 +133,15 @@ class Session:
 
     @asynccontextmanager
     async def checking(self, client: object) -> AsyncIterator[None]:
-        """Warn once if a client's peer needs a restart, and add that hint to the block's errors."""
+        """Warn once if a client's peer needs a restart, and add that hint to the block's errors.
+
+        Also say so if opening the client created an identity.
+        """
         from lichen.api.socket_client import SocketClient  # noqa: PLC0415 (not for --help)
         from lichen.cli.outdated import explain, find_outdated  # noqa: PLC0415
 
+        if getattr(client, "is_new_identity", False):
+            warn_of_new_identity(self.out, self.home)
         if self._outdated is None and isinstance(client, SocketClient):
             self._outdated = await find_outdated(client, self.home)
             if self._outdated is not None:
@@ -167,6 +172,11 @@ async def connect(home: "Home", settings: "Settings") -> AsyncIterator["Client"]
 
 
 log_to_stderr = log.to_stderr
+
+
+def warn_of_new_identity(out: Output, home: "Home") -> None:
+    """Say that an identity was created, also to scripts: the folder may have been mistyped."""
+    out.alert(_("Created a new identity in {path}").format(path=home.secret))
 
 
 def member(value: JsonValue, *path: str) -> JsonValue:

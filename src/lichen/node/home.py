@@ -105,6 +105,11 @@ class Home(msgspec.Struct, frozen=True):
         return self.directory / "secret"
 
     @property
+    def has_secret(self) -> bool:
+        """Return whether the secret file exists."""
+        return os.path.exists(self.secret)  # noqa: PTH110 (never raises)
+
+    @property
     def socket(self) -> Path:
         """Return the path of the local socket, inside the directory if possible.
 

@@ -20,7 +20,7 @@ from lichen.cli.command import (
     usage_error,
 )
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.session import Session, log_to_stderr, warn_of_new_identity
 from lichen.cli.since import Since, since_option
 from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.words import WORDS, _
@@ -164,6 +164,15 @@ def start_command(
     """
     from lichen.rooms.runner import Options, run_server  # noqa: PLC0415 (slow, and not for --help)
 
+    is_new = not home_of(session).has_secret
+
+    def on_ready(db: "ServerDatabase", listening: str) -> None:
+        nonlocal is_new  # a pub is ready again after a repair
+        if is_new:
+            warn_of_new_identity(session.out, home_of(session))
+        is_new = False
+        _introduce(session, db, listening)
+
     raise_file_limit(limits.FILES_MAX)
     with redirect_stderr(NonBlockingStderr(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
@@ -173,7 +182,7 @@ def start_command(
             session.settings_in(home_of(session)),
             Options(**options),
             _given(name=name, mode=mode),
-            partial(_introduce, session),
+            on_ready,
         )
 
 

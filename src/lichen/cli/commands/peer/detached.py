@@ -7,7 +7,7 @@ from pathlib import Path
 
 from lichen.cli import settings
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, member, number_member
+from lichen.cli.session import Session, member, number_member, warn_of_new_identity
 from lichen.cli.words import _
 from lichen.node.autostart import job_for
 from lichen.node.errors import EXIT_CODES, ApiError
@@ -37,12 +37,15 @@ async def start_peer(session: Session) -> None:
     job = job_for(session.home.directory)
     log, child = log_path(job.name), None
     earlier = _read(log)
+    had_identity = session.home.has_secret
     with suppress(TimeoutError):
         async with asyncio.timeout(START_S_MAX):
             while True:
                 code = child and child.poll()
                 is_ready = await _is_ready(session)
                 if is_ready:
+                    if child is not None and not had_identity:
+                        warn_of_new_identity(session.out, session.home)
                     return
                 if is_ready is None and code is not None:
                     raise _failure(code, _read(log).removeprefix(earlier))

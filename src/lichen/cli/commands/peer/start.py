@@ -21,7 +21,7 @@ from lichen.cli.commands.peer.progress import print_progress
 from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
-from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.session import Session, log_to_stderr, warn_of_new_identity
 from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
@@ -239,7 +239,7 @@ async def _introduce(out: Output, service: "Service") -> None:
         await out.write_async(json_line(started))
         return
     if service.is_new_identity:
-        out.info(_("Created a new identity in {path}").format(path=service.home.secret))
+        warn_of_new_identity(out, service.home)
     rows: list[tuple[str, str]] = [(_("You are"), service.keyring.id)]
     rows += [(_("Reachable at"), address) for address in addresses[:1]]
     rows += [(_("or at"), address) for address in addresses[1:]]
