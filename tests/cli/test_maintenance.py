@@ -162,7 +162,7 @@ def test_words_restore_the_newest_encrypted_backup(
     assert not again.exists()
     ended = lichen(*restore, "--words", str(tmp_path / "words"))
     assert ended.code == Exit.DONE
-    assert f"The newest backup is {backups[1]}" in ended.err
+    assert f"Chosen backup:\n  {backups[1]}" in ended.err
     assert "secret key was not in it" not in ended.err
     assert lichen("whoami", "--home", str(again)).out == lichen("whoami", "--home", home).out
     assert len(lichen("log", "--home", str(again), "--json").lines) == 20

@@ -5,9 +5,8 @@ in use. Long tasks yield progress records, and then their result with ``done`` s
 """
 
 import asyncio
-import os
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
 from contextlib import aclosing, suppress
 from pathlib import Path
 
@@ -17,7 +16,6 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
-from lichen.feed.identity import Identity
 from lichen.node.app import Item, Method, answer, source
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import Home, Settings
@@ -28,11 +26,9 @@ from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed
 from lichen.store.lock import REPAIR_LOCK_FILE, is_locked
 from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.check import Check
-from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups
-from lichen.store.maintenance.manifest import MANIFEST_FILE
 from lichen.store.maintenance.repair import Repair, settle_audit
 from lichen.store.maintenance.report import Depth, Progress, Report
-from lichen.store.maintenance.restore import Restore, refuse_used_target
+from lichen.store.maintenance.restore import Restore
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.version import __version__
 from lichen.words import N_
@@ -202,30 +198,27 @@ async def back_up(
     yield {"done": True, "path": path, "manifest": to_json(work.manifest)}
 
 
-def plan_restore(path: Path, home: Home, ask_identity: Callable[[], Identity]) -> Restore:
-    """Return the restore for a backup of either kind; only an encrypted one needs the identity."""
-    if os.path.exists(path / MANIFEST_FILE) or not find_backups(path):  # noqa: PTH110 (never raises)
-        return Restore(path, home.directory)
-    with store_errors():
-        refuse_used_target(home.directory)  # before anybody types the words
-    return EncryptedRestore(path, home.directory, ask_identity())
-
-
 async def restore(backup: Path | Restore, home: Home) -> Records:
     """Restore a plain backup into an empty data directory, or carry out a planned restore."""
     with store_errors():
         work = backup if isinstance(backup, Restore) else Restore(backup, home.directory)
         async for record in run_steps(work.run()):
             yield record
-        yield {
-            "done": True,
-            "backup": str(work.backup),
-            "directory": str(home.directory),
-            "secret": str(home.secret),
-            "manifest": to_json(work.manifest),
-            "blobsDamaged": work.blobs_damaged,
-            "blobsMissing": work.blobs_missing,
-        }
+        yield restore_result(work, home)
+
+
+def restore_result(work: Restore, home: Home) -> dict[str, JsonValue]:
+    """Return the last record of a restore."""
+    return {
+        "done": True,
+        "backup": str(work.backup),
+        "directory": str(home.directory),
+        "secret": str(home.secret),
+        "manifest": to_json(work.manifest),
+        "blobsDamaged": work.blobs_damaged,
+        "blobsMissing": work.blobs_missing,
+        "linksClosed": work.links_closed,
+    }
 
 
 def formats_of(directory: Path, settings: Settings) -> dict[str, FeedFormat]:

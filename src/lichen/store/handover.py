@@ -51,15 +51,16 @@ class Handover(msgspec.Struct, frozen=True):
     """Written to local.db; None deletes a setting."""
 
 
-def stage_handover(directory: Path, handover: Handover, secret: bytes) -> None:
+def stage_handover(directory: Path, handover: Handover, secret: bytes | None) -> None:
     """Commit a change durably. The caller holds the directory's lock. Raises ``OSError``."""
     incoming = directory / INCOMING_FOLDER
     make_folder(incoming)
     scratch = incoming / f"{_COMMIT_FILE}.new"
     for path, data in ((incoming / SECRET_FILE, secret), (scratch, msgspec.json.encode(handover))):
         remove_file(path)
-        with new_file(path, 0o400) as file:
-            file.write(data)
+        if data is not None:
+            with new_file(path, 0o400) as file:
+                file.write(data)
     flush_folder(incoming)
     replace_file(scratch, incoming / _COMMIT_FILE)
     flush_folder(incoming)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.api.call import OwnCall
+from lichen.api.maintenance import restore_result
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Method, answer, source
 from lichen.node.later import later
@@ -18,6 +19,7 @@ from lichen.node.values import to_json
 
 if TYPE_CHECKING:
     from lichen.node.recovery import comeback
+    from lichen.store.maintenance.restore import Restore
 else:
     comeback = later("lichen.node.recovery.comeback")
 
@@ -35,6 +37,7 @@ async def import_identity(call: OwnCall) -> AsyncIterator[JsonValue]:
     Takes ``{secret, backup, hasWords, replacesGuarded}``: the text of a secret file, the path of a
     backup to restore, whether the owner has the recovery words, and whether to give up an identity
     that still waits for its feed. Yields the progress of the restore as ``{stage, count, total}``.
+    Its last record also has ``done``, ``backup``, ``manifest`` and ``linksClosed``.
     """
     options = call.options_as(_Import)
     refuse_if_used(call.service, replaces_guarded=options.replaces_guarded)
@@ -42,9 +45,17 @@ async def import_identity(call: OwnCall) -> AsyncIterator[JsonValue]:
     arrival = comeback.Arrival(identity, options.has_words)
     if options.backup:
         arrival = await asyncio.to_thread(comeback.add_backup, arrival, Path(options.backup))
-    async with aclosing(comeback.take_in(call.service, arrival)) as steps:
+    restored: list[Restore] = []
+    async with aclosing(comeback.take_in(call.service, arrival, restored.append)) as steps:
         async for progress in steps:
             yield to_json(progress)
+    for work in restored:
+        yield {
+            "stage": "restore",
+            "count": 1,
+            "total": 1,
+            **restore_result(work, call.service.home),
+        }
 
 
 async def identity_status(call: OwnCall) -> JsonValue:

@@ -2,13 +2,12 @@
 
 import time
 from collections.abc import AsyncIterator
-from functools import cache
 from pathlib import Path
 
 import click
 
 from lichen.cli.command import DATA_EXITS, absolute_path, command, usage_error
-from lichen.cli.commands.recovery.words import ask_identity, words_option
+from lichen.cli.commands.recovery.words import words_option
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
@@ -23,7 +22,6 @@ from lichen.cli.session import (
 )
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
 from lichen.words import parse_phrase
 
 ASIDE = "aside"
@@ -271,7 +269,7 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     examples=(
         "lichen restore /media/stick/lichen-2026-11-26",
         "lichen restore ~/safe/lichen --home ~/lichen-restored",
-        "lichen restore /media/stick          # the newest encrypted backup; asks for your words",
+        "lichen restore /media/stick          # an encrypted backup; asks for your words",
         "lichen restore /media/stick --words words.txt",
     ),
     exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
@@ -279,18 +277,20 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
 @click.argument("src", type=click.Path(path_type=Path))
 @words_option
 async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
-    """Restore a backup into an empty data directory.
+    """Restore a backup into an empty or unused data directory.
 
     The backup is refused if anything in it is damaged or newer than this version. Publishing waits
     until two peers have been asked for what you wrote after the backup. One identity on one device:
     never start the peer that the backup came from again, or your feed splits for good.
 
     An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
-    with several encrypted backups, your newest is taken.
+    with several backups, the one with most of your messages is taken.
 
     Exit code 3: restored, except for pictures that were damaged in the backup, or missing from it.
     """
-    last = await _restore(session, Path(absolute_path(src)), words_file)
+    from lichen.cli.commands.recovery.restore import restore_backup  # noqa: PLC0415 (slow)
+
+    last = await restore_backup(session, Path(absolute_path(src)), words_file)
     out, damaged = session.out, int(number_member(last, "blobsDamaged"))
     missing = int(number_member(last, "blobsMissing"))
     if not out.is_json:
@@ -314,7 +314,8 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
                 "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
             )
             out.warning(words.format(path=src / "blobs"))
-        if not member(last, "manifest", "has_secret"):
+        warn_if_links_closed(out, last)
+        if not session.home.secret.exists():
             words = _("Your secret key was not in it. Put your copy here: {path}")
             out.warning(words.format(path=text_member(last, "secret")))
         out.warning(
@@ -324,22 +325,12 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     return Exit.PARTLY_DONE if damaged or missing else Exit.DONE
 
 
-async def _restore(session: Session, path: Path, words_file: Path | None) -> JsonValue:
-    """Restore a backup and return the result; if it is damaged, offer the one before it."""
-    from lichen.api.maintenance import plan_restore, restore  # noqa: PLC0415 (slow, not for --help)
-
-    out, identity = session.out, cache(lambda: ask_identity(session, words_file))
-    while True:
-        work = plan_restore(path, session.home, identity)
-        if work.backup != path:
-            out.info(_("The newest backup is {path}").format(path=work.backup))
-        try:
-            return await watch_progress(out, restore(work, session.home))
-        except ApiError as error:
-            if error.slug != Exit.DAMAGED.slug or work.earlier is None or not out.can_ask():
-                raise
-            out.end_progress()
-            out.warning(error.translate(WORDS)[0])
-            if not out.confirm(_("Restore the one before it, {path}?").format(path=work.earlier)):
-                raise
-            path = work.earlier
+def warn_if_links_closed(out: Output, restored: JsonValue) -> None:
+    """Say so if the last record of a restore counts closed friend links."""
+    if number_member(restored, "linksClosed"):
+        out.warning(
+            _(
+                "Your friend links are closed, since they may have been used or revoked after the "
+                "backup. Make new ones if you need them."
+            )
+        )

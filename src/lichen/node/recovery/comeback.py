@@ -4,9 +4,8 @@
 """
 
 import asyncio
-import os
-from collections.abc import AsyncGenerator
-from contextlib import aclosing, suppress
+from collections.abc import AsyncGenerator, Callable
+from contextlib import aclosing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,12 +15,17 @@ from lichen.feed.identity import Identity, SecretError, parse_secret_file
 from lichen.node.errors import ApiError, cannot_read, no_file, store_errors
 from lichen.node.recovery import words
 from lichen.node.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
+from lichen.node.recovery.unused_folder import refuse_server
 from lichen.node.tasks import in_threads
-from lichen.store.errors import StoreError
 from lichen.store.handover import discard_incoming
-from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups
+from lichen.store.maintenance.choice import Candidate
+from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups, rank_backups
 from lichen.store.maintenance.files import SECRET_FILE
-from lichen.store.maintenance.manifest import MANIFEST_FILE, Manifest, read_manifest
+from lichen.store.maintenance.manifest import (
+    find_plain_backups,
+    has_manifest,
+    read_manifest,
+)
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import Restore
 from lichen.words import N_, phrase_of
@@ -40,6 +44,8 @@ class Arrival(msgspec.Struct, frozen=True):
     """The owner has typed its words, so they need no further check."""
     backup: Path | None = None
     created_ms: float = 0
+    candidates: tuple[Candidate, ...] = ()
+    """All backups that were considered, with the chosen one first."""
 
 
 class KeyNeeded(ApiError):  # noqa: N818 (the name states the problem)
@@ -82,13 +88,16 @@ def _secret_hint() -> str:
 
 
 def add_backup(key: Arrival | None, folder: Path) -> Arrival:
-    """Add an identity's newest backup, which is ``folder`` or lies in it. Raises ApiError. Blocks.
+    """Add an identity's best backup, which is ``folder`` or lies in it. Raises ApiError. Blocks.
 
     Without a key, that of the newest backup with a secret file is used.
     """
-    with store_errors():
-        encrypted, plain = find_backups(folder), _plain_backups(folder)
+    plain = find_plain_backups(folder)
+    encrypted = [] if folder in plain else find_backups(folder)
     if not encrypted and not plain:
+        if has_manifest(folder):
+            with store_errors():
+                read_manifest(folder)  # raises what is wrong with it
         hint = N_("Choose the folder of a backup, or the one that contains your backups.")
         raise ApiError("not-found", N_("There is no backup in {path}.", path=folder), hint)
     if key is None:
@@ -96,46 +105,31 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
         if not with_secret:
             raise KeyNeeded
         key = read_key_file(max(with_secret)[1] / SECRET_FILE)
-    # One that is unreadable may be the newest, so its restore must report it.
-    own = [
-        (each.created_ms, each.path)
-        for each in encrypted
-        if each.belongs_to(key.identity) or not each.is_readable
+    own_plain = [
+        Candidate(path, each.created_ms, each.own_sequence)
+        for path, each in plain.items()
+        if each.feed == key.identity.id
     ]
-    own += [(each.created_ms, path) for path, each in plain.items() if each.feed == key.identity.id]
+    own = rank_backups(encrypted, key.identity, own_plain)
     if not own:
         raise ApiError(
             "wrong-key",
             N_("No backup in {path} belongs to {id}.", path=folder, id=key.identity.id),
             N_("The words or the secret file may be those of another identity."),
         )
-    created_ms, backup = max(own)
-    return Arrival(key.identity, key.has_words, backup, created_ms)
-
-
-def _plain_backups(folder: Path) -> dict[Path, Manifest]:
-    if _is_plain(folder):
-        return {folder: read_manifest(folder)}
-    found = {}
-    with suppress(OSError):
-        for path in filter(_is_plain, folder.iterdir()):
-            with suppress(StoreError):  # other programs have files of that name, too
-                found[path] = read_manifest(path)
-    return found
-
-
-def _is_plain(backup: Path) -> bool:
-    return os.path.isfile(backup / MANIFEST_FILE)  # noqa: PTH113 (never raises)
+    return Arrival(key.identity, key.has_words, own[0].path, own[0].created_ms, tuple(own))
 
 
 def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:
     """Return the restore of a plain or encrypted backup into an empty folder."""
-    if _is_plain(backup):
+    if backup in find_plain_backups(backup):
         return Restore(backup, directory)
     return EncryptedRestore(backup, directory, identity)
 
 
-async def take_in(service: "Service", arrival: Arrival) -> AsyncGenerator[Progress, None]:
+async def take_in(
+    service: "Service", arrival: Arrival, on_restored: Callable[[Restore], None] = lambda _: None
+) -> AsyncGenerator[Progress, None]:
     """Restore the backup if there is one, and restart as the identity. Raises ApiError.
 
     It replaces any identity of which no message is here, even one that still waits for its feed.
@@ -147,17 +141,19 @@ async def take_in(service: "Service", arrival: Arrival) -> AsyncGenerator[Progre
         return
     async with service.lock(RESTORING):
         service.refuse_if_handing_over()
+        refuse_server(service.home)
         refuse_if_used(service, replaces_guarded=True)
         folder = await asyncio.to_thread(incoming_folder, service.home)
         try:
             with store_errors():
-                work = restore_of(identity, backup, folder)
+                work = await asyncio.to_thread(restore_of, identity, backup, folder)
                 async with aclosing(in_threads(work.run())) as steps:
                     async for progress in steps:
                         yield progress
             await hand_over(
                 service, identity, has_backup=True, replaces_guarded=True, settings=settings
             )
+            on_restored(work)
         finally:
             if not service.is_handing_over:  # a cancelled restore must not leave its secret
                 await asyncio.to_thread(discard_incoming, service.home.directory)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, encode_secret_file
+from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.home import COOKIE_SETTING, NEW_IDENTITY, SESSIONS_SETTING, Home, identity_exists
@@ -38,6 +39,11 @@ def incoming_folder(home: Home) -> Path:
     """Return the empty folder into which a backup is restored before ``hand_over``."""
     discard_incoming(home.directory)
     return home.directory / INCOMING_FOLDER
+
+
+def unused_secret_name(feed: FeedId) -> str:
+    """Return the name under which the secret file of a replaced identity is kept."""
+    return f"secret.unused-{feed_key_bytes(feed).hex()[:8]}"
 
 
 def refuse_if_used(service: "Service", *, replaces_guarded: bool = False) -> None:
@@ -73,7 +79,7 @@ async def hand_over(
         NEW_IDENTITY: None,
         **settings,
     }
-    unused = f"secret.unused-{feed_key_bytes(own).hex()[:8]}"
+    unused = unused_secret_name(own)
     handover = Handover(
         identity.id,
         is_guarded=not is_new and (identity.id != own or has_backup or service.shell.is_guarded),

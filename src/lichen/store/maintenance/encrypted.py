@@ -9,8 +9,9 @@ import hashlib
 import os
 import re
 import struct
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
+from functools import cached_property
 from itertools import dropwhile
 from pathlib import Path
 
@@ -22,6 +23,7 @@ from lichen.store.errors import (
     BackupDamaged,
     BackupOfOtherKey,
     BackupRefused,
+    StoreError,
     StoreWriteFailed,
     WrongIdentity,
 )
@@ -34,6 +36,7 @@ from lichen.store.maintenance.backup import (
     blob_name,
     remove_copies,
 )
+from lichen.store.maintenance.choice import Candidate, rank
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.manifest import (
     MANIFEST_BYTES_MAX,
@@ -337,25 +340,55 @@ class Verification:
         return _Reader(self._path, header, parts.derive_key(self._identity, header.salt)[0])
 
 
-class EncryptedRestore(Restore):
-    """The restore of the backup at ``path``, or of the identity's newest in that folder.
+def rank_backups(
+    found: Sequence[FoundBackup], identity: Identity, plain: Sequence[Candidate] = ()
+) -> list[Candidate]:
+    """Return the backups that may be an identity's, best first. Blocks.
 
-    ``backup`` is the one taken, and ``earlier`` the identity's backup before it, if any.
+    If there is a choice, each encrypted one is read completely, since its manifest comes last.
+    """
+    own = [each for each in found if each.belongs_to(identity) or not each.is_readable]
+    if len(own) == 1 and not plain:
+        return [Candidate(own[0].path, own[0].created_ms)]
+    return rank([*(_read_candidate(each, identity) for each in own), *plain])
+
+
+def earlier_backup(backup: Path, identity: Identity) -> Path | None:
+    """Return the identity's best intact backup beside one, with an earlier date. Blocks."""
+    older = [*dropwhile(lambda each: each.path != backup, find_backups(backup.parent))][1:]
+    ranked = rank([_read_candidate(each, identity) for each in older])
+    return next((each.path for each in ranked if each.own_sequence is not None), None)
+
+
+def _read_candidate(found: FoundBackup, identity: Identity) -> Candidate:
+    check = Verification(found.path, identity)
+    try:
+        for _ in check.run():
+            pass
+    except StoreError:
+        return Candidate(found.path, found.created_ms)
+    return Candidate(found.path, found.created_ms, check.manifest.own_sequence)
+
+
+class EncryptedRestore(Restore):
+    """The restore of the backup at ``path``, or of the identity's best in that folder.
+
+    ``backup`` is the one taken. Choosing it blocks.
     """
 
     def __init__(self, path: Path, directory: Path, identity: Identity) -> None:
         found = find_backups(path)
-        own = [each.path for each in found if each.belongs_to(identity)]
-        # One that is unreadable may be the identity's newest, so it is never skipped silently.
-        taken = (each.path for each in found if not own or each.path in own or not each.is_readable)
-        super().__init__(next(taken, path), directory)
-        siblings = find_backups(self.backup.parent)
-        older = [*dropwhile(lambda each: each.path != self.backup, siblings)][1:]
-        self.earlier = next((each.path for each in older if each.belongs_to(identity)), None)
+        ranked = rank_backups(found, identity) or found
+        super().__init__(ranked[0].path if ranked else path, directory)
         self._path = path
         self._identity = identity
         self._secret = encode_secret_file(identity).encode()
         self._verification = Verification(self.backup, identity)
+
+    @cached_property
+    def earlier(self) -> Path | None:
+        """The backup to try if this one is damaged. Blocks."""
+        return earlier_backup(self.backup, self._identity)
 
     def run(self) -> Iterator[Progress]:
         """Verify the backup, and then restore it with the secret. Raises ``StoreError``."""

@@ -4,8 +4,9 @@
 """
 
 import hashlib
+import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import msgspec
@@ -15,6 +16,7 @@ from lichen.store.errors import (
     FREE_SPACE_HINT,
     BackupDamaged,
     BackupRefused,
+    StoreError,
     StoreWriteFailed,
     writing,
 )
@@ -61,6 +63,23 @@ def read_manifest(folder: Path) -> Manifest:
     except OSError as error:
         raise no_backup(folder) from error
     return parse_manifest(data, folder)
+
+
+def has_manifest(folder: Path) -> bool:
+    """Return whether a folder has a file of that name."""
+    return os.path.isfile(folder / MANIFEST_FILE)  # noqa: PTH113 (never raises)
+
+
+def find_plain_backups(folder: Path) -> dict[Path, Manifest]:
+    """Return the plain backup that a folder is, or else those in it."""
+    with suppress(StoreError):  # other programs have files of that name, too
+        return {folder: read_manifest(folder)}
+    found = {}
+    with suppress(OSError):
+        for path in filter(has_manifest, folder.iterdir()):
+            with suppress(StoreError):
+                found[path] = read_manifest(path)
+    return found
 
 
 def parse_manifest(data: bytes, folder: Path) -> Manifest:

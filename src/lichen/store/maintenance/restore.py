@@ -5,7 +5,7 @@ so an interrupted restore can be repeated and no new identity is created there.
 
 The backup is checked before anything is copied: the manifest, each file's hash and format, and that
 no feed has gaps. It may lack messages published later, so publishing waits until peers were asked
-for the own feed, and saved clocks are invalidated.
+for the own feed, saved clocks are invalidated, and friend links are closed.
 """
 
 import hashlib
@@ -19,6 +19,7 @@ from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, Store
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import SCRATCH_SUFFIX, blob_name, read_facts, remove_copies
 from lichen.store.maintenance.files import LOCAL_FILE, RESTORING_FILE, SCHEMAS, SECRET_FILE
+from lichen.store.maintenance.friend_links import close_friend_links
 from lichen.store.maintenance.manifest import (
     Manifest,
     copying_to,
@@ -45,7 +46,7 @@ from lichen.words import N_
 BLOBS_AT_ONCE = 20
 """Blobs between two progress reports."""
 _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
-_NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
+NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
 _OTHER_HOME_HINT = N_("Choose another one with --home.")
 
@@ -54,15 +55,15 @@ class Restore:
     """One restore; ``manifest`` describes the backup.
 
     ``blobs_damaged`` blobs were skipped as corrupt, and ``blobs_missing`` were absent from the
-    backup. ``earlier`` is the backup to try if this one is damaged, if one is known.
+    backup. ``links_closed`` friend links were revoked.
     """
 
     def __init__(self, backup: Path, directory: Path) -> None:
         self.manifest: Manifest
         self.blobs_damaged = 0
         self.blobs_missing = 0
+        self.links_closed = 0
         self.backup = backup
-        self.earlier: Path | None = None
         self._directory = directory
         self._mark = directory / RESTORING_FILE
 
@@ -133,11 +134,11 @@ class Restore:
             raise BackupDamaged(self.backup / LOG_FILE)
 
     def _refuse_unless_empty(self) -> None:
-        names = {path.name for path in self._directory.iterdir()} - _NO_DATA
+        names = {path.name for path in self._directory.iterdir()} - NO_DATA
         if RESTORING_FILE in names:
             names = {name for name in names if not self._is_left_over(name)}
         if names:
-            raise _not_empty(self._directory)
+            raise not_empty(self._directory)
 
     def _is_left_over(self, name: str) -> bool:
         """Return whether an interrupted restore may have left a file; a secret must match."""
@@ -164,6 +165,7 @@ class Restore:
             # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
+            self.links_closed = close_friend_links(scratch)
         replace_file(scratch, self._directory / name)
         flush_folder(self._directory)
 
@@ -207,11 +209,12 @@ def refuse_used_target(directory: Path) -> None:
     """Raise ``BackupRefused`` if no backup could be restored into a folder; writes nothing."""
     with using_folder(directory, _OTHER_HOME_HINT):
         names = {path.name for path in directory.iterdir()} if directory.exists() else set()
-    if names - _NO_DATA and RESTORING_FILE not in names:
-        raise _not_empty(directory)
+    if names - NO_DATA and RESTORING_FILE not in names:
+        raise not_empty(directory)
 
 
-def _not_empty(directory: Path) -> BackupRefused:
+def not_empty(directory: Path) -> BackupRefused:
+    """Return the error for a target that is in use."""
     return BackupRefused(
         N_("The folder {path} is not empty.", path=directory),
         N_("A backup can only be restored into an empty folder: choose one with --home."),

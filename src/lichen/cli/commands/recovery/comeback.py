@@ -53,8 +53,9 @@ async def import_command(
 ) -> None:
     """Import an identity from its recovery words, its secret file or a backup.
 
-    PATH is a secret file, a file with the words, or a folder with backups, of which the newest is
-    restored. It is only read, never changed. Without PATH, the words are asked for.
+    PATH is a secret file, a file with the words, or a folder with backups, of which the one with
+    most of your messages is restored. It is only read, never changed. Without PATH, the words are
+    asked for.
 
     First, stop the program that used the identity for good, Manyverse included: two programs
     publishing with one secret key destroy its feed. Publishing waits until at least two peers have
@@ -63,9 +64,6 @@ async def import_command(
     """
     arrival = _read_arrival(session, secret_file, words_file)
     feed = arrival.identity.id
-    if arrival.backup is not None:
-        time = WORDS.moment(arrival.created_ms / 1000)
-        session.out.info(f"{_('Backup of {time}').format(time=time)}: {arrival.backup}")
     if arrival.has_words or arrival.backup:  # released scripts import a secret file unasked
         await confirm_identity(
             session, feed, is_confirmed=is_confirmed, has_words=arrival.has_words
@@ -84,9 +82,13 @@ def _read_arrival(session: Session, path: Path | None, file: Path | None) -> "co
     if path is None:
         return ask()
     if os.path.isdir(path):  # noqa: PTH112 (never raises)
+        from lichen.cli.commands.recovery.choice import choose_backup  # noqa: PLC0415 (slow)
+        from lichen.node.recovery.unused_folder import refuse_server  # noqa: PLC0415
+
+        refuse_server(session.home)
         with suppress(comeback.KeyNeeded):
-            return comeback.add_backup(ask() if file else None, path.absolute())
-        return comeback.add_backup(ask(), path.absolute())
+            return choose_backup(session.out, ask() if file else None, path.absolute())
+        return choose_backup(session.out, ask(), path.absolute())
     if file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
         raise usage_error(_("With --words, PATH must be the folder of a backup."))
     with reading_words(session, path):
@@ -116,14 +118,14 @@ async def take_identity(
 ) -> None:
     """Make an identity that of the data directory, whether or not a peer runs. Raises ApiError."""
     from lichen.api.maintenance import restore  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.cli.commands.maintenance import watch_progress  # noqa: PLC0415
+    from lichen.cli.commands.maintenance import warn_if_links_closed, watch_progress  # noqa: PLC0415
     from lichen.feed.identity import encode_secret_file  # noqa: PLC0415
     from lichen.node.home import make_private_directory, write_secret  # noqa: PLC0415
 
     home, identity, backup = session.home, arrival.identity, arrival.backup
     if backup is not None and _is_empty(session):
         work = comeback.restore_of(identity, backup, home.directory)
-        await watch_progress(session.out, restore(work, home))
+        warn_if_links_closed(session.out, await watch_progress(session.out, restore(work, home)))
         backup = None
     is_first = not home.secret.exists()
     if is_first:
@@ -150,7 +152,8 @@ async def take_identity(
         "replacesGuarded": replaces_guarded,
     }
     async with session.client() as client:
-        await watch_progress(session.out, client.source("lichen.importIdentity", options))
+        last = await watch_progress(session.out, client.source("lichen.importIdentity", options))
+    warn_if_links_closed(session.out, last)
     await wait_for_identity(session, identity.id)
 
 

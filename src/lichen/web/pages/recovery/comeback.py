@@ -117,6 +117,7 @@ async def show_confirm(visit: OwnVisit) -> Answer:
         "feed": feed,
         "has_words": arrival.has_words,
         "backup": arrival.backup and {"path": arrival.backup, "at_s": arrival.created_ms / 1000},
+        "others": arrival.candidates[1:],
         "is_replacing": visit.service.shell.is_guarded and feed != visit.peer.id,
         "restoring": await watch_restore(visit),
         "fault": pending.fault,
