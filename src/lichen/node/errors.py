@@ -3,6 +3,7 @@
 Its slug also sets the exit code of a command, as documented in ``lichen help exit-codes``.
 """
 
+import json
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -85,9 +86,9 @@ class ApiError(Exception):
     def details(self) -> bytes:
         """Return the untranslated phrases as JSON, so that a client can translate them."""
         texts = {"message": self.message, "hint": self.hint}
-        return orjson.dumps(
-            {key: text.to_json() for key, text in texts.items() if isinstance(text, Phrase)}
-        )
+        phrases = {key: text.to_json() for key, text in texts.items() if isinstance(text, Phrase)}
+        # A path that is not UTF-8 has lone surrogates, which clients cannot read.
+        return json.dumps(phrases, ensure_ascii=False).encode("utf-8", "replace")
 
     @property
     def words(self) -> str:

@@ -1,19 +1,23 @@
 """Folders that the owner chooses for backups, as people type their paths."""
 
 import os
+import re
 from pathlib import Path
 
 from lichen.node.errors import ApiError
+from lichen.system.names import is_text, path_of_uri
 from lichen.words import N_
+
+_QUOTED = re.compile(r"""["“”„](?P<double>.*?)["“”]?|'(?P<single>.*?)'?""", re.DOTALL)
 
 
 def parse_path(typed: str) -> Path:
     """Return the absolute path of a text with quotes, ``~`` or ``file://``. Raises ApiError."""
-    text = typed.strip().strip("\"'“”„")
+    text = typed if os.path.lexists(typed) else typed.strip()  # a name can end with a space
+    if quoted := _QUOTED.fullmatch(text):
+        text = quoted["double"] or (quoted["single"] or "").replace("'\\''", "'")
     if text.startswith("file://"):  # as file managers copy it
-        from urllib.request import url2pathname  # noqa: PLC0415 (slow)
-
-        text = url2pathname(text.removeprefix("file://"))
+        text = path_of_uri(text)
     # Unlike Path's methods, the functions of os.path do not raise for a long or forbidden name.
     path = Path(os.path.expanduser(text.replace("\0", "\ufffd")))  # noqa: PTH111
     if not path.is_absolute():
@@ -31,3 +35,8 @@ def parse_folder(typed: str) -> Path:
             N_("Check the spelling, and that the disk is connected."),
         )
     return path
+
+
+def spell_path(path: Path) -> str:
+    """Return an absolute path for a form: as a ``file://`` address if its name is not UTF-8."""
+    return str(path) if is_text(path) else path.as_uri()

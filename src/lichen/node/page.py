@@ -140,4 +140,8 @@ def everyday(*routes: Route) -> tuple[Route, ...]:
 
 def digest_of(shown: object) -> str:
     """Return a short hash of a value, as the result of a ``Watch``."""
-    return hashlib.sha256(msgspec.json.encode(shown)).hexdigest()[:16]
+    try:
+        data = msgspec.json.encode(shown)
+    except UnicodeEncodeError:  # a path that is not UTF-8
+        data = ascii(shown).encode()
+    return hashlib.sha256(data).hexdigest()[:16]

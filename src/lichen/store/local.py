@@ -19,6 +19,7 @@ from lichen.store.drafts import Drafts, ReadMarks, Submit
 from lichen.store.errors import NotSaved, StoreWriteFailed, writing
 from lichen.store.pending_writes import note_write
 from lichen.store.schema import Readers, Schema, durable, immediate, only_row
+from lichen.store.setting_text import encode_setting, parse_setting
 
 LOCAL_SCHEMA = Schema(
     name="local",
@@ -122,7 +123,7 @@ class Local:
         self._submit = submit
         self._flush_log = flush_log
         rows = db.execute("SELECT name, value FROM settings")
-        self._settings: dict[str, JsonValue] = {key: msgspec.json.decode(v) for key, v in rows}
+        self._settings: dict[str, JsonValue] = {key: parse_setting(v) for key, v in rows}
         self._addresses = {
             address: SavedAddress(address, FeedId(peer), bool(autoconnect), failures, source)
             for address, peer, autoconnect, failures, source in db.execute(
@@ -163,7 +164,7 @@ class Local:
 
     def set_setting(self, name: str, value: JsonValue, *, is_durable: bool = False) -> Future[None]:
         """Save a setting; None deletes it. ``is_durable`` also flushes it to the disk."""
-        text = msgspec.json.encode(value).decode()
+        text = encode_setting(value)
         if value is None:
             self._settings.pop(name, None)
             return self._write("DELETE FROM settings WHERE name = ?", name)

@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Literal
-from urllib.parse import quote
 
 import apsw
 import msgspec
@@ -28,6 +27,7 @@ from lichen.store.errors import (
     reading,
 )
 from lichen.system.files import enable_full_fsync, open_descriptor, remove_file
+from lichen.system.names import is_text, sqlite_uri
 from lichen.words import N_, phrase_of
 
 BUSY_WAIT_MS_MAX = 5_000
@@ -84,9 +84,18 @@ class Schema(msgspec.Struct, frozen=True):
         return self.version < found <= FORMAT_MAX
 
 
+def open_file(
+    name: Path | str, flags: int = apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_CREATE
+) -> apsw.Connection:
+    """Like ``apsw.Connection``, also for a name that is not UTF-8."""
+    if is_text(name):
+        return apsw.Connection(str(name), flags=flags)
+    return apsw.Connection(sqlite_uri(name), flags=flags | apsw.SQLITE_OPEN_URI)
+
+
 def connect(name: Path | str, flags: int = apsw.SQLITE_OPEN_READONLY) -> apsw.Connection:
     """Open a connection that waits for other programs."""
-    db = apsw.Connection(str(name), flags=flags)
+    db = open_file(name, flags)
     db.set_busy_timeout(BUSY_WAIT_MS_MAX)
     # Otherwise plans may depend on bound values, and a query with LIMIT ? is compiled at every use.
     db.config(apsw.SQLITE_DBCONFIG_ENABLE_QPSG, 1)
@@ -359,7 +368,7 @@ def open_immutable(path: Path) -> apsw.Connection:
     """Open a database in a folder that cannot be written. Raises ``NotWritable``."""
     if _has_write_ahead_log(path):
         raise NotWritable(path, _WAL_UNREADABLE)
-    name = f"file:{quote(str(path))}?immutable=1"
+    name = f"{sqlite_uri(path)}?immutable=1"
     return connect(name, apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI)
 
 
@@ -375,7 +384,7 @@ def copy_database(path: Path, copy: Path) -> None:
     """Copy a snapshot of a database, even while another process writes to it."""
     with (
         closing(open_to_read(path)) as source,
-        closing(apsw.Connection(str(copy))) as target,
+        closing(open_file(copy)) as target,
         target.backup("main", source, "main") as work,
     ):
         work.step(-1)

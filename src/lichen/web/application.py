@@ -157,7 +157,7 @@ class PageServer(ABC):
         path = _path_of(request) if request is not None else ""
         frame = await self._frames.frame(visit, path, answer.data.get("faces"))
         html = await asyncio.to_thread(self._renderer.render, answer.template, answer.data, frame)
-        return Response(html, answer.status, media_type="text/html")
+        return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
 
     async def _show_http_error(self, request: Request, error: Exception) -> Response:
         """Show an error page for an HTTP status."""

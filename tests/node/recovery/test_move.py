@@ -12,6 +12,7 @@ from lichen.feed.message import FeedState
 from lichen.feed.moves import Move, parse_move
 from lichen.node.errors import ApiError
 from lichen.node.recovery import move_state
+from lichen.node.recovery.move import Choices, preview_move
 from lichen.store.errors import StoreWriteFailed
 from lichen.store.local import Local
 from lichen.store.log import LogWriter
@@ -148,8 +149,8 @@ def test_an_old_message_with_a_future_date_does_not_end_the_feed(visit: Any) -> 
         for content, at_ms in written:
             texts = await service.groups.seal([content])
             await asyncio.wrap_future(service.store.publish(texts, service.keyring.identity, at_ms))
-        preview = await site.call("lichen.previewMove", {"asOfMs": 2000})
-        assert [(each["kind"], each["subject"]) for each in preview["entries"]] == [
+        preview = await preview_move(service, Choices(as_of_ms=2000))
+        assert [(each.kind, each.subject) for each in preview.entries] == [
             ("block", CY), ("follow", BO), ("follow", ANA),
         ]  # fmt: skip
         old = (await move(site.call, asOfMs=2000))["old"]

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from lichen.feed.identity import generate_identity
+from lichen.node.folders import parse_folder
 from lichen.node.recovery import backup_folder, backups
 from lichen.node.recovery.handover import hand_over
 from lichen.store.maintenance.encrypted import find_backups
@@ -119,4 +120,39 @@ def test_after_a_move_they_wait_for_the_new_words(visit: Any, tmp_path: Path) ->
         assert await (await site.service.backups.begin_if_due()) is None
         assert (await site.call("lichen.backups"))["lastAt"]
 
+    visit(scene)
+
+
+@pytest.mark.unix("has such names")
+@pytest.mark.parametrize(
+    ("name", "typed"),
+    [
+        ("The Joneses'", "{}/The Joneses'"),
+        ("The Joneses'", '"{}/The Joneses\'"'),
+        ("The Joneses'", "'{}/The Joneses'\\''' "),
+        ("“Mine”", "{}/“Mine”"),
+        ("space ", "{}/space "),
+    ],
+)
+def test_quotes_and_spaces_of_a_name_are_kept(name: str, typed: str, tmp_path: Path) -> None:
+    (tmp_path / name).mkdir()
+    assert parse_folder(typed.format(tmp_path)) == tmp_path / name
+
+
+@pytest.mark.unix("has such names")
+def test_forms_take_a_name_that_is_not_utf8(
+    visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        await site.call("lichen.noteWordsChecked", site.own)
+        await site.post(PATH, {"act": "choose", "drive": stick.as_uri()})
+        assert await site.service.backups.begin() is None
+        await site.post("/settings/data", {"act": "backup", "folder": stick.as_uri()})
+        await site.reopen()
+        for path in (PATH, "/settings/data"):
+            assert f'value="{stick.as_uri()}"' in (await site.get(path)).text
+
+    stick = tmp_path / "caf\udce9"
+    stick.mkdir()
+    monkeypatch.setattr("lichen.web.pages.recovery.backups.find_drives", lambda **_: [stick])
     visit(scene)

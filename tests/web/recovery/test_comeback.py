@@ -10,6 +10,7 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.feed.identity import encode_secret_file, generate_identity
+from lichen.node.errors import ApiError
 from lichen.node.recovery.words import is_checked, words_of
 from lichen.store.handover import INCOMING_FOLDER
 from lichen.store.maintenance.encrypted import EncryptedBackup
@@ -185,3 +186,37 @@ def test_a_long_restore_shows_its_progress_and_can_be_cancelled(
     monkeypatch.setattr(Restore, "run", slow_run)
     monkeypatch.setattr(comeback, "PATIENCE_S", 0)
     visit(scene)
+
+
+def test_the_fullest_backup_is_taken_and_its_friend_links_are_closed(
+    visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    folder, home, made = tmp_path / "The Joneses'", tmp_path / "site", []
+
+    async def before(site: Any) -> None:
+        await take(site, ME.id, words=WORDS)
+        site.service.shell.lift_guard()
+        await site.service.friend_links.add(bytes(32), "link", "", 7)
+        for now_ms in (4e12, 1e12):
+            await site.call("publish", {"type": "post", "text": "hello"})
+            made.append(EncryptedBackup(home, folder, ME, program="", now_ms=now_ms))
+            list(made[-1].run())
+
+    async def after(site: Any) -> None:
+        await site.post(RETURN, {"words": WORDS, "folder": str(folder)})
+        chosen, others = (await site.get(CONFIRM)).text.split("Other backups:")
+        assert made[1].path.name in chosen
+        assert made[0].path.name in others
+        assert "will stop working" in others
+        await take(site, ME.id, words=WORDS, folder=str(folder))
+        assert site.service.store.log.received(ME.id) == 2
+        site.service.shell.lift_guard()
+        (link,) = site.service.friend_links.given
+        with pytest.raises(ApiError, match="revoked"):
+            await site.service.friend_links.use(link, WALLET.id)
+
+    folder.mkdir()
+    monkeypatch.setattr(comeback, "PATIENCE_S", 60)
+    visit(before)
+    home.rename(tmp_path / "lost")
+    visit(after)

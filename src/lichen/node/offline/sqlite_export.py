@@ -14,6 +14,7 @@ import apsw
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.revisions import DELETION, EDIT, REVISES, original_of, revise
 from lichen.store.errors import reason_of
+from lichen.store.schema import open_file
 from lichen.store.views.rows import decode_value
 
 _SCHEMA = """
@@ -71,7 +72,7 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
     The file is not flushed, and is unusable after an error.
     """
     try:
-        with closing(apsw.Connection(str(path))) as db:
+        with closing(open_file(path)) as db:
             db.pragma("journal_mode", "off")
             db.pragma("synchronous", "off")
             db.pragma("secure_delete", "on")  # or free pages would keep deleted texts

@@ -15,6 +15,7 @@ import apsw
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.store.errors import DAMAGES, DISK_FULL, reason_of
+from lichen.store.schema import open_file
 from lichen.system.files import enable_full_fsync
 from lichen.words import N_, phrase_of
 
@@ -69,7 +70,7 @@ class Database:
     def _connection(self) -> apsw.Connection:
         thread = threading.get_ident()
         if thread not in self._connections:
-            made = apsw.Connection(str(self._path))
+            made = open_file(self._path)
             made.set_busy_timeout(limits.BUSY_MS_MAX)
             made.pragma("journal_mode", "wal")
             made.pragma("synchronous", "full")

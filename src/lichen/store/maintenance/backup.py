@@ -7,6 +7,7 @@ from the log; no backup contains decrypted messages. The copy is checked before 
 written.
 """
 
+import os
 from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
 from pathlib import Path
@@ -38,7 +39,7 @@ from lichen.store.maintenance.manifest import (
     write_manifest,
 )
 from lichen.store.maintenance.report import Progress
-from lichen.store.schema import delete_database
+from lichen.store.schema import delete_database, open_file
 from lichen.system.files import (
     copy_file,
     flush_file,
@@ -206,7 +207,7 @@ def blob_name(path: Path) -> str:
 
 
 def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:
-    with closing(apsw.Connection(str(to))) as new:
+    with closing(open_file(to)) as new:
         # One snapshot for all steps; otherwise every concurrent write would restart the copy.
         old.execute("BEGIN")
         old.execute("SELECT count(*) FROM sqlite_schema").fetchall()
@@ -223,7 +224,7 @@ def _copy_rows(old: apsw.Connection, to: Path) -> Iterator[Progress]:
     """Copy without free pages and the deleted data in them, in one step."""
     pages = old.pragma("page_count")
     yield Progress(to.name, 0, pages)
-    old.execute("VACUUM INTO ?", (str(to.absolute()),))
+    old.execute("VACUUM INTO CAST(? AS TEXT)", (os.fsencode(to.absolute()),))
     yield Progress(to.name, pages, pages)
 
 

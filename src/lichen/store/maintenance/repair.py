@@ -35,8 +35,10 @@ from lichen.store.schema import (
     durable,
     immediate,
     is_absent,
+    open_file,
     open_for_writing,
 )
+from lichen.store.setting_text import parse_setting
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system.files import (
@@ -56,7 +58,7 @@ _SPARE_BYTES = 16 << 20
 _RESCUED_TABLES = ("settings", "addresses", "read_marks", "drafts", "pushes", "distrusted")
 """The tables salvaged from a damaged local.db; clocks, guard and run are reset."""
 _DECODERS: Mapping[str, Callable[[Any], object]] = {
-    "settings": msgspec.json.decode,
+    "settings": parse_setting,
     "pushes": msgspec.json.Decoder(tuple[FeedId, ...]).decode,
 }
 """Validators for the second column of these tables; other texts are not checked."""
@@ -221,7 +223,7 @@ def settle_audit(directory: Path, report: Report) -> None:
     damaged = [each.feed for each in report.damages if each.feed is not None]
     with (
         writing(),
-        closing(apsw.Connection(str(directory / LOG_FILE), flags=apsw.SQLITE_OPEN_READWRITE)) as db,
+        closing(open_file(directory / LOG_FILE, flags=apsw.SQLITE_OPEN_READWRITE)) as db,
     ):
         if db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'unaudited'").get is None:
             return
@@ -244,7 +246,7 @@ def _join_write_ahead_log(path: Path) -> bool:
     """Merge the write-ahead log into the file; return whether that succeeded."""
     with (
         suppress(apsw.Error),
-        closing(apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READWRITE)) as db,
+        closing(open_file(path, flags=apsw.SQLITE_OPEN_READWRITE)) as db,
     ):
         enable_full_fsync(db)
         db.pragma("journal_mode", "delete")

@@ -217,5 +217,5 @@ def not_empty(directory: Path) -> BackupRefused:
     """Return the error for a target that is in use."""
     return BackupRefused(
         N_("The folder {path} is not empty.", path=directory),
-        N_("A backup can only be restored into an empty folder: choose one with --home."),
+        N_("Choose an empty folder with --home."),
     )

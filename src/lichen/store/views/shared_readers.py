@@ -8,7 +8,6 @@ get tables in its own file, where SQLite looks first.
 from collections.abc import Sequence
 from contextlib import closing
 from pathlib import Path
-from urllib.parse import quote
 
 import apsw
 
@@ -17,6 +16,7 @@ from lichen.store.schema import READ_CACHE_KIB, immediate, open_for_writing, ope
 from lichen.store.views.cursors import agreed
 from lichen.store.views.rows import LATE, View
 from lichen.store.views.tables import RECORDS, VIEWS_SCHEMA, ViewReaders
+from lichen.system.names import sqlite_uri
 
 
 def share_views(
@@ -36,7 +36,7 @@ def share_views(
             for row in rows:
                 db.execute(f"INSERT INTO {table} VALUES({','.join('?' * len(row))})", row)
     mode = "mode=ro" if is_open else "immutable=1"
-    return _SharedReaders(own, f"file:{quote(str(original))}?{mode}")
+    return _SharedReaders(own, f"{sqlite_uri(original)}?{mode}")
 
 
 def _is_complete(db: apsw.Connection, view: View, log: Log) -> bool:

@@ -10,7 +10,7 @@ from lichen.api import tokens
 from lichen.api.client import OfflineClient
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.folders import parse_folder
+from lichen.node.folders import parse_folder, spell_path
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.store.pending_writes import track_writes
 from lichen.web.access import revoke_feeds
@@ -27,7 +27,7 @@ async def show_data(visit: OwnVisit, error: ApiError | None = None, token: str =
     """Show the forms, the downloads and the tokens."""
     local, log = visit.service.store.local, visit.peer.log
     last = local.setting(BACKUP)
-    folder = str(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
+    folder = spell_path(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
     data = {
         "last_backup": last,
         "is_backing_up": visit.peer.lock(BACKUP).locked(),

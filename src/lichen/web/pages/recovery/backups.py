@@ -5,6 +5,7 @@ from pathlib import Path
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.node.folders import spell_path
 from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
 from lichen.node.recovery.backups import Status
 from lichen.node.recovery.words import is_checked
@@ -24,7 +25,7 @@ async def show_backups(visit: OwnVisit, error: ApiError | None = None) -> Answer
     data = {
         "status": status,
         "is_checked": is_checked(visit.service.store.local, visit.peer.id),
-        "drives": drives,
+        "drives": {spell_path(each): each.name for each in drives},
         "version": _version(status, drives),
         "fault": error,
         "typed": visit.form,

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError
-from lichen.node.folders import parse_folder
+from lichen.node.folders import parse_folder, spell_path
 from lichen.node.later import later
 from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
 from lichen.node.peer import Peer
@@ -68,7 +68,7 @@ async def show_return(visit: OwnVisit, error: ApiError | None = None) -> Answer:
     data = {
         "is_used": visit.peer.log.received(visit.peer.id) > 0,
         "typed": dict(visit.form),
-        "drives": await asyncio.to_thread(find_drives),
+        "drives": [*map(spell_path, await asyncio.to_thread(find_drives))],
         "fault": error,
     }
     return Shown("web/recovery/return.html", data, 400 if error else 200)
@@ -76,7 +76,7 @@ async def show_return(visit: OwnVisit, error: ApiError | None = None) -> Answer:
 
 async def read_key(visit: OwnVisit) -> Answer:
     """Read the words or the secret file, and find the backup."""
-    typed, folder = (visit.form.get(name, "").strip() for name in ("words", "folder"))
+    typed, folder = visit.form.get("words", "").strip(), visit.form.get("folder", "")
     arrival = None
     try:
         if typed:
@@ -84,7 +84,7 @@ async def read_key(visit: OwnVisit) -> Answer:
             arrival = comeback.Arrival(identity, has_words=True)
         elif file := visit.uploads.get("secret"):
             arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
-        if folder:
+        if folder.strip():
             path = await asyncio.to_thread(parse_folder, folder)
             arrival = await asyncio.to_thread(comeback.add_backup, arrival, path)
         if arrival is not None:
