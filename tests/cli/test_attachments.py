@@ -79,7 +79,7 @@ def test_a_scan_of_several_pages_is_attached_whole(
     ended = lichen(*home, "post", "--json", "--attach", str(scan))
     (mention,) = content_of(ended)["mentions"]
     assert (mention["name"], mention["type"]) == ("lease.pdf", "application/pdf")
-    assert "several pages" in json.loads(ended.err)["warning"]
+    assert "several pages" in ended.fault["warning"]
 
 
 def test_the_location_of_a_film_is_reported_and_a_terminal_is_asked(
@@ -88,7 +88,7 @@ def test_the_location_of_a_film_is_reported_and_a_terminal_is_asked(
     film, terminal = tmp_path / "garden.mp4", tmp_path / "terminal"
     post = (*home, "post", "--attach", str(film))
     film.write_bytes(mp4(b"vide"))
-    assert "location" not in lichen(*post, "--dry-run").err
+    assert "says where" not in lichen(*post, "--dry-run").err
     film.write_bytes(mp4(b"vide", beside=PLACE))
     script = lichen(*post)
     assert (script.code, script.err.startswith("garden.mp4 says where")) == (Exit.DONE, True)

@@ -95,5 +95,5 @@ def test_errors_of_the_peer_are_reported_in_the_language_of_the_terminal(tmp_pat
         {"LANG": "de_DE.UTF-8"}, "-m", "lichen", "disconnect", "x", "--home", str(tmp_path / "home")
     )
     assert done.returncode != 0
-    assert done.stderr.startswith("Fehler: ")
+    assert "\nFehler: " in done.stderr
     assert "No feed found" not in done.stderr

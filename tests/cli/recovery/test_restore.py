@@ -165,4 +165,5 @@ def test_commands_take_quotes_and_names_that_are_not_utf8(at: Any) -> None:
         assert at(home, *command).code == Exit.DONE, command
     assert at("n\udce9w", "restore", stick).code == Exit.DONE
     assert at("n\udce9w", "whoami").out.strip() == ME.id
+    assert at(home, "follow", stick).code == Exit.NOT_FOUND
     assert b"caf?" in no_file(stick).details

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from access import expose, has_mode
@@ -161,15 +162,20 @@ def test_addresses_and_other_paths_are_redacted(text: str, left: str) -> None:
 def test_pasted_values_work_and_a_typo_is_reported_to_scripts(lichen: Lichen, home: Path) -> None:
     write(home, 'verify\xa0= "ALL "\nlan = "No"\nproxi = "off"'.encode())
     assert [told(lichen, name)[0] for name in ("verify", "lan")] == ["all", "off"]
+    lichen("whoami")  # creates the identity, which is a warning too
     assert "Try: proxy" in lichen("whoami", "--json").fault["warning"]
     report = lichen("doctor", "--redact")
     assert "Try: proxy" in report.out
     assert "my own" not in report.out + report.err
 
 
-def test_a_choice_that_the_file_cannot_take_gives_a_warning(home: Path, capfdbinary: Any) -> None:
+def test_a_choice_that_the_file_cannot_take_gives_a_warning(
+    home: Path, capfdbinary: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     write(home, b"hops = 1")
-    (home / "config.new").mkdir()
+    monkeypatch.setattr(
+        "lichen.system.files.replace_file", Mock(side_effect=PermissionError(13, "no"))
+    )
     session = Session(Output(is_json=False), {"home": home})
     session.save_to_config("hops", 1)
     assert not capfdbinary.readouterr().err

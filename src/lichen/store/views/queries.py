@@ -316,7 +316,10 @@ class LimitedViews(Views):
     ) -> list[tuple[SqlValue, ...]]:
         """Run a read-only SQL query. Raises ``ForeignTable`` for another app's tables."""
         if sql not in self._looked_at:
-            self._refuse_foreign(sql, bindings)
+            try:
+                self._refuse_foreign(sql, bindings)
+            except UnicodeEncodeError:
+                return []  # a binding has a lone surrogate, which no table holds
             self._looked_at.add(sql)
         return super().read(sql, bindings)
 
