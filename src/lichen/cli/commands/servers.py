@@ -168,10 +168,8 @@ def start_command(
 
     def on_ready(db: "ServerDatabase", listening: str) -> None:
         nonlocal is_new  # a pub is ready again after a repair
-        if is_new:
-            warn_of_new_identity(session.out, home_of(session))
+        _introduce(session, db, listening, is_new=is_new)
         is_new = False
-        _introduce(session, db, listening)
 
     raise_file_limit(limits.FILES_MAX)
     with redirect_stderr(NonBlockingStderr(sys.stderr)):
@@ -190,9 +188,11 @@ def _given(**values: object) -> dict[str, object]:
     return {name: value for name, value in values.items() if value is not None}
 
 
-def _introduce(session: Session, db: "ServerDatabase", listening: str) -> None:
+def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new: bool) -> None:
     out, site = session.out, db.settings.site
-    _describe(session, db, topic="started", listening=listening)
+    if is_new and not out.is_json:  # with --json, standard error is the log
+        warn_of_new_identity(out, home_of(session))
+    _describe(session, db, topic="started", listening=listening, isNewIdentity=is_new)
     if listening.startswith("http:") and site.url.startswith("https:"):
         words = _("A reverse proxy must pass {url} on to {listening}.")
         out.info(words.format(url=site.url, listening=listening))
@@ -203,7 +203,7 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str) -> None:
     out.info(_("Open the admin page: {command}").format(command=f"{start} admin"))
 
 
-def _describe(session: Session, db: "ServerDatabase", **more: str) -> None:
+def _describe(session: Session, db: "ServerDatabase", **more: str | bool) -> None:
     site, directory = db.settings.site, home_of(session).directory
     facts: dict[str, Any] = {
         **more,
