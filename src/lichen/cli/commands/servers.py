@@ -20,7 +20,7 @@ from lichen.cli.command import (
     usage_error,
 )
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.session import Session, log_to_stderr, warn_of_new_identity
 from lichen.cli.since import Since, since_option
 from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.words import WORDS, _
@@ -164,6 +164,13 @@ def start_command(
     """
     from lichen.rooms.runner import Options, run_server  # noqa: PLC0415 (slow, and not for --help)
 
+    is_new = not home_of(session).has_secret
+
+    def on_ready(db: "ServerDatabase", listening: str) -> None:
+        nonlocal is_new  # a pub is ready again after a repair
+        _introduce(session, db, listening, is_new=is_new)
+        is_new = False
+
     raise_file_limit(limits.FILES_MAX)
     with redirect_stderr(NonBlockingStderr(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
@@ -173,7 +180,7 @@ def start_command(
             session.settings_in(home_of(session)),
             Options(**options),
             _given(name=name, mode=mode),
-            partial(_introduce, session),
+            on_ready,
         )
 
 
@@ -181,9 +188,11 @@ def _given(**values: object) -> dict[str, object]:
     return {name: value for name, value in values.items() if value is not None}
 
 
-def _introduce(session: Session, db: "ServerDatabase", listening: str) -> None:
+def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new: bool) -> None:
     out, site = session.out, db.settings.site
-    _describe(session, db, topic="started", listening=listening)
+    if is_new and not out.is_json:  # with --json, standard error is the log
+        warn_of_new_identity(out, home_of(session))
+    _describe(session, db, topic="started", listening=listening, isNewIdentity=is_new)
     if listening.startswith("http:") and site.url.startswith("https:"):
         words = _("A reverse proxy must pass {url} on to {listening}.")
         out.info(words.format(url=site.url, listening=listening))
@@ -194,7 +203,7 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str) -> None:
     out.info(_("Open the admin page: {command}").format(command=f"{start} admin"))
 
 
-def _describe(session: Session, db: "ServerDatabase", **more: str) -> None:
+def _describe(session: Session, db: "ServerDatabase", **more: str | bool) -> None:
     site, directory = db.settings.site, home_of(session).directory
     facts: dict[str, Any] = {
         **more,

@@ -8,10 +8,10 @@ folder renamed. A restore authenticates the whole backup before it touches the t
 import hashlib
 import os
 import re
-import shutil
 import struct
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
+from functools import cached_property
 from itertools import dropwhile
 from pathlib import Path
 
@@ -23,12 +23,20 @@ from lichen.store.errors import (
     BackupDamaged,
     BackupOfOtherKey,
     BackupRefused,
+    StoreError,
     StoreWriteFailed,
     WrongIdentity,
 )
 from lichen.store.lock import DirectoryLock
 from lichen.store.maintenance import parts
-from lichen.store.maintenance.backup import COPIED_FILES, OTHER_PLACE_HINT, Backup, blob_name
+from lichen.store.maintenance.backup import (
+    COPIED_FILES,
+    OTHER_PLACE_HINT,
+    Backup,
+    blob_name,
+    remove_copies,
+)
+from lichen.store.maintenance.choice import Candidate, rank
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.manifest import (
     MANIFEST_BYTES_MAX,
@@ -44,13 +52,20 @@ from lichen.store.maintenance.manifest import (
 )
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import Restore, check_manifest, refuse_used_target
-from lichen.system.files import flush_folder, flush_folders, remove_folder, replace_file
+from lichen.system.files import (
+    flush_folder,
+    flush_folders,
+    remove_file,
+    remove_if_empty,
+    replace_file,
+)
 from lichen.words import N_, moment_at
 
 STAGING_FOLDER = "backup.staging"
 """In the data directory: the copies of the databases, while they are encrypted."""
 BACKUP_LOCK_FILE = "lock.backup"
 _UNFINISHED = "lichen-unfinished-"
+_FINISHED = re.compile(r"lichen-[0-9]{4}-[0-9]{2}-[0-9]{2}-[0-9]{4}-(?P<salt>[0-9a-f]{8})")
 _ENTRY = struct.Struct(">BQ")
 """Precedes each file: the length of its name, and its size."""
 _BLOB_NAME = re.compile(r"blobs/sha256/[0-9a-f]{2}/[0-9a-f]{62}")
@@ -68,6 +83,14 @@ class FoundBackup(msgspec.Struct, frozen=True):
         """Whether this version can tell whose it is."""
         return self.header is not None and self.header.version == parts.VERSION
 
+    @property
+    def has_given_name(self) -> bool:
+        """Whether its folder is named as when it was made, in whichever time zone."""
+        name = _FINISHED.fullmatch(self.path.name)
+        if name is None or self.header is None or self.path.is_symlink():
+            return False
+        return name["salt"] == self.header.salt[:4].hex()
+
     def belongs_to(self, identity: Identity) -> bool:
         """Return whether the header says that this identity's key opens it."""
         if self.header is None or not self.is_readable:
@@ -76,28 +99,34 @@ class FoundBackup(msgspec.Struct, frozen=True):
 
 
 def find_backups(folder: Path) -> list[FoundBackup]:
-    """Return the encrypted backup that a folder is, or else those in it, newest first."""
-    found: list[FoundBackup | None] = [_look_at(folder)]
-    if found == [None]:
-        with suppress(OSError):
-            found = [_look_at(path) for path in folder.iterdir()]
+    """Return the encrypted backups in a folder and its subfolders, newest first."""
+    found = [_look_at(folder)]
+    with suppress(OSError):
+        found += map(_look_at, sorted(folder.iterdir()))
     return sorted(filter(None, found), key=lambda each: each.created_ms, reverse=True)
 
 
 def remove_backup(path: Path, identity: Identity) -> None:
-    """Delete a backup; if that is interrupted, the identity's next backup deletes the rest."""
-    unfinished = _unfinished_folder(path.parent, identity)
-    remove_folder(unfinished)
-    replace_file(path, unfinished)
-    flush_folder(path.parent)
-    remove_folder(unfinished)
-    if unfinished.exists():
-        shutil.rmtree(unfinished)  # raises the reason
+    """Delete the parts of a backup, and then its folder if that is empty.
+
+    If that is interrupted, the identity's next backup deletes the rest.
+    """
+    found, unfinished = _look_at(path), _unfinished_folder(path.parent, identity)
+    own = [
+        each for each in parts.find_parts(path) if found and parts.is_part_of(each, found.header)
+    ]
+    if set(own) == set(path.iterdir()) and not unfinished.exists():
+        replace_file(path, unfinished)  # so that an interruption leaves no incomplete backup
+        flush_folder(path.parent)
+        path = unfinished
+    for part in own:
+        remove_file(path / part.name)
+    remove_if_empty(path)
 
 
 def _look_at(folder: Path) -> FoundBackup | None:
     with suppress(OSError):
-        paths = sorted(folder.glob(parts.PART_PATTERN))
+        paths = parts.find_parts(folder)
         if paths and not folder.name.startswith(_UNFINISHED):
             for path in paths:
                 with suppress(OSError, BackupDamaged), path.open("rb") as file:
@@ -141,7 +170,7 @@ class EncryptedBackup(Backup):
         self._check_source()
         with DirectoryLock(self._directory, BACKUP_LOCK_FILE), self._temporary_folders():
             with copying_to(self._directory):
-                self._to.mkdir(0o700)
+                self._to.mkdir(0o700, exist_ok=True)
                 manifest = yield from self._copy_databases()
             if manifest.feed not in (None, self._identity.id):
                 raise WrongIdentity(manifest.feed, self._identity.id)
@@ -160,14 +189,19 @@ class EncryptedBackup(Backup):
         try:
             self._refuse_inside(self.path)
             with using_folder(self.path.parent, OTHER_PLACE_HINT):
-                self._unfinished.mkdir(0o700)
+                self._unfinished.mkdir(0o700, exist_ok=True)
             yield
         finally:
             self._remove_temporary()
 
     def _remove_temporary(self) -> None:
-        for folder in (self._to, self._unfinished):
-            remove_folder(folder)
+        with suppress(OSError):
+            remove_copies(self._to)
+        with suppress(OSError):
+            for part in parts.find_parts(self._unfinished):
+                remove_file(part)
+        remove_if_empty(self._to)
+        remove_if_empty(self._unfinished)
 
     def _encrypt(self, manifest: Manifest) -> Iterator[Progress]:
         total = sum(file.bytes for file in manifest.files.values())
@@ -208,7 +242,7 @@ class EncryptedBackup(Backup):
         replace_file(self._unfinished, self.path)
         flush_folder(self.path.parent)
         if _look_at(self.path) is None:  # fusefat empties a folder that is renamed
-            remove_folder(self.path)
+            remove_if_empty(self.path)
             raise lost
         self.manifest = manifest
 
@@ -306,25 +340,55 @@ class Verification:
         return _Reader(self._path, header, parts.derive_key(self._identity, header.salt)[0])
 
 
-class EncryptedRestore(Restore):
-    """The restore of the backup at ``path``, or of the identity's newest in that folder.
+def rank_backups(
+    found: Sequence[FoundBackup], identity: Identity, plain: Sequence[Candidate] = ()
+) -> list[Candidate]:
+    """Return the backups that may be an identity's, best first. Blocks.
 
-    ``backup`` is the one taken, and ``earlier`` the identity's backup before it, if any.
+    If there is a choice, each encrypted one is read completely, since its manifest comes last.
+    """
+    own = [each for each in found if each.belongs_to(identity) or not each.is_readable]
+    if len(own) == 1 and not plain:
+        return [Candidate(own[0].path, own[0].created_ms)]
+    return rank([*(_read_candidate(each, identity) for each in own), *plain])
+
+
+def earlier_backup(backup: Path, identity: Identity) -> Path | None:
+    """Return the identity's best intact backup beside one, with an earlier date. Blocks."""
+    older = [*dropwhile(lambda each: each.path != backup, find_backups(backup.parent))][1:]
+    ranked = rank([_read_candidate(each, identity) for each in older])
+    return next((each.path for each in ranked if each.own_sequence is not None), None)
+
+
+def _read_candidate(found: FoundBackup, identity: Identity) -> Candidate:
+    check = Verification(found.path, identity)
+    try:
+        for _ in check.run():
+            pass
+    except StoreError:
+        return Candidate(found.path, found.created_ms)
+    return Candidate(found.path, found.created_ms, check.manifest.own_sequence)
+
+
+class EncryptedRestore(Restore):
+    """The restore of the backup at ``path``, or of the identity's best in that folder.
+
+    ``backup`` is the one taken. Choosing it blocks.
     """
 
     def __init__(self, path: Path, directory: Path, identity: Identity) -> None:
         found = find_backups(path)
-        own = [each.path for each in found if each.belongs_to(identity)]
-        # One that is unreadable may be the identity's newest, so it is never skipped silently.
-        taken = (each.path for each in found if not own or each.path in own or not each.is_readable)
-        super().__init__(next(taken, path), directory)
-        siblings = find_backups(self.backup.parent)
-        older = [*dropwhile(lambda each: each.path != self.backup, siblings)][1:]
-        self.earlier = next((each.path for each in older if each.belongs_to(identity)), None)
+        ranked = rank_backups(found, identity) or found
+        super().__init__(ranked[0].path if ranked else path, directory)
         self._path = path
         self._identity = identity
         self._secret = encode_secret_file(identity).encode()
         self._verification = Verification(self.backup, identity)
+
+    @cached_property
+    def earlier(self) -> Path | None:
+        """The backup to try if this one is damaged. Blocks."""
+        return earlier_backup(self.backup, self._identity)
 
     def run(self) -> Iterator[Progress]:
         """Verify the backup, and then restore it with the secret. Raises ``StoreError``."""

@@ -5,7 +5,7 @@ so an interrupted restore can be repeated and no new identity is created there.
 
 The backup is checked before anything is copied: the manifest, each file's hash and format, and that
 no feed has gaps. It may lack messages published later, so publishing waits until peers were asked
-for the own feed, and saved clocks are invalidated.
+for the own feed, saved clocks are invalidated, and friend links are closed.
 """
 
 import hashlib
@@ -17,8 +17,9 @@ from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
-from lichen.store.maintenance.backup import blob_name, empty_folder, read_facts
+from lichen.store.maintenance.backup import SCRATCH_SUFFIX, blob_name, read_facts, remove_copies
 from lichen.store.maintenance.files import LOCAL_FILE, RESTORING_FILE, SCHEMAS, SECRET_FILE
+from lichen.store.maintenance.friend_links import close_friend_links
 from lichen.store.maintenance.manifest import (
     Manifest,
     copying_to,
@@ -44,9 +45,8 @@ from lichen.words import N_
 
 BLOBS_AT_ONCE = 20
 """Blobs between two progress reports."""
-_SCRATCH = ".new"
 _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
-_NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
+NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
 _OTHER_HOME_HINT = N_("Choose another one with --home.")
 
@@ -55,15 +55,15 @@ class Restore:
     """One restore; ``manifest`` describes the backup.
 
     ``blobs_damaged`` blobs were skipped as corrupt, and ``blobs_missing`` were absent from the
-    backup. ``earlier`` is the backup to try if this one is damaged, if one is known.
+    backup. ``links_closed`` friend links were revoked.
     """
 
     def __init__(self, backup: Path, directory: Path) -> None:
         self.manifest: Manifest
         self.blobs_damaged = 0
         self.blobs_missing = 0
+        self.links_closed = 0
         self.backup = backup
-        self.earlier: Path | None = None
         self._directory = directory
         self._mark = directory / RESTORING_FILE
 
@@ -106,7 +106,7 @@ class Restore:
     def _undo(self) -> None:
         """Leave the folder as it was before a restore that failed."""
         with suppress(OSError):
-            empty_folder(self._directory, *_NO_DATA, RESTORING_FILE)
+            remove_copies(self._directory)
             flush_folder(self._directory)
             remove_file(self._mark)
 
@@ -134,18 +134,18 @@ class Restore:
             raise BackupDamaged(self.backup / LOG_FILE)
 
     def _refuse_unless_empty(self) -> None:
-        names = {path.name for path in self._directory.iterdir()} - _NO_DATA
+        names = {path.name for path in self._directory.iterdir()} - NO_DATA
         if RESTORING_FILE in names:
             names = {name for name in names if not self._is_left_over(name)}
         if names:
-            raise _not_empty(self._directory)
+            raise not_empty(self._directory)
 
     def _is_left_over(self, name: str) -> bool:
         """Return whether an interrupted restore may have left a file; a secret must match."""
         kept = self.manifest.files.get(SECRET_FILE)
         if name == SECRET_FILE and kept is not None:
             return hash_file(self._directory / name) == kept
-        return name.partition(_SCRATCH)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
+        return name.partition(SCRATCH_SUFFIX)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
 
     def _copy(self) -> Iterator[Progress]:
         yield from self._copy_blobs()
@@ -157,7 +157,7 @@ class Restore:
         yield Progress("restore", len(names), len(names))
 
     def _copy_file(self, name: str, pieces: Iterable[bytes | memoryview]) -> None:
-        scratch = self._directory / f"{name}{_SCRATCH}"
+        scratch = self._directory / f"{name}{SCRATCH_SUFFIX}"
         delete_database(scratch)
         with new_file(scratch, 0o400 if name == SECRET_FILE else 0o600) as file:
             file.writelines(pieces)
@@ -165,6 +165,7 @@ class Restore:
             # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
+            self.links_closed = close_friend_links(scratch)
         replace_file(scratch, self._directory / name)
         flush_folder(self._directory)
 
@@ -208,12 +209,13 @@ def refuse_used_target(directory: Path) -> None:
     """Raise ``BackupRefused`` if no backup could be restored into a folder; writes nothing."""
     with using_folder(directory, _OTHER_HOME_HINT):
         names = {path.name for path in directory.iterdir()} if directory.exists() else set()
-    if names - _NO_DATA and RESTORING_FILE not in names:
-        raise _not_empty(directory)
+    if names - NO_DATA and RESTORING_FILE not in names:
+        raise not_empty(directory)
 
 
-def _not_empty(directory: Path) -> BackupRefused:
+def not_empty(directory: Path) -> BackupRefused:
+    """Return the error for a target that is in use."""
     return BackupRefused(
         N_("The folder {path} is not empty.", path=directory),
-        N_("A backup can only be restored into an empty folder: choose one with --home."),
+        N_("Choose an empty folder with --home."),
     )
