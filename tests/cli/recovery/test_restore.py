@@ -167,3 +167,14 @@ def test_commands_take_quotes_and_names_that_are_not_utf8(at: Any) -> None:
     assert at("n\udce9w", "whoami").out.strip() == ME.id
     assert at(home, "follow", stick).code == Exit.NOT_FOUND
     assert b"caf?" in no_file(stick).details
+
+
+def test_the_fullest_of_plain_backups_is_taken(at: Any) -> None:
+    Path("stick").mkdir()
+    at("old", "post", "one")
+    shutil.copytree("old", "older")
+    at("old", "post", "two")
+    for home in ("old", "older"):
+        at(home, "backup", f"stick/of-{home}", "--with-secret")
+    assert "of-older" in at("new", "restore", "stick").err.split("Other backups:")[1]
+    assert at("new", "status", "--json").lines[0]["ownSequence"] == 2

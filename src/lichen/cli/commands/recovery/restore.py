@@ -4,7 +4,7 @@ from pathlib import Path
 
 from lichen.api.maintenance import restore
 from lichen.cli.commands.maintenance import watch_progress
-from lichen.cli.commands.recovery.choice import choose_backup
+from lichen.cli.commands.recovery.choice import choose_backup, choose_plain_backup
 from lichen.cli.commands.recovery.handover import wait_for_identity
 from lichen.cli.commands.recovery.words import ask_identity
 from lichen.cli.exits import Exit
@@ -31,7 +31,7 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
         with store_errors():
             refuse_used_target(session.home.directory)  # before anybody types the words
     if path in find_plain_backups(path) or not find_backups(path):
-        result = await _restore_plain(session, path, unused)
+        result = await _restore_plain(session, choose_plain_backup(session.out, path), unused)
     else:
         result = await _restore_best(session, path, ask_identity(session, words_file), unused)
     if unused and (kept := session.home.directory / unused_secret_name(unused.id)).exists():
