@@ -22,6 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.service import Service
 from lichen.node.values import phrase_json, to_json
+from lichen.store.setting_text import encode_setting, parse_setting
 from lichen.web import limits
 from lichen.web.application import Site
 from lichen.web.devices.address import LOOPBACK, Address
@@ -47,7 +48,7 @@ class DeviceServer:
         self._file = self._devices.folder / "listener.json"
         self._address = Address()
         with suppress(OSError, ValueError):
-            self._address = msgspec.json.decode(self._file.read_bytes(), type=Address)
+            self._address = msgspec.convert(parse_setting(self._file.read_text("utf-8")), Address)
         self._pairing: Pairing | None = None
         self._origins: list[str] = []
         self._facts: Facts | None = None
@@ -117,7 +118,9 @@ class DeviceServer:
             bound = stack.enter_context(_bind(self._interface(address), address.port))
             address = replace(address, port=bound.getsockname()[1])
             if address != self._address:
-                self._devices.save(self._file, msgspec.json.encode(address))
+                self._devices.save(
+                    self._file, encode_setting(msgspec.to_builtins(address)).encode()
+                )
             pages = DeviceApplication(self._site, self._devices, self.pairing)
             guard = DeviceGuard(pages.starlette, address)
             web = WebListener(bound, guard, certificate, trusts_proxy=False)
