@@ -10,6 +10,7 @@ from lichen.cli.command import DATA_EXITS, absolute_path, command, usage_error
 from lichen.cli.commands.recovery.words import words_option
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
+from lichen.cli.notices import GUARD_WAITS
 from lichen.cli.output import Output
 from lichen.cli.session import (
     Session,
@@ -194,9 +195,7 @@ def _show_healed(out: Output, healed: JsonValue) -> None:
     if text_member(healed, "kept"):
         out.warning(_("Removed data is kept in {path}").format(path=text_member(healed, "kept")))
     if member(healed, "is_guarded"):
-        out.warning(
-            _("Publishing waits until two peers have been asked for newer messages of yours.")
-        )
+        out.warning(GUARD_WAITS)
 
 
 @command(
@@ -280,7 +279,7 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     """Restore a backup into an empty or unused data directory.
 
     The backup is refused if anything in it is damaged or newer than this version. Publishing waits
-    until two peers have been asked for what you wrote after the backup. One identity on one device:
+    until two peers confirm that your newest message is here. One identity on one device:
     never start the peer that the backup came from again, or your feed splits for good.
 
     An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
@@ -318,9 +317,7 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
         if not session.home.secret.exists():
             words = _("Your secret key was not in it. Put your copy here: {path}")
             out.warning(words.format(path=text_member(last, "secret")))
-        out.warning(
-            _("Publishing waits until two peers have been asked for newer messages of yours.")
-        )
+        out.warning(GUARD_WAITS)
         out.warning(_("Never start the old peer again: one identity on one device."))
     return Exit.PARTLY_DONE if damaged or missing else Exit.DONE
 

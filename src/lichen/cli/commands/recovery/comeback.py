@@ -15,7 +15,7 @@ from lichen.cli.ids import Names
 from lichen.cli.notices import GUARD_WAITS, newest_words, publishing_words
 from lichen.cli.session import Session, list_member, member, number_member, text_member, with_counts
 from lichen.cli.terminal import safe_line
-from lichen.cli.words import WORDS, _
+from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.later import later
@@ -58,8 +58,8 @@ async def import_command(
     asked for.
 
     First, stop the program that used the identity for good, Manyverse included: two programs
-    publishing with one secret key destroy its feed. Publishing waits until at least two peers have
-    been asked what this id has published before. An identity that has no message here is replaced;
+    publishing with one secret key destroy its feed. Publishing waits until two peers confirm
+    that its newest message is here. An identity that has no message here is replaced;
     the messages of others stay, unless a backup replaces them.
     """
     arrival = _read_arrival(session, secret_file, words_file)
