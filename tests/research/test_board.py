@@ -32,9 +32,12 @@ def test_one_seed_that_misses_fails_its_row(
 ) -> None:
     def perform(task: board.Task) -> Result:
         wait = Figure("wait", "s", (2.0, inf)[task.seed - 1], 60, rivals={"other": 7}, reason="why")
-        rare = Figure("rare", "%", (nan, 5.0)[task.seed - 1])
+        rivals = {"ideal": 0.0, "empty": nan}
+        rare = Figure("rare", "%", (nan, 5.0)[task.seed - 1], rivals=rivals, assumed=("ideal",))
         x = [1.0, 2.0] if task.name == NAMES[0] else ["one", "two"]
-        return Result([wait, rare], Chart("x", "y", x, {"ours": [task.seed, nan]}))
+        return Result(
+            [wait, rare], Chart("x", "y", x, {"ours": [task.seed, nan]}, assumed=("ours",))
+        )
 
     def backwards(_function: Any, tasks: Any, _jobs: int) -> Any:
         return reversed(list(enumerate(map(perform, tasks))))
@@ -43,10 +46,14 @@ def test_one_seed_that_misses_fails_its_row(
     ended = lichen("lab", "failures", "--seeds", "1-2", "--out", tmp_path)
     assert ended.code == 1
     assert "wait <= 60 never (2 to never) other 7 FAIL" in " ".join(ended.out.split())
+    assert "ideal 0 (assumed), empty no case" in ended.out
+    assert all("ours (assumed)" in path.read_text() for path in tmp_path.glob("*.svg"))
     assert "note: why" in ended.out
     rows = json.loads((tmp_path / "board.json").read_text())
     assert [row["name"] for row in rows] == list(NAMES)
     assert [figure["mean"] for figure in rows[0]["figures"]] == [None, 5.0]
+    assert [figure["assumed"] for figure in rows[0]["figures"]] == [[], ["ideal"]]
+    assert rows[0]["figures"][1]["baselines"] == {"ideal": 0, "empty": None}
     assert rows[0]["chart"]["series"] == {"ours": [1.5, None]}
     assert {path.stem for path in tmp_path.glob("*.svg")} == set(NAMES)
 

@@ -13,6 +13,7 @@ from lichen.lab.acceptance.harness import (
     Figure,
     FriendWatch,
     offer_shuffled,
+    percent,
     populate,
     time_until,
     with_baselines,
@@ -74,7 +75,7 @@ def reach(world: World) -> float:
         for peer in alive
         if peer is not author and peer.wants(author.id)
     ]
-    return 100 * sum(got) / max(1, len(got))
+    return percent(got)
 
 
 def carriers(seed: int, size: int, baseline: Baseline) -> list[Figure]:

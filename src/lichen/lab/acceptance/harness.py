@@ -5,7 +5,7 @@
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from math import inf
+from math import inf, nan
 from typing import Final
 
 import msgspec
@@ -46,6 +46,8 @@ class Figure(msgspec.Struct, frozen=True):
     rivals: dict[str, float] = {}
     reason: str = ""
     """Why it is known to miss its bound."""
+    assumed: tuple[str, ...] = ()
+    """The baselines whose value is an assumption, which no run could contradict."""
 
     @property
     def passes(self) -> bool:
@@ -109,6 +111,11 @@ def populate(seed: int, follows: Mapping[int, Collection[int]], cores: Sequence[
 def offer_shuffled(peer: LabPeer, others: Sequence[LabPeer]) -> None:
     """Offer addresses in random order."""
     peer.offer(*peer.world.rng.sample(others, len(others)))
+
+
+def percent(outcomes: Collection[float]) -> float:
+    """Return the mean of truth values or chances as a percentage, or NaN if there are none."""
+    return 100 * sum(outcomes) / len(outcomes) if outcomes else nan
 
 
 def time_until(world: World, is_done: Callable[[], bool], wait_s_max: float) -> float:

@@ -28,6 +28,8 @@ class Summary(msgspec.Struct, frozen=True):
     """Whether every run is within the bounds; None if there are none."""
     reason: str
     """Why it does not pass, if that is known."""
+    assumed: tuple[str, ...] = ()
+    """The baselines whose value is an assumption."""
 
     def cells(self) -> tuple[str, str, str, str]:
         """Return the name, the bounds, our value with its range, and the baselines, as text."""
@@ -36,7 +38,10 @@ class Summary(msgspec.Struct, frozen=True):
         ours = f"{_write(self.mean)} {self.unit if isfinite(self.mean) else ''}".strip()
         if _write(self.lowest) != _write(self.highest):
             ours += f" ({_write(self.lowest)} to {_write(self.highest)})"
-        baselines = ", ".join(f"{who} {_write(value)}" for who, value in self.baselines.items())
+        baselines = ", ".join(
+            f"{who} {_write(value)}{' (assumed)' if who in self.assumed else ''}"
+            for who, value in self.baselines.items()
+        )
         return self.name, bounds, ours, baselines
 
 
@@ -64,6 +69,7 @@ def _summary(figures: Sequence[Figure]) -> Summary:
         baselines={who: mean(each.rivals[who] for each in figures) for who in first.rivals},
         passes=None if first.at_least is None and first.at_most is None else passes,
         reason="" if passes else first.reason,
+        assumed=first.assumed,
     )
 
 

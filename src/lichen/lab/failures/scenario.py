@@ -3,6 +3,10 @@
 Each module of this package has one ``Scenario``, named ``SCENARIO``. It runs the deployed core and
 the apps' rules with default settings, and a baseline under the same conditions. Its result depends
 only on the seed and the size.
+
+Both sides of a figure have the same denominator, and a share of no cases is NaN. A figure that
+counts only some cases or costs stands beside the one that counts all. A baseline's value that no
+run could contradict is named in ``assumed``.
 """
 
 from collections.abc import Callable, Sequence
@@ -22,6 +26,12 @@ class Chart(msgspec.Struct, frozen=True):
     """One value for each of ``x``, by the name in the legend."""
     is_logarithmic: bool = False
     """Whether the axis of the numbers in ``x``, or that of the bars, is logarithmic."""
+    assumed: tuple[str, ...] = ()
+    """The series that are assumptions. The legend says so."""
+
+    def label(self, name: str) -> str:
+        """Return the legend's text for a series."""
+        return f"{name} (assumed)" if name in self.assumed else name
 
 
 class Result(msgspec.Struct, frozen=True):
@@ -29,6 +39,10 @@ class Result(msgspec.Struct, frozen=True):
 
     figures: Sequence[Figure]
     chart: Chart
+
+    def figure(self, name: str) -> Figure:
+        """Return the figure of a name."""
+        return {each.name: each for each in self.figures}[name]
 
     @property
     def missed(self) -> list[str]:

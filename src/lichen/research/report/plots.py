@@ -52,7 +52,8 @@ def draw_chart(title: str, chart: Chart) -> str:
         axes = figure.subplots()
         (_bars if isinstance(chart.x[0], str) else _lines)(axes, chart)
         axes.set_title(title)
-        figure.legend(loc="outside lower center", ncols=min(len(chart.series), 4), frameon=False)
+        columns = max(2, len(chart.series) // 2)
+        figure.legend(loc="outside lower center", ncols=columns, frameon=False)
 
     return _svg(plot)
 
@@ -60,7 +61,7 @@ def draw_chart(title: str, chart: Chart) -> str:
 def _lines(axes: Axes, chart: Chart) -> None:
     marker = "o" if len(chart.x) <= MARKERS_MAX else ""
     for (name, values), style in zip(chart.series.items(), cycle(("-", "--", "-.", ":"))):
-        axes.plot(chart.x, values, marker + style, label=name)
+        axes.plot(chart.x, values, marker + style, label=chart.label(name))
     axes.set(xlabel=chart.x_label, ylabel=chart.y_label)
     axes.set_xscale("log" if chart.is_logarithmic else "linear")
 
@@ -68,7 +69,8 @@ def _lines(axes: Axes, chart: Chart) -> None:
 def _bars(axes: Axes, chart: Chart) -> None:
     height, places = 0.8 / len(chart.series), range(len(chart.x))
     for rank, (name, values) in enumerate(chart.series.items()):
-        bars = axes.barh([each + rank * height for each in places], values, height, label=name)
+        shifted = [each + rank * height for each in places]
+        bars = axes.barh(shifted, values, height, label=chart.label(name))
         axes.bar_label(bars, [f"{round(each, 1):,g}" for each in values], padding=3, fontsize=8)
     axes.set_yticks([each + 0.4 - height / 2 for each in places], list(map(str, chart.x)))
     axes.set(xlabel=chart.y_label, ylabel=chart.x_label)
