@@ -19,8 +19,15 @@ def measure() -> hijack.Result:
 def test_the_bounds_hold_where_a_server_fails() -> None:
     result = measure()
     assert result.missed == []
-    assert result.figures[0].rivals[hijack.SERVER] < 60
-    assert result.figures[2].ours < 100, "somebody was cut off"
+    of_all = result.figure("50 % hijacked: of all carriers, have it in 60 s")
+    with_path = result.figure("50 % hijacked: those with a path have it in 60 s")
+    share = result.figure("50 % hijacked: carriers that have a path").ours / 100
+    assert share < 1, "somebody was cut off"
+    assert of_all.ours == pytest.approx(share * with_path.ours)
+    assert with_path.rivals[hijack.SERVER] < 60
+    assert of_all.rivals[hijack.SERVER] == pytest.approx(share * with_path.rivals[hijack.SERVER])
+    assert result.figure("50 % hijacked: all have it after the end").assumed == (hijack.SERVER,)
+    assert result.figure("forged messages that arrived").ours > 0
 
 
 def test_without_probes_messages_wait_for_the_idle_timeout(monkeypatch: pytest.MonkeyPatch) -> None:

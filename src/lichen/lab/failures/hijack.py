@@ -7,7 +7,9 @@ that fails; ``tests/namespaces/test_hijack.py`` shows it with real peers. So tha
 the test, the attacker also runs peers that reach every network and offer forged messages.
 
 The baseline is a model: one server that delivers at once if both ends have a route to it, averaged
-over all networks in which it could stand.
+over all networks in which it could stand. That it has caught up as soon as the hijack ends is an
+assumption. Both sides are counted over the same deliveries: those to all carriers of a feed, and
+those for which Lichen has a path left, which is a choice in Lichen's favour.
 """
 
 from bisect import bisect
@@ -16,10 +18,12 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from lichen.lab.acceptance.community import AUTHORS, settle
-from lichen.lab.acceptance.harness import Figure, time_until
+from lichen.lab.acceptance.harness import Figure, percent, time_until
 from lichen.lab.failures.scenario import Chart, Result, Scenario
+from lichen.lab.world.links import End
 from lichen.lab.world.peers import START_MS, LabPeer
-from lichen.lab.world.world import World
+from lichen.lab.world.world import Watcher, World
+from lichen.wire.events import Command, SendItems
 
 HIJACK_S: Final = 18 * 60.0
 DEADLINE_S: Final = 60.0
@@ -55,18 +59,19 @@ class Delivery(NamedTuple):
         return self.carrier.has(self.author) >= self.sequence
 
 
-class Hijack:
+class Hijack(Watcher):
     """One hijack, and the messages that are written during it."""
 
-    def __init__(self, world: World, networks: dict[LabPeer, int], percent: int) -> None:
-        self._world, self._networks, self._name = world, networks, f"{percent} %"
+    def __init__(self, world: World, networks: dict[LabPeer, int], share: int) -> None:
+        self._world, self._networks, self._name = world, networks, f"{share} %"
         self._all = sorted(set(networks.values()))
-        self._taken = set(world.rng.sample(self._all, -(-len(self._all) * percent // 100)))
+        self._taken = set(world.rng.sample(self._all, -(-len(self._all) * share // 100)))
         self._deliveries: list[Delivery] = []
-        self._in_time: list[bool] = []
-        """For each delivery with a surviving path, whether it was done by the deadline."""
-        self._by_server: list[float] = []
+        self._possible: list[Delivery] = []
+        """The deliveries with a surviving path."""
+        self._in_time: set[Delivery] = set()
         self.forged: list[tuple[LabPeer, bytes]] = []
+        self.forged_arrivals = 0
         self.series: dict[str, list[float]] = {}
 
     def run(self) -> list[Figure]:
@@ -84,17 +89,34 @@ class Hijack:
             world.after(world.rng.within(0.0, latest_s), self._write, author)
         for moment in MOMENTS:
             world.after(moment, self._sample, moment < HIJACK_S)
+        world.watcher = self
+        world.run(start + DEADLINE_S)  # until the forgers stop
+        world.watcher = None
         world.run(start + HIJACK_S)
+        before_end = percent([each.is_done for each in self._deliveries])
         world.swallow(lambda _one, _other: False)
         whole_s = time_until(world, lambda: all(each.is_done for each in self._deliveries), WAIT_S)
         world.run(max(world.now, start + MOMENTS[-1]))
+        server = {SERVER: self._by_server(self._deliveries)}
         return [
+            Figure(
+                f"{self._name} hijacked: of all carriers, have it in 60 s",
+                "%",
+                percent([each in self._in_time for each in self._deliveries]),
+                rivals=server,
+            ),
+            Figure(
+                f"{self._name} hijacked: of all carriers, have it before the end",
+                "%",
+                before_end,
+                rivals=server,
+            ),
             Figure(
                 f"{self._name} hijacked: those with a path have it in 60 s",
                 "%",
-                _percent(self._in_time),
+                percent([each in self._in_time for each in self._possible]),
                 at_least=99.9,
-                rivals={SERVER: _percent(self._by_server)},
+                rivals={SERVER: self._by_server(self._possible)},
                 reason=LATE,
             ),
             Figure(
@@ -103,13 +125,19 @@ class Hijack:
                 whole_s,
                 at_most=DEADLINE_S,
                 rivals={SERVER: 0.0},
+                assumed=(SERVER,),
             ),
             Figure(
                 f"{self._name} hijacked: carriers that have a path",
                 "%",
-                100 * len(self._in_time) / len(self._deliveries),
+                100 * len(self._possible) / len(self._deliveries),
             ),
         ]
+
+    def delivered(self, end: End, command: Command) -> None:
+        """Count the forged messages that forgers get to people."""
+        if type(command) is SendItems and end.other.owner not in self._networks:
+            self.forged_arrivals += sum(data in command.items for _, data in self.forged)
 
     def _swallows(self, one: LabPeer, other: LabPeer) -> bool:
         if one not in self._networks or other not in self._networks:
@@ -119,10 +147,13 @@ class Hijack:
 
     def _write(self, author: LabPeer) -> None:
         sequence, carriers = author.publish(), _carriers(author, self._networks)
-        self._deliveries += [Delivery(author, sequence, each) for each in carriers]
-        due = [Delivery(author, sequence, each) for each in self._with_path(author, carriers)]
-        self._by_server += map(self._chance_by_server, due)
-        self._world.after(DEADLINE_S, lambda: self._in_time.extend(each.is_done for each in due))
+        due = {each: Delivery(author, sequence, each) for each in carriers}
+        self._deliveries += due.values()
+        self._possible += [due[each] for each in self._with_path(author, carriers)]
+        self._world.after(DEADLINE_S, self._check, due.values())
+
+    def _check(self, due: Iterable[Delivery]) -> None:
+        self._in_time.update(each for each in due if each.is_done)
 
     def _with_path(self, author: LabPeer, carriers: Sequence[LabPeer]) -> list[LabPeer]:
         """Return whom a chain of carriers reaches, each knowing the next or known by it."""
@@ -135,6 +166,9 @@ class Hijack:
                     rest.remove(other)
         return found[1:]
 
+    def _by_server(self, deliveries: Iterable[Delivery]) -> float:
+        return percent([self._chance_by_server(each) for each in deliveries])
+
     def _chance_by_server(self, delivery: Delivery) -> float:
         ends = {self._networks[delivery.author], self._networks[delivery.carrier]}
         if ends.isdisjoint(self._taken):
@@ -142,18 +176,14 @@ class Hijack:
         return (len(ends) == 1) / len(self._all)
 
     def _sample(self, is_hijacked: bool) -> None:
-        ours = _percent([each.is_done for each in self._deliveries])
-        server = _percent(list(map(self._chance_by_server, self._deliveries)))
+        ours = percent([each.is_done for each in self._deliveries])
+        server = self._by_server(self._deliveries)
         self.series.setdefault(f"Lichen, {self._name}", []).append(ours)
         self.series.setdefault(f"{SERVER}, {self._name}", []).append(server if is_hijacked else 100)
 
 
 def _carriers(author: LabPeer, people: Iterable[LabPeer]) -> list[LabPeer]:
     return [each for each in people if each is not author and each.wants(author.id)]
-
-
-def _percent(values: Sequence[float]) -> float:
-    return 100 * sum(values) / len(values) if values else 100.0
 
 
 def _forge(world: World, author: LabPeer, people: Iterable[LabPeer]) -> bytes:
@@ -179,7 +209,7 @@ def measure(seed: int, size: int) -> Result:
     """Run both hijacks in one community."""
     world = settle(seed, size, None)
     networks = _assign_networks(world)
-    hijacks = [Hijack(world, networks, percent) for percent in SHARES]
+    hijacks = [Hijack(world, networks, share) for share in SHARES]
     figures = [figure for each in hijacks for figure in each.run()]
     stored = sum(
         forged in peer.log.feeds.get(author.id, ())
@@ -187,13 +217,17 @@ def measure(seed: int, size: int) -> Result:
         for author, forged in each.forged
         for peer in networks
     )
+    figures += [
+        Figure("forged messages that arrived", "", sum(each.forged_arrivals for each in hijacks)),
+        Figure("forged messages that were stored", "", stored, at_most=0),
+    ]
     series = {name: values for each in hijacks for name, values in each.series.items()}
     minutes = [moment / 60 for moment in MOMENTS]
     return Result(
-        [*figures, Figure("forged messages that were stored", "", stored, at_most=0)],
+        figures,
         Chart(
-            "minutes since the hijack began",
-            "carriers that have the messages, %",
+            "minutes since the hijack began (the server's recovery at 18 is assumed)",
+            "have the messages, % of all carriers",
             minutes,
             {**series},
         ),
