@@ -13,7 +13,14 @@ from lichen.node.limits import LAN_ANNOUNCE_S
 
 def test_a_hamlet_is_reached_but_saves_no_bytes() -> None:
     result = SCENARIO.measure(1, SCENARIO.small_size)
-    assert result.missed == ["share of flooding's message bytes"], "all replicate all feeds"
+    ratio = result.figure("share of flooding's bytes, with notes and handshakes")
+    total = result.figure("bytes for each person, with notes and handshakes")
+    assert result.missed == [ratio.name]
+    assert ratio.ours == pytest.approx(total.ours / total.rivals["flooding"])
+    assert ratio.ours > 5 * result.figure("share of flooding's message bytes").ours
+    spread = result.figure("of all people, have a post at the end")
+    assert spread.ours == spread.rivals["flooding"] == 100, "all replicate all feeds"
+    assert spread.assumed == result.chart.assumed == ("nothing",)
     series = result.chart.series
     for area in ("1 km²", "4 km²"):
         pairs = zip(series[area], series[f"{area}, flooding"], strict=True)
@@ -25,7 +32,7 @@ def test_a_hamlet_is_reached_but_saves_no_bytes() -> None:
 def test_nothing_travels_unless_nearby_peers_are_dialled(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Nearby, "_add", lambda *_: False)
     town = Town(1, SCENARIO.small_size, 1).run_outage()
-    assert town.reach()[-1] == 0
+    assert town.reach()[-1] == town.spread()[0] == 0
     assert town.reach("flooding")[-1] > 90
 
 

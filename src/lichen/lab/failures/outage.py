@@ -7,12 +7,17 @@ reach, a link is silent for good, and no dial is answered. So is every internet 
 Follows are those of ``community``, and say nothing about where people live. Everybody is in sync
 when the outage begins, and goes on dialling the friends that have an internet address. Posts are
 written in the first six hours, so that each has eight hours to travel. A smaller town has the same
-density. The baselines are computed from the same meetings: nothing, and flooding, in which
-everybody gets every message once, without delay or overhead.
+density. One baseline is an assumption: with nothing in place of the base stations, no post arrives.
+The other is computed from the same meetings, without radio: ideal flooding, in which everybody
+gets every message once, without delay or overhead.
+
+Lichen's bytes are all that arrives over its links, with notes, frames and handshakes. Not counted
+are announcements, failed dials, what is sent to somebody out of reach, and TCP and IP headers.
 """
 
 from collections import Counter
 from collections.abc import Sequence
+from itertools import permutations
 from math import sqrt
 from typing import Final
 
@@ -52,6 +57,9 @@ CHANNEL: Final = Channel(bitrate=1200, duty_percent=10)
 """LoRa on the band at 869.4 MHz, where European law allows a tenth of the time."""
 RADIO_M: Final = 1000.0
 """An assumed range among houses, measured between the owners' homes."""
+EARLY_HOURS: Final = 2
+"""An age at which posts are still on their way."""
+OVERHEAD: Final = "peers exchange handshakes and notes when they meet; ideal flooding needs neither"
 
 
 class Town(World):
@@ -163,6 +171,14 @@ class Town(World):
         """Return the percentage of followers that have a post, at each of ``HOURS``."""
         return [100 * self.reached[way, hours] / self.awaited for hours in HOURS]
 
+    def spread(self) -> tuple[float, float]:
+        """Return the percentage of all other people that have a post: Lichen's, and flooding's."""
+        # The first message of each feed is older than the outage.
+        ours = sum(max(0, peer.has(author) - 1) for peer, author in permutations(self.peers, 2))
+        flooding = sum(posts.bit_count() - POSTS for posts in self.flooded)
+        possible = len(self.post_sizes) * (len(self.peers) - 1)
+        return 100 * ours / possible, 100 * flooding / possible
+
     def flooded_bytes(self) -> int:
         """Return the bytes of flooding: each post once to everybody whom it reached."""
         return sum(
@@ -186,6 +202,11 @@ class Town(World):
             self.post_bytes += sum(map(len, posts))
 
 
+def _reach(name: str, ours: float, flooding: float, at_least: float | None = None) -> Figure:
+    rivals = {"nothing": 0.0, "flooding": flooding}
+    return Figure(name, "%", ours, at_least=at_least, rivals=rivals, assumed=("nothing",))
+
+
 def measure(seed: int, size: int) -> Result:
     """Run the outage in a dense town, and in a sparse one without and with radio."""
     dense, sparse = Town(seed, size, 1).run_outage(), Town(seed, size, 4).run_outage()
@@ -201,28 +222,37 @@ def measure(seed: int, size: int) -> Result:
     }
     ours, flooding, wide, on_air, wide_flooding, _ = (each[-1] for each in series.values())
     flooded = dense.flooded_bytes()
-    rivals = {"nothing": 0.0, "flooding": flooding}
-    wide_rivals = {"nothing": 0.0, "flooding": wide_flooding}
+    spread, flooding_spread = dense.spread()
+    early = HOURS.index(EARLY_HOURS)
     figures = [
-        Figure("followers that have a post in 8 hours", "%", ours, at_least=90.0, rivals=rivals),
+        _reach("followers that have a post in 8 hours", ours, flooding, at_least=90.0),
+        _reach("the same in 2 hours", dense.reach()[early], dense.reach("flooding")[early]),
         Figure("share of flooding's reach", "", ours / flooding, at_least=0.9),
+        _reach("of all people, have a post at the end", spread, flooding_spread),
         Figure(
-            "share of flooding's message bytes",
+            "share of flooding's bytes, with notes and handshakes",
             "",
-            dense.post_bytes / flooded,
+            dense.byte_count / flooded,
             at_most=0.35,
-            reason="" if size >= PEOPLE else "in a small town, most people keep most feeds",
+            reason=OVERHEAD,
         ),
+        Figure("share of flooding's message bytes", "", dense.post_bytes / flooded),
         Figure(
             "bytes for each person, with notes and handshakes",
             "kB",
             dense.byte_count / size / 1000,
             rivals={"flooding": flooded / size / 1000},
         ),
-        Figure("on 4 km²: followers in 8 hours", "%", wide, rivals=wide_rivals),
-        Figure("on 4 km² with radio stations", "%", on_air, rivals=wide_rivals),
+        _reach("on 4 km²: followers in 8 hours", wide, wide_flooding),
+        _reach("on 4 km² with radio stations", on_air, wide_flooding),
     ]
-    chart = Chart("hours after writing", "followers that have the post (%)", HOURS, series)
+    chart = Chart(
+        "hours after writing",
+        "followers that have the post (%)",
+        HOURS,
+        series,
+        assumed=("nothing",),
+    )
     return Result(figures, chart)
 
 
