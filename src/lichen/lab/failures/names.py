@@ -6,10 +6,15 @@ of ``community``, what people type, and the baseline, a registry in which a name
 asked first. No peer runs, so a lookup has nothing but the viewer's own tables.
 
 Careless people follow every account of the squatter, which puts all of them two hops from the
-viewers. Viewers follow a careless person but no such account, and have given nobody a name.
+viewers. Viewers follow a careless person but no such account, and have given nobody a name. What
+happens to the careless themselves is counted apart.
+
+The registry's shares are computed from the same typed names, which is hard on it: its users would
+learn each other's registered names. Three of its values are assumptions: it gives no name twice,
+so it tells everybody apart and never asks who is meant, and each lookup needs the network.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from types import SimpleNamespace
@@ -20,7 +25,7 @@ import apsw
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.acceptance.community import draw_follows
-from lichen.lab.acceptance.harness import Figure
+from lichen.lab.acceptance.harness import Figure, percent
 from lichen.lab.failures.scenario import Chart, Result, Scenario
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.rng import Rng
@@ -103,6 +108,11 @@ class _Town:
         self.viewers = [f for f in near if f not in self.careless][: size // PEOPLE_PER_VIEWER]
         self.registered = set(NAMES[: size // PEOPLE_PER_NAME_TAKEN])
         """The names that the squatter owns in the registry."""
+        self.owners: dict[str, FeedId] = {}
+        """Who owns each other name: the first to ask for it, of all who are called so."""
+        for feed, typed in self.typed.items():
+            for name in set(typed.values()) - self.registered:
+                self.owners.setdefault(name, feed)
         # Each account names itself, is named and followed by ten others, and misnames ten people.
         self.attack: Said = []
         for feed, name in self.squatted.items():
@@ -158,16 +168,18 @@ def _outcomes(town: _Town, store: Records, viewer: FeedId) -> Iterator[tuple[str
         for way, name in town.typed[feed].items():
             named = next(iter(resolve(store, viewer, f"@{name}").named), None)
             meant = named.feed if named else None
-            is_lost = name.removesuffix(f" {NEXT_WORD}") in town.registered
+            bare = name.removesuffix(f" {NEXT_WORD}")
+            is_lost = bare in town.registered
             for key in ("mention", way):
                 yield from ((key, meant in squatted), (f"registry {key}", is_lost))
+            yield from (("right", meant == feed), ("registry right", town.owners.get(bare) == feed))
             yield "asked", bool(named and named.is_open)
             if way == "before a word":
                 continue
             found = people_named(store, viewer, name)
             yield "command", len(found) == 1 and found[0].feed in squatted
             yield "first", any(each in squatted for each in people_called(store, viewer, name)[:1])
-            yield "registry whole", is_lost
+            yield from (("registry command", is_lost), ("registry first", is_lost))
             if way == "as shown":
                 is_listed = bool(named and feed in {each.feed for each in named.fits})
                 yield "network", not is_listed
@@ -179,44 +191,56 @@ def _outcomes(town: _Town, store: Records, viewer: FeedId) -> Iterator[tuple[str
             yield "far", any(each.feed in squatted for each in said.named)
             first = people_called(store, viewer, bare)[:1]
             yield "far first", any(each in squatted for each in first)
-            yield "registry far", bare in town.registered
+            for key in ("registry far", "registry far first"):
+                yield key, bare in town.registered
 
 
 def measure(seed: int, size: int) -> Result:
     """Let each viewer type the names of all contacts, and of some people two hops away."""
-    town, counts = _Town(seed, size), Counter[tuple[str, bool]]()
+    town, outcomes = _Town(seed, size), defaultdict[str, list[bool]](list)
     tables = _Tables(town.feeds)
     tables.fold(town.attack)
-    for viewer in town.viewers:
+    for viewer in (*town.viewers, *sorted(town.careless)):
         tables.db.execute("BEGIN")
         tables.fold(town.held_by(viewer))
-        counts.update(_outcomes(town, cast("Records", tables), viewer))
+        for key, happens in _outcomes(town, cast("Records", tables), viewer):
+            outcomes[f"{key}, careless" if viewer in town.careless else key].append(happens)
         tables.db.execute("ROLLBACK")
     tables.db.close()
 
-    def share(key: str) -> float:
-        return 100 * counts[key, True] / max(1, counts[key, True] + counts[key, False])
+    def computed(name: str, key: str, at_most: float | None = None) -> Figure:
+        rivals = {REGISTRY: percent(outcomes[f"registry {key}"])}
+        return Figure(name, "%", percent(outcomes[key]), at_most, rivals=rivals)
 
-    def figure(name: str, key: str, rival: float, **bound: float) -> Figure:
-        at_most, at_least = bound.get("at_most"), bound.get("at_least")
-        return Figure(name, "%", share(key), at_most, at_least, {REGISTRY: rival})
+    def assumed(name: str, key: str, rival: float, **bound: float) -> Figure:
+        ours, at_most, at_least = (
+            percent(outcomes[key]),
+            bound.get("at_most"),
+            bound.get("at_least"),
+        )
+        return Figure(name, "%", ours, at_most, at_least, {REGISTRY: rival}, assumed=(REGISTRY,))
 
-    mention, whole, far = (share(f"registry {key}") for key in ("mention", "whole", "far"))
-    figures: Sequence[Figure] = [
-        figure("mentions of a contact that go to the squatter", "mention", mention, at_most=0),
-        figure("commands for a contact that go to the squatter", "command", whole, at_most=0),
-        figure("contacts of one name who are told apart", "apart", 0, at_least=100),
-        figure("names of contacts that need the network", "network", 100, at_most=0),
-        figure("contacts: the squatter is suggested first", "first", whole),
-        figure("contacts: the writer is asked who is meant", "asked", 0),
-        figure("two hops away: mentions that go to the squatter", "far", far),
-        figure("two hops away: the squatter is suggested first", "far first", far),
+    figures = [
+        computed("mentions of a contact that go to the squatter", "mention", at_most=0),
+        computed("commands for a contact that go to the squatter", "command", at_most=0),
+        computed("mentions of a contact that go to that contact", "right"),
+        assumed("contacts of one name who are told apart", "apart", 100, at_least=100),
+        assumed("names of contacts that need the network", "network", 100, at_most=0),
+        computed("contacts: the squatter is suggested first", "first"),
+        assumed("contacts: the writer is asked who is meant", "asked", 0),
+        computed("the squatter's followers: mentions that go to it", "mention, careless"),
+        computed("two hops away: mentions that go to the squatter", "far"),
+        computed("two hops away: the squatter is suggested first", "far first"),
     ]
-    series: dict[str, Sequence[float]] = {
-        "Lichen": [share(way) for way in WAYS],
-        REGISTRY: [share(f"registry {way}") for way in WAYS],
+    bars = {f"a contact, {way}": way for way in WAYS} | {
+        "a contact, by the squatter's followers": "mention, careless",
+        "somebody two hops away": "far",
     }
-    chart = Chart("how a contact's name is typed", "goes to the squatter (%)", WAYS, series)
+    series: dict[str, Sequence[float]] = {
+        "Lichen": [percent(outcomes[key]) for key in bars.values()],
+        REGISTRY: [percent(outcomes[f"registry {key}"]) for key in bars.values()],
+    }
+    chart = Chart("who is mentioned, and how", "goes to the squatter (%)", list(bars), series)
     return Result(figures, chart)
 
 
