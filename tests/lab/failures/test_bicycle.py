@@ -16,7 +16,13 @@ def test_a_deal_meets_the_bounds_and_only_a_fork_hides_a_double_promise() -> Non
     assert result.missed == []
     assert signers == 4 < carriers
     assert sent > carriers * deal / 2
+    agreed = result.figure("request to agreement, through the community")
+    done = result.figure("handover to done, cut off from all others")
+    total = result.figure("request to payment, in all")
+    assert total.ours > agreed.ours + done.ours
+    assert total.assumed == done.assumed == ("Bitcoin",)
     shares = {kind: list(values[:3]) for kind, values in result.chart.series.items()}
+    assert shares.pop(bicycle.ONE_LEFT) == [100, 100, 100]
     assert shares == {ONE_FEED: [0, 0, 0], FORKED: [100, 100, 100], FORK_CONTINUED: [0, 0, 0]}
 
 

@@ -8,7 +8,8 @@ tests, where even a link between two people who meet has the delay of the intern
   buyer are cut off from everybody else, connect to each other, hand over and pay. Each figure is
   the worst of all deals.
 - **The bounds** count who must sign, what they sign, and the time from the handover until both
-  know that the deal is done. Who stores the encrypted messages, and what is sent, is shown too.
+  know that the deal is done. Who stores the encrypted messages, and what is sent, is shown too,
+  and so is the time with agreement and payment. No time includes making the connection.
 - **Double promises** are made by a tenth of the people, to two buyers within two friendships of
   them. The seller goes offline and gives each buyer their agreement in turn: first from one feed,
   then from two equally long branches of it, which replication cannot tell apart. Not simulated: a
@@ -16,14 +17,13 @@ tests, where even a link between two people who meet has the delay of the intern
 
 Bitcoin is not simulated. Its hour is six blocks, as advised against fraud by "Verifying Payment" in
 devguide/payment_processing.rst of bitcoin-dot-org/developer.bitcoin.org, of ten minutes each
-(``nPowTargetSpacing`` in src/kernel/chainparams.cpp of bitcoin/bitcoin).
+(``nPowTargetSpacing`` in src/kernel/chainparams.cpp of bitcoin/bitcoin). That hour is an
+assumption, and it buys a protection against double spending that a deal does not have.
 """
 
 from collections.abc import Callable, Iterator, Sequence
 from decimal import Decimal
 from itertools import islice
-from math import nan
-from statistics import fmean
 from typing import Any, Final, NamedTuple
 
 import apsw
@@ -43,7 +43,7 @@ from lichen.feed.boxes.private_box import box1, unbox1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed, parse_boxed
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
 from lichen.lab.acceptance import community
-from lichen.lab.acceptance.harness import Figure, time_until
+from lichen.lab.acceptance.harness import Figure, percent, time_until
 from lichen.lab.failures.scenario import Chart, Result, Scenario
 from lichen.lab.world.peers import START_MS, LabPeer
 from lichen.lab.world.rng import Rng
@@ -65,6 +65,7 @@ WAIT_S: Final = 60.0
 ONE_FEED: Final = "one feed: a buyer is not warned"
 FORKED: Final = "forked feed: neither is warned"
 FORK_CONTINUED: Final = "the same once the seller writes again"
+ONE_LEFT: Final = "even then, a buyer is not warned"
 
 
 class Person:
@@ -191,6 +192,7 @@ class Purchase(NamedTuple):
     sent_kb: float
     agreed_s: float
     done_s: float
+    total_s: float
     credit_given: float
 
 
@@ -201,12 +203,13 @@ def _purchase(world: World, people: Sequence[Person]) -> Purchase:
     account = seller.publish(accounts.encode_account(PRICE.unit, LIMIT), pair)
     buyer.publish(accounts.encode_limit(account, PRICE.unit, LIMIT), pair)
 
-    def pay(deal: MsgId | None) -> None:
+    def pay(deal: MsgId | None) -> float:
         claim = accounts.encode_entry(account, PRICE.unit, *pair[::-1], PRICE.value, deal=deal)
         entry = buyer.publish(claim, pair)
-        seller.wait_for(buyer)
+        took_s = seller.wait_for(buyer)
         fits = is_within_limit(seller.balance_of(buyer), ZERO, PRICE.value, LIMIT)
         seller.publish(accounts.encode_answer(account, PRICE.unit, entry, fits), pair)
+        return took_s
 
     world.run(world.now + PAUSE_S)
     before_kb, sent_before, offer = _signed_kb(people), world.byte_count, _offer(seller)
@@ -226,7 +229,7 @@ def _purchase(world: World, people: Sequence[Person]) -> Purchase:
     sale.step(buyer, "receipt")
     done_s += sale.wait_until("done", seller)
     unpaid_kb = _signed_kb(people)
-    pay(sale.key)
+    total_s = agreed_s + done_s + pay(sale.key)
     payment_kb = _signed_kb(people) - unpaid_kb
 
     world.heal()
@@ -242,7 +245,9 @@ def _purchase(world: World, people: Sequence[Person]) -> Purchase:
     pay(None)
     pay(None)
     credit = -float(seller.balance_of(buyer))
-    return Purchase(signers, carriers, deal_kb, payment_kb, sent_kb, agreed_s, done_s, credit)
+    return Purchase(
+        signers, carriers, deal_kb, payment_kb, sent_kb, agreed_s, done_s, total_s, credit
+    )
 
 
 def _neighbours(rng: Rng, people: Sequence[Person]) -> Iterator[list[Person]]:
@@ -287,12 +292,11 @@ def _double_promises(world: World, people: Sequence[Person]) -> dict[str, Sequen
     world.run(world.now + PAUSE_S)
 
     def unnoticed(first: int, is_noticed: Callable[[Sequence[bool]], bool]) -> list[float]:
-        world.run(world.now + community.HEAL_S)
         missed: dict[int, list[bool]] = {distance: [] for distance in DISTANCES}
         for distance, sales in cases:
             warned = [sale.is_warned() for sale in sales[first : first + 2]]
             missed[distance].append(not is_noticed(warned))
-        return [100 * fmean(each) if each else nan for each in missed.values()]
+        return [percent(each) for each in missed.values()]
 
     for seller in sellers:
         seller.peer.stop()
@@ -300,6 +304,7 @@ def _double_promises(world: World, people: Sequence[Person]) -> dict[str, Sequen
         for sale in sales[:2]:
             sale.step(sale.seller, "agree")
             sale.hand_over_feed()
+    world.run(world.now + community.HEAL_S)
     shares: dict[str, Sequence[float]] = {ONE_FEED: unnoticed(0, all)}
     for _, sales in cases:
         seller = sales[0].seller
@@ -308,11 +313,14 @@ def _double_promises(world: World, people: Sequence[Person]) -> dict[str, Sequen
             seller.peer.log.restore(seller.id, length)
             sale.step(seller, "agree")
             sale.hand_over_feed()
+    world.run(world.now + community.HEAL_S)
     shares[FORKED] = unnoticed(2, any)
     for _, sales in cases:
         _offer(sales[-1].seller)
         sales[-1].hand_over_feed()
+    world.run(world.now + community.HEAL_S)
     shares[FORK_CONTINUED] = unnoticed(2, any)
+    shares[ONE_LEFT] = unnoticed(2, all)
     return shares
 
 
@@ -340,11 +348,19 @@ def measure(seed: int, size: int) -> Result:
             at_most=1.0,
             reason="two people who meet get the delays of the internet in this model",
             rivals={"Bitcoin": BITCOIN_S},
+            assumed=("Bitcoin",),
+        ),
+        Figure(
+            "request to payment, in all",
+            "s",
+            worst.total_s,
+            rivals={"Bitcoin": BITCOIN_S},
+            assumed=("Bitcoin",),
         ),
         Figure("credit for a buyer who pays thrice", "", worst.credit_given, at_most=float(LIMIT)),
         *(
             Figure(f"{kind}, {distance} apart", "%", share)
-            for kind in (ONE_FEED, FORKED)
+            for kind in shares
             for distance, share in zip(DISTANCES, shares[kind], strict=True)
         ),
     ]
