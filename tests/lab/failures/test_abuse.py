@@ -20,6 +20,11 @@ def test_a_target_that_does_nothing_gets_only_requests_and_replies() -> None:
     replies = found["replies to the target's own post that notify"]
     assert replies > found["the same after blocking three main accounts"] > 0
     assert found["the same with that thread muted"] == 0
+    followed = found["items that notify, of an abuser whom the target follows"]
+    assert found["the same with replies and a followed abuser"] == replies + followed
+    for name in ("messages stored from inside two hops", "items in those rows, for each account"):
+        assert found[name] == result.figure(name).rivals[abuse.OPEN] > 0
+    assert all(each.assumed == tuple(each.rivals) for each in result.figures)
 
 
 def test_each_defence_that_is_switched_off_misses_its_bound(

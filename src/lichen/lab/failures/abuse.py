@@ -10,8 +10,8 @@ All accounts dial the target, push their own feed and another one, and claim to 
 friends' feeds than anybody. Meanwhile a friend mentions the target. The target's log is then sorted
 by the apps' rules; only the merging of a person's public and private requests into one row is
 repeated here. Files are counted as the core asks for them: the target opens no page. The baseline
-is a model of an open network, which stores the same messages and files and treats everybody as
-known.
+is an assumption: an open network without any filter, which stores all these messages and files,
+treats everybody as known, gives each item a row, and shows a newcomer's post to everybody.
 
 Replies to the target's public posts are not requests. Two further waves, of the accounts inside,
 show what replies achieve before and after the target blocks the three main accounts. ``newcomers``
@@ -23,9 +23,10 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
 from math import inf
 from statistics import median
-from typing import Final
+from typing import Final, NamedTuple
 
 import orjson
+from msgspec.structs import replace
 
 from lichen.apps.activity import rules
 from lichen.apps.activity.events import Event, EventIndex
@@ -125,14 +126,22 @@ def _messages(holder: LabPeer, authors: Iterable[LabPeer]) -> list[ChainedMessag
     return [each for each in chained if isinstance(each, ChainedMessage)]
 
 
+class _Sorted(NamedTuple):
+    """How many items notify the target, and what it has under Requests."""
+
+    notifying: int
+    request_rows: int
+    request_items: int
+
+
 def _sort(
     target: LabPeer,
     messages: Iterable[ChainedMessage],
     *,
     also_known: Iterable[FeedId] = (),
     muted: Sequence[MsgId] = (),
-) -> tuple[int, int]:
-    """Return how many items notify the target, and how many rows it has under Requests."""
+) -> _Sorted:
+    """Sort messages as the target's apps do."""
     edges = target.node.graph.edges(target.id)
     follows, blocks = (frozenset(f for f in edges if edges[f] == its) for its in (FOLLOW, BLOCK))
     choices = Choices(threads=dict.fromkeys(muted, Mute()))
@@ -155,7 +164,12 @@ def _sort(
     listed = index.snapshot()
     asking = [each for each in writers if private_senders.is_unasked(each, known)]
     notifying = sum(map(len, listed.activity.values())) + len(writers) - len(asking)
-    return notifying, len({*asking, *listed.senders})
+    requests = len(asking) + sum(each.is_request for each in events)
+    return _Sorted(notifying, len({*asking, *listed.senders}), requests)
+
+
+def _beside_open(figure: Figure, value: float) -> Figure:
+    return replace(figure, rivals={OPEN: value}, assumed=(OPEN,))
 
 
 def attack(seed: int, size: int) -> Result:
@@ -166,17 +180,19 @@ def attack(seed: int, size: int) -> Result:
     root = _messages(target, [target])[-1].key
 
     def notifying(authors: Iterable[LabPeer], *muted: MsgId) -> int:
-        return _sort(target, _messages(target, authors), muted=muted)[0]
+        return _sort(target, _messages(target, authors), muted=muted).notifying
 
     def in_open(authors: Iterable[LabPeer]) -> int:
-        return sum(_sort(target, _messages(it, [it]), also_known=[it.id])[0] for it in authors)
+        return sum(
+            _sort(target, _messages(it, [it]), also_known=[it.id]).notifying for it in authors
+        )
 
     strangers = [*inside, *outside]
     took_s = run.wave([*strangers, run.followed], Account.harass)
     friend_s = took_s if notifying([run.friend]) else inf
     stored = [sum(map(target.has, its)) for its in (outside, inside)]
     written = [sum(each.has(each) for each in its) for its in (outside, inside)]
-    notified, rows = _sort(target, _messages(target, inside))
+    notified, rows, requests = _sort(target, _messages(target, inside))
     open_inside, open_outside = in_open(inside), in_open(outside)
     files = sum(run.downloads[each.id] for each in strangers)
     followed = notifying([run.followed])
@@ -185,38 +201,58 @@ def attack(seed: int, size: int) -> Result:
 
     run.wave(inside, lambda each: each.reply(root))
     replies, muted = (notifying(strangers, *its) - ours[3] for its in ((), (root,)))
+    everybody = [*strangers, run.followed]
+    ours.append(notifying(everybody))
+    theirs.append(in_open(everybody))
     for each in run.intruders:
         target.block(each)
     before = notifying(strangers)
     run.wave(inside, lambda each: each.reply(root))
     blocked = notifying(strangers) - before
 
-    each_row, open_rows = ours[2] / len(inside), {OPEN: open_inside / len(inside)}
+    each_row, each_item = ours[2] / len(inside), (requests + notified) / len(inside)
+    each_open = open_inside / len(inside)
+    compared = [
+        (Figure("messages stored from outside two hops", "", ours[0], at_most=0), theirs[0]),
+        (Figure("messages stored from inside two hops", "", ours[1]), theirs[1]),
+        (Figure("rows for each account inside", "", each_row, 1, 1, reason=NO_ROW), each_open),
+        (Figure("items in those rows, for each account", "", each_item), each_open),
+        (Figure("items of accounts that notify", "", ours[3], at_most=0), theirs[3]),
+        (Figure("the same with replies and a followed abuser", "", ours[5]), theirs[5]),
+        (Figure("files of accounts that are fetched", "", ours[4], at_most=0), theirs[4]),
+    ]
     figures = [
-        Figure("messages stored from outside two hops", "", ours[0], 0, None, {OPEN: theirs[0]}),
-        Figure("rows for each account inside", "", each_row, 1, 1, open_rows, NO_ROW),
-        Figure("items of accounts that notify", "", ours[3], 0, None, {OPEN: theirs[3]}),
-        Figure("files of accounts that are fetched", "", ours[4], 0, None, {OPEN: theirs[4]}),
+        *(_beside_open(figure, value) for figure, value in compared),
         Figure("a friend's mention arrives meanwhile", "s", friend_s, at_most=FRIEND_S_MAX),
         Figure("items that notify, of an abuser whom the target follows", "", followed),
         Figure("replies to the target's own post that notify", "", replies),
         Figure("the same with that thread muted", "", muted),
         Figure("the same after blocking three main accounts", "", blocked),
     ]
-    names = ["stored, outside", "stored, inside", "rows, inside", "notifying", "files fetched"]
+    names = [
+        "stored, outside",
+        "stored, inside",
+        "rows, inside",
+        "notifying, no replies",
+        "files fetched",
+        "notifying, with replies\nand a followed abuser",
+    ]
     series: dict[str, Sequence[float]] = {"Lichen": ours, OPEN: theirs}
-    return Result(figures, Chart("what reaches the target", "count", names, series, True))
+    chart = Chart("what reaches the target", "count", names, series, True, assumed=(OPEN,))
+    return Result(figures, chart)
 
 
 def measure(seed: int, size: int) -> Result:
     """Run the attack, and the week of the newcomers."""
     attacked = attack(seed, size)
-    one, two = newcomers.readers(seed, round(size * COMMUNITY_SHARE))
+    people = round(size * COMMUNITY_SHARE)
+    one, two = newcomers.readers(seed, people)
     figures = [
         Figure(f"newcomer's readers, {name}", "", count, at_least=READERS_MIN, reason=FEW_READERS)
         for name, count in (("median introducer", median(one)), ("worst introducer", min(one)))
     ]
     figures.append(Figure("newcomer's readers, median with two introductions", "", median(two)))
+    figures = [_beside_open(each, people) for each in figures]
     return Result([*attacked.figures, *figures], attacked.chart)
 
 
