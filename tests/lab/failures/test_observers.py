@@ -15,6 +15,8 @@ def test_only_a_trusted_observer_learns_pairs_and_notes_show_private_contacts() 
     assert result.missed == []
     assert found["pairs learnt by an observer whom 1 % follow"] > 0
     assert found["pairs learnt by a pub that 1 % joined"] > 0
+    assert found["of the pairs of those who trust them, learnt"] == 100
+    assert all(each.assumed == tuple(each.rivals) for each in result.figures)
     assert found["people whose id and address announced pubs learn"] > 0
     assert found["private follows inferred from notes"] == 100
     assert found["private blocks within two hops inferred from notes"] == 100

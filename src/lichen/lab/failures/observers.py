@@ -13,16 +13,17 @@ it named every reader of its file. Whoever links a file in public has published 
 The share of successful downloads shows the price: nobody passes on a third person's file to a
 follower whom they do not follow. There are no honest pubs here, which would.
 
-The baseline is a model: a tracker lists everybody who downloads a file to anybody who asks.
+The baseline is an assumption: a tracker lists everybody who downloads a file to anybody who asks,
+and all its downloads succeed.
 """
 
 from collections.abc import Collection, Sequence
 from functools import partial
 from itertools import pairwise
-from statistics import fmean
 from typing import Final
 
 import orjson
+from msgspec.structs import replace
 
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId
@@ -31,7 +32,7 @@ from lichen.gossip import events
 from lichen.gossip.effects import Dial, Effect, Send
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.lab.acceptance.community import draw_follows
-from lichen.lab.acceptance.harness import Figure, populate
+from lichen.lab.acceptance.harness import Figure, percent, populate
 from lichen.lab.failures.scenario import Chart, Result, Scenario
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
@@ -50,6 +51,7 @@ SECRETS_SHARE: Final = 0.1
 STEP_S: Final = 40.0
 """The time for each phase: a download from a peer that stalls moves to another within it."""
 PRICE: Final = "A peer gives the files of others only to those whom it follows."
+TRACKER: Final = "public tracker (model)"
 NO_FILE: Final = blob_id_from_bytes(bytes(32))
 
 Pair = tuple[FeedId, BlobId]
@@ -252,6 +254,10 @@ def _start(seed: int, size: int) -> tuple[World, Follows, dict[FeedId, dict[Feed
     return world, follows, secrets
 
 
+def _beside_tracker(figure: Figure, value: float) -> Figure:
+    return replace(figure, rivals={TRACKER: value}, assumed=(TRACKER,))
+
+
 def measure(seed: int, size: int) -> Result:
     """Let as many observers as people watch them read, and two more that some people trust."""
     world, follows, secrets = _start(seed, size)
@@ -301,6 +307,10 @@ def measure(seed: int, size: int) -> Result:
         hinted = {file for each in observers for file in each.forwarded if with_hints}
         return sum(pair in seen or pair[1] in hinted for pair in reads)
 
+    def exposed(observer: Observer, readers: Sequence[LabPeer]) -> list[bool]:
+        seen = observer.seen()
+        return [pair in seen for pair in reads if world.by_id[pair[0]] in readers]
+
     def inferred(value: int) -> float:
         noted = cores[0].noted
         right = [
@@ -308,21 +318,27 @@ def measure(seed: int, size: int) -> Result:
             for person, secret in secrets.items()
             if value in secret.values() and person not in {each.id for each in deceived}
         ]
-        return 100 * sum(right) / len(right)
+        return percent(right)
 
     bars = {f"{count:,} unfollowed": learnt(cores[:count], with_hints=True) for count in counts}
     unknown, friend, joined = bars[f"{size:,} unfollowed"], *(learnt([c]) for c in cores[size:])
     bars |= {"1 followed by 1 %": friend, "1 pub joined by 1 %": joined}
     callers = 100 * len(set[FeedId]().union(*(each.callers for each in cores[:size]))) / size
-    tracker = {"public tracker (model)": float(len(reads))}
+    trusting = percent(exposed(cores[-2], deceived[::2]) + exposed(cores[-1], deceived[1::2]))
+    succeeding = percent(got.values())
+    pairs = [
+        Figure("pairs learnt by observers whom nobody follows", "", unknown, at_most=0),
+        Figure("pairs learnt by an observer whom 1 % follow", "", friend),
+        Figure("pairs learnt by a pub that 1 % joined", "", joined),
+    ]
+    shares = [
+        Figure("of the pairs of those who trust them, learnt", "%", trusting),
+        Figure("downloads that succeed", "%", succeeding, at_least=95.0, reason=PRICE),
+    ]
     figures = [
-        Figure("pairs learnt by observers whom nobody follows", "", unknown, 0, rivals=tracker),
-        Figure(
-            "downloads that succeed", "%", 100 * fmean(got.values()), at_least=95.0, reason=PRICE
-        ),
-        Figure("the same, through a mutual follow", "%", 100 * fmean(got[p] for p in mutual)),
-        Figure("pairs learnt by an observer whom 1 % follow", "", friend, rivals=tracker),
-        Figure("pairs learnt by a pub that 1 % joined", "", joined, rivals=tracker),
+        *(_beside_tracker(each, len(reads)) for each in pairs),
+        *(_beside_tracker(each, 100.0) for each in shares),
+        Figure("the same, through a mutual follow", "%", percent([got[p] for p in mutual])),
         Figure("files that those two see wanted by somebody unnamed", "%", hints),
         Figure("people whose id and address announced pubs learn", "%", callers),
         Figure("private follows inferred from notes", "%", inferred(FOLLOW)),
@@ -332,7 +348,8 @@ def measure(seed: int, size: int) -> Result:
         "observers",
         "pairs of reader and file learnt",
         [*bars],
-        {"Lichen": [*bars.values()], "public tracker (model)": [len(reads)] * len(bars)},
+        {"Lichen": [*bars.values()], TRACKER: [len(reads)] * len(bars)},
+        assumed=(TRACKER,),
     )
     return Result(figures, chart)
 
