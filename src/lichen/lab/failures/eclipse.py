@@ -92,6 +92,8 @@ class Eclipse:
         self._numbers = count(len(world.peers) + 1)  # after the feed that all follow
         self._cases: dict[LabPeer, Case] = {}
         self._books: dict[LabPeer, tuple[Address, ...]] = {}
+        self.followed: dict[LabPeer, list[LabPeer]] = {}
+        """The honest people whom each victim follows."""
         self.friends: dict[LabPeer, list[LabPeer]] = {}
         """The friends of each victim that answer at an address that it knows."""
         self._nobody = LabPeer(world, next(self._numbers))
@@ -115,6 +117,7 @@ class Eclipse:
         contacts = tuple(Contact(source, target, FOLLOW, 0) for source, target in edges)
         victim = LabPeer(world, number, make_core=core, contacts=contacts)
         self._cases[victim], self.friends[victim] = case, friends[: case.running]
+        self.followed[victim] = followed
         book = [self._address(each, each) for each in self.friends[victim]]
         victim.start()
         world.dispatch(victim, events.AddressesOffered(tuple(book)))

@@ -6,27 +6,32 @@ that a running carrier of its feed has stored in time.
 
 1. The largest kind crashes, and some survivors write at that moment. Kinds are mixed at random, or
    belong to stretches of the ring that few friendships span. The crashed peers are started again
-   before the next case. With one kind, all crash.
+   before the next case. With one kind, all are assumed to crash, also if that kind is Lichen. That
+   leaves no survivors, so only shares of all people can be compared.
 2. Everybody is in the room of their stretch of the ring, as friends invite each other, and in a
    second one that is drawn by size. The n-th largest stretch has 1/n of the size of the first. Only
    the largest room vanishes, because each further one needs a world of its own. Its cost is the
-   share of the deliveries of the same authors that worked before, and now fail. With one server,
-   everybody depends on the same room.
+   share of the deliveries of the same authors that worked before, and now fail. One server is
+   assumed to take all deliveries with it. Its users cannot dial each other, so one case denies
+   that to Lichen too.
 3. Victims lose their friends' links for a moment, and later restart. For half of them only one
-   friend runs. The baseline dials at random.
+   friend answers. Their links are inspected one and two minutes after each of these events. The
+   baseline dials at random, for victims with the same follows.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import accumulate, cycle
-from typing import Final
+from math import nan
+from typing import Final, NamedTuple
 
 from lichen.lab.acceptance import community
-from lichen.lab.acceptance.harness import Baseline, Figure, offer_shuffled, populate
+from lichen.lab.acceptance.harness import Baseline, Figure, offer_shuffled, percent, populate
 from lichen.lab.baselines.neighbours import RandomNeighbours
 from lichen.lab.failures.eclipse import CASES, Eclipse
 from lichen.lab.failures.rooms import Rooms
 from lichen.lab.failures.scenario import Chart, Result, Scenario
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import World
 
 DEADLINE_S: Final = 60.0
@@ -41,14 +46,38 @@ ROOMS: Final = 10
 """The largest stretch then has a third of the people, and the smallest 3 %."""
 HIDDEN: Final = 0.8
 """The share of peers that nobody can dial except through a room."""
-ONE_SERVER_SIZE_MAX: Final = 100
-"""More peers only cost time when none has a link left."""
 PEERS_PER_VICTIM: Final = 125
 """Of 1,000 peers, one for each case: a victim's 128 links cost as much as dozens of peers."""
 PEACE_S: Final = 20.0
 """The time for which a victim runs before the attack, and the attack before the break."""
 BREAK_S: Final = 5.0
 """How long a victim cannot reach its friends: long enough for the attacker to take their slots."""
+ONE_KIND, SERVER, RANDOM = "one kind", "one server", "random dialler"
+
+
+class Crash(NamedTuple):
+    """What works after one kind has crashed, in percent."""
+
+    survivors_connected: float
+    survivors_delivered: float
+    all_connected: float
+
+
+class RoomLoss(NamedTuple):
+    """The deliveries that fail without a room, in percent."""
+
+    of_working: float
+    of_all: float
+
+
+class Attack(NamedTuple):
+    """The outcome of an eclipse attack, in percent."""
+
+    surrounded: float
+    from_answering: float
+    """Delivered posts of the friends that a victim can dial."""
+    from_all: float
+    """Delivered posts of all people whom a victim follows."""
 
 
 def _deliver(world: World, authors: Sequence[LabPeer], people: Sequence[LabPeer]) -> list[bool]:
@@ -67,12 +96,8 @@ def _pick_authors(world: World, people: Sequence[LabPeer]) -> list[LabPeer]:
     return world.rng.sample(people, min(len(people), community.AUTHORS))
 
 
-def _percent(outcomes: Sequence[bool]) -> float:
-    return 100 * sum(outcomes) / max(1, len(outcomes))
-
-
-def _connected(peers: Sequence[LabPeer]) -> float:
-    """Return the percentage of peers in the largest group that working links join."""
+def _connected(peers: Sequence[LabPeer]) -> int:
+    """Return the size of the largest group that working links join."""
     unseen, largest = set(peers), 0
     while unseen:
         group = [unseen.pop()]
@@ -82,11 +107,11 @@ def _connected(peers: Sequence[LabPeer]) -> float:
             unseen -= found
             group += found
         largest = max(largest, len(group))
-    return 100 * largest / max(1, len(peers))
+    return largest
 
 
-def stop_kind(world: World, share: int, *, is_clustered: bool) -> tuple[float, float]:
-    """Crash one kind; return the percentages of connected survivors and of their deliveries."""
+def stop_kind(world: World, share: int, *, is_clustered: bool) -> Crash:
+    """Crash one kind, and let some survivors write."""
     peers, size = world.peers, len(world.peers)
     groups = STRETCHES if is_clustered else size
     ranks = world.rng.sample(range(groups), groups)
@@ -95,7 +120,9 @@ def stop_kind(world: World, share: int, *, is_clustered: bool) -> tuple[float, f
     community._remove(ranked[:count])
     survivors = ranked[count:]
     delivered = _deliver(world, _pick_authors(world, survivors), survivors)
-    return _connected(survivors), _percent(delivered)
+    connected = _connected(survivors)
+    of_survivors = 100 * connected / len(survivors) if survivors else nan
+    return Crash(of_survivors, percent(delivered), 100 * connected / size)
 
 
 def _restart(world: World) -> None:
@@ -105,8 +132,10 @@ def _restart(world: World) -> None:
     world.run(world.now + DEADLINE_S)
 
 
-def lose_room(seed: int, size: int, each: int, count: int = ROOMS, hidden: float = HIDDEN) -> float:
-    """Put everybody in ``each`` rooms; return the percentage of deliveries that one room costs."""
+def lose_room(
+    seed: int, size: int, each: int, count: int = ROOMS, hidden: float = HIDDEN
+) -> RoomLoss:
+    """Put everybody in ``each`` rooms, and let the largest vanish."""
     follows = community.draw_follows(seed, size)
     world = populate(seed, follows, [None] * size)
     people, rng = list(world.peers), world.rng
@@ -128,23 +157,31 @@ def lose_room(seed: int, size: int, each: int, count: int = ROOMS, hidden: float
     before = _deliver(world, authors, people)
     rooms.vanish(max(rooms.servers, key=lambda room: len(room.ends)))
     after = _deliver(world, authors, people)
-    return _percent([not has for had, has in zip(before, after, strict=True) if had])
+    lost = [not has for had, has in zip(before, after, strict=True) if had]
+    return RoomLoss(percent(lost), 100 - percent(after))
 
 
-def surround(world: World, eclipse: Eclipse, core: Baseline) -> tuple[float, float]:
-    """Return the percentages of victims that were surrounded, and of friends' posts delivered."""
-    models = world.rng.sample(world.peers, max(1, len(world.peers) // PEERS_PER_VICTIM))
+def _victim_count(world: World) -> int:
+    return max(1, len(world.peers) // PEERS_PER_VICTIM)
+
+
+def surround(world: World, eclipse: Eclipse, core: Baseline) -> Attack:
+    """Attack some newcomers, while the people whom they follow write."""
+    models = Rng(world.seed, "victims").sample(world.peers, _victim_count(world))
     victims = [eclipse.add_victim(like, core, case) for like, case in zip(models, cycle(CASES))]
     pairs = [(victim, friend) for victim in victims for friend in eclipse.friends[victim]]
+    follows = [(victim, each) for victim in victims for each in eclipse.followed[victim]]
     surrounded: set[LabPeer] = set()
-    delivered: list[bool] = []
+    from_answering: list[bool] = []
+    from_all: list[bool] = []
 
     def observe() -> None:
         world.run(world.now + DEADLINE_S)
         surrounded.update(filter(eclipse.is_surrounded, victims))
-        _deliver(world, list(dict.fromkeys(friend for _, friend in pairs)), ())
+        _deliver(world, list(dict.fromkeys(each for _, each in follows)), ())
         surrounded.update(filter(eclipse.is_surrounded, victims))
-        delivered.extend(victim.has(friend) == friend.has(friend) for victim, friend in pairs)
+        from_all.extend(victim.has(each) == each.has(each) for victim, each in follows)
+        from_answering.extend(victim.has(friend) == friend.has(friend) for victim, friend in pairs)
 
     for victim in victims:
         world.after(PEACE_S, eclipse.attack, victim)
@@ -160,59 +197,80 @@ def surround(world: World, eclipse: Eclipse, core: Baseline) -> tuple[float, flo
     observe()
     for victim in victims:
         victim.stop()
-    return 100 * len(surrounded) / len(victims), _percent(delivered)
+    return Attack(100 * len(surrounded) / len(victims), percent(from_answering), percent(from_all))
+
+
+def _crash_figures(kinds: dict[tuple[int, str], Crash]) -> Iterator[Figure]:
+    nobody, no_case = {ONE_KIND: 0.0}, {ONE_KIND: nan}
+    for (share, mix), crash in kinds.items():
+        case, bound = f"{share} % stop, kinds {mix}", 95.0 if share <= HALF else None
+        name = f"{case}: of all people, connected"
+        yield Figure(name, "%", crash.all_connected, rivals=nobody, assumed=(ONE_KIND,))
+        name = f"{case}: survivors connected"
+        yield Figure(name, "%", crash.survivors_connected, at_least=bound, rivals=no_case)
+    for case, shares in (("up to half", SHARES[:-1]), (f"{SHARES[-1]} %", SHARES[-1:])):
+        least = min(it.survivors_delivered for (share, _), it in kinds.items() if share in shares)
+        yield Figure(f"{case} stop: deliveries between survivors", "%", least, rivals=no_case)
+
+
+def _loss(name: str, lost: float, at_most: float | None = None) -> Figure:
+    return Figure(name, "%", lost, at_most, rivals={SERVER: 100.0}, assumed=(SERVER,))
 
 
 def measure(seed: int, size: int) -> Result:
     """Run the three parts."""
     two_rooms, one_room = lose_room(seed, size, 2), lose_room(seed, size, 1)
-    server = lose_room(seed, min(size, ONE_SERVER_SIZE_MAX), 1, count=1, hidden=1.0)
+    all_hidden = lose_room(seed, size, 1, hidden=1.0)
     world = community.settle(seed, size, None)
     eclipse = Eclipse(world)
-    surrounded, news = surround(world, eclipse, None)
-    random_surrounded, random_news = surround(world, eclipse, RandomNeighbours)
+    attack, random = surround(world, eclipse, None), surround(world, eclipse, RandomNeighbours)
     kinds = {}
     for share in SHARES:
         for mix in ("mixed", "clustered"):
             _restart(world)
             kinds[share, mix] = stop_kind(world, share, is_clustered=mix == "clustered")
-    one_connected, one_delivered = stop_kind(world, 100, is_clustered=False)
     figures = [
-        Figure(
-            f"{share} % stop, kinds {mix}: survivors connected",
-            "%",
-            connected,
-            at_least=95.0 if share <= HALF else None,
-            rivals={"one kind": one_connected},
-        )
-        for (share, mix), (connected, _) in kinds.items()
-    ]
-    least = min(delivered for (share, _), (_, delivered) in kinds.items() if share <= HALF)
-    lost, random = "the largest room vanishes: deliveries lost", "random dialler"
-    figures += [
-        Figure("up to half stop: deliveries", "%", least, rivals={"one kind": one_delivered}),
-        Figure(lost, "%", two_rooms, at_most=1.0, rivals={"one server": server}),
-        Figure("the same with one room each", "%", one_room, rivals={"one server": server}),
+        *_crash_figures(kinds),
+        _loss("the largest room vanishes: deliveries lost", two_rooms.of_working, at_most=1.0),
+        _loss("the same with one room each", one_room.of_working),
+        _loss("of all deliveries, fail without it: two rooms each", two_rooms.of_all),
+        _loss("of all deliveries, fail without it: one room each", one_room.of_all),
+        _loss("the same if nobody can be dialled directly", all_hidden.of_all),
+        Figure("victims of false addresses", "", _victim_count(world)),
         Figure(
             "99 % of addresses are an attacker's: victims surrounded",
             "%",
-            surrounded,
+            attack.surrounded,
             at_most=0.0,
-            rivals={random: random_surrounded},
+            rivals={RANDOM: random.surrounded},
         ),
-        Figure("friends' posts that reach them", "%", news, None, 99.0, {random: random_news}),
+        Figure(
+            "posts that reach them, of friends whom they can dial",
+            "%",
+            attack.from_answering,
+            at_least=99.0,
+            rivals={RANDOM: random.from_answering},
+        ),
+        Figure(
+            "posts that reach them, of all whom they follow",
+            "%",
+            attack.from_all,
+            rivals={RANDOM: random.from_all},
+        ),
     ]
     bars = {
-        f"{share} % stop, {mix}": (delivered, one_delivered)
-        for (share, mix), (_, delivered) in kinds.items()
+        f"{share} % stop, {mix}: people": (crash.all_connected, 0.0)
+        for (share, mix), crash in kinds.items()
     } | {
-        "one of two rooms lost": (100 - two_rooms, 100 - server),
-        "the only room lost": (100 - one_room, 100 - server),
-        "99 % false addresses": (news, random_news),
+        "room lost, two each: deliveries": (100 - two_rooms.of_all, 0.0),
+        "room lost, one each: deliveries": (100 - one_room.of_all, 0.0),
+        "the same, no direct dials: deliveries": (100 - all_hidden.of_all, 0.0),
+        "99 % false addresses: deliveries": (attack.from_all, random.from_all),
     }
     ours, theirs = zip(*bars.values(), strict=True)
-    series = {"Lichen": ours, "one kind, one server, random dialler": theirs}
-    return Result(figures, Chart("failure", "deliveries in 60 s (%)", list(bars), dict(series)))
+    series = {"Lichen": ours, f"{ONE_KIND} (assumed), {SERVER} (assumed), {RANDOM}": theirs}
+    label = "people connected, or deliveries made, after 60 s (% of all)"
+    return Result(figures, Chart("failure", label, list(bars), dict(series)))
 
 
 SCENARIO: Final = Scenario("Monoculture", measure, 1_000, 12)
