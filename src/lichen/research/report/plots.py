@@ -62,6 +62,7 @@ def _lines(axes: Axes, chart: Chart) -> None:
     marker = "o" if len(chart.x) <= MARKERS_MAX else ""
     for (name, values), style in zip(chart.series.items(), cycle(("-", "--", "-.", ":"))):
         axes.plot(chart.x, values, marker + style, label=chart.label(name))
+    axes.axhline(0, linewidth=0)  # an axis that begins higher exaggerates differences
     axes.set(xlabel=chart.x_label, ylabel=chart.y_label)
     axes.set_xscale("log" if chart.is_logarithmic else "linear")
 
