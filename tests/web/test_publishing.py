@@ -115,14 +115,17 @@ def test_pages_and_methods_agree_and_home_lists_the_duties(
         assert all(each in welcome for each in sentences)
         assert "Close a question</a> · <bdi>A bench?" in home
         assert "A secret" not in home
-        assert "My last words" in (await site.get("/publishing")).text
+        page = await site.get("/publishing")
+        assert ("My last words" in page.text, page.headers["cache-control"]) == (True, "no-store")
+        assert "My last words" not in str(await client.call("lichen.identityStatus"))
 
     async def scene(site: Any) -> None:
         client, shell = OfflineClient(site.service), site.service.shell
         for title, is_private in (("A bench?", False), ("A secret", True)):
             circle = (await circles.Create("Mill", is_private).call(client)).id
             await circles.Ask("proposal", title, circle=circle).call(client)
-        (last,) = await site.service.publish([{"type": "post", "text": "My last words"}])
+        note = {"type": "post", "text": "My last words", "recps": [site.own]}
+        (last,) = await site.service.publish([note])
         shell.is_guarded = True
         monkeypatch.setattr(questions, "now_ms", lambda: last.timestamp + 30 * 86_400_000)
         await says(site, "guarded", GUARD_WAITS, "No other computer can be asked yet.")

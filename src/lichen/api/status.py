@@ -42,9 +42,8 @@ async def status(call: OwnCall) -> JsonValue:
     are still to be received or verified. ``reach`` is the result of ``lichen.reach``, and
     ``backups`` that of ``lichen.backups``.
 
-    ``publishing`` is ``{state, words, remedy, newest}``. The state is ``allowed``, ``paused``,
-    ``guarded``, or ``unconfirmed`` while only the owner can publish. Unless it is ``allowed``,
-    ``newest`` is as in ``lichen.identityStatus``.
+    ``publishing`` is ``{state, words, remedy}``. The state is ``allowed``, ``paused``,
+    ``guarded``, or ``unconfirmed`` while only the owner can publish.
     """
     service = call.service
     core, closed = service.shell.core.snapshot(), service.shell.close_reasons

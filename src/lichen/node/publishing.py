@@ -1,19 +1,13 @@
 """Whether the owner can publish, in the words that every page and command uses."""
 
-from contextlib import suppress
 from typing import Literal
 
 import msgspec
 
-from lichen.feed.canonical import JsonValue, parse_json
-from lichen.feed.message import MsgId
+from lichen.feed.canonical import JsonValue
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.context import Context
-from lichen.node.hub import content_of
-from lichen.node.values import phrase_json, to_json
-from lichen.store.current_log import CurrentLog
-from lichen.store.errors import StoreError
-from lichen.text.excerpts import first_words
+from lichen.node.values import phrase_json
 from lichen.words import N_, Phrase
 
 GUARD_WAITS = N_(
@@ -26,12 +20,6 @@ GUARD_REMEDY = N_(
 DUTIES_WAIT = N_("You can publish. Until you do, or confirm, Lichen publishes nothing by itself.")
 DUTIES_REMEDY = N_("To see your newest message and confirm: lichen allow-publishing")
 DUTY_REFUSED = N_("Lichen publishes nothing by itself until you confirm: lichen allow-publishing")
-_KINDS = {
-    "post": N_("A post"),
-    "contact": N_("A change of whom you follow or block"),
-    "vote": N_("A like or reaction"),
-    "about": N_("A name, picture or description"),
-}
 
 
 class Publishing(msgspec.Struct, frozen=True):
@@ -40,16 +28,6 @@ class Publishing(msgspec.Struct, frozen=True):
     state: Literal["allowed", "unconfirmed", "guarded", "paused"]
     words: str
     remedy: str = ""
-
-
-class Newest(msgspec.Struct, frozen=True):
-    """The newest own message. ``text`` is the beginning of a public one, if it has a text."""
-
-    key: MsgId
-    timestamp: float
-    text: str
-    kind: str = ""
-    """What it is, in English words; for an uncommon message, its type."""
 
 
 def publishing_of(context: Context) -> Publishing:
@@ -83,31 +61,12 @@ def guard_progress(context: Context) -> Phrase:
     return N_("None has confirmed it yet.")
 
 
-def newest_own(context: Context) -> Newest | None:
-    """Return the newest own message, by which the owner can tell whether any is missing."""
-    log, own = CurrentLog(context.store.log, context.store.views), context.keyring.id
-    if (stored := log.at(own, log.received(own))) is None:
-        return None
-    value, content = parse_json(stored.signed.data), content_of(stored)
-    claimed = value.get("timestamp") if isinstance(value, dict) else None
-    timestamp = claimed if isinstance(claimed, int | float) else 0
-    if not isinstance(content, dict):
-        return Newest(stored.key, timestamp, "", str(N_("Something private")))
-    text, kind = content.get("text"), str(content.get("type"))
-    excerpt = first_words(text) if isinstance(text, str) else ""
-    return Newest(stored.key, timestamp, excerpt, str(_KINDS.get(kind, kind)))
-
-
 def publishing_json(context: Context) -> JsonValue:
-    """Return ``{state, words, remedy, phrases, newest}``; ``newest`` only while something waits."""
-    found, newest = publishing_of(context), None
-    if found.state != "allowed":
-        with suppress(StoreError):  # the status of a damaged log must still be readable
-            newest = newest_own(context)
+    """Return ``{state, words, remedy, phrases}``."""
+    found = publishing_of(context)
     return {
         "state": found.state,
         "words": str(found.words),
         "remedy": str(found.remedy),
         "phrases": {"words": phrase_json(found.words), "remedy": phrase_json(found.remedy)},
-        "newest": to_json(newest),
     }

@@ -87,6 +87,7 @@ WEB_APP = App(
     pages=PAGES,
     private_pages=(
         "/network/radio",
+        "/publishing",
         "/settings/data",
         "/settings/devices",
         "/settings/devices/code.svg",

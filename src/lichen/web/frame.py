@@ -11,7 +11,6 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
-from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.apps import due_duties
 from lichen.node.invites.friend_links import request_notice
 from lichen.node.page import OwnVisit, Shown, Upload, Watch, everyday
@@ -44,7 +43,8 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
     SHORTCUTS_SETTING: ("on", "off"),
 }
 """The choices for each appearance setting. The first is the default."""
-PEERS_ASKED_MIN = GUARD_PEERS_MIN  # its released name
+PEERS_ASKED_MIN = 2
+"""The peers that must confirm the newest own message, as in the core."""
 
 
 class FrameBuilder:

@@ -67,8 +67,11 @@ async def identity_status(call: OwnCall) -> JsonValue:
     ``newest`` is ``{key, timestamp, text, kind}`` or null. While ``isGuarded``, ``holders`` are the
     peers that have it and nothing newer. ``follows``, ``circles`` and ``private`` (messages) are
     counts. ``blobs`` are here, of the latest ``blobsNamed`` by own messages.
+
+    The newest message is decrypted only with ``{private: true}``.
     """
-    return to_json(await read_returned(call.service))
+    decrypts = call.options().get("private") is True
+    return to_json(await read_returned(call.service, decrypts=decrypts))
 
 
 METHODS: dict[str, Method] = {

@@ -59,8 +59,9 @@ async def allow_publishing_command(session: Session, words: str) -> None:
         return
     sentence = WORDS.translate(SENTENCES[reason or "guard"])
     again = shell.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
-    if publishing_words(status) and (publishing := member(status, "publishing")):
-        for line in newest_words(member(publishing, "newest")):
+    if publishing_words(status) and not session.out.is_json:
+        back = await session.call("lichen.identityStatus", {"private": True})
+        for line in newest_words(member(back, "newest")):
             session.out.info(line)
     if method is None:
         raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)

@@ -6,22 +6,41 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.feed.addresses import encode_address
+from lichen.feed.canonical import parse_json
 from lichen.feed.content import pub_address_of
-from lichen.feed.message import BlobId, FeedId
+from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.gossip.limits import GUARD_PEERS_MIN, WANTS_OWN_MAX
 from lichen.node import limits
 from lichen.node.hub import content_of
 from lichen.node.net.blob_sharing import named_in
 from lichen.node.peer import Peer
-from lichen.node.publishing import Newest, newest_own
 from lichen.people.network import FOLLOWS
 from lichen.store.views.queries import LogPage
+from lichen.text.chat import chat_words
+from lichen.text.excerpts import first_words
+from lichen.words import N_
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
 PUBS_MAX = 5
 """The latest pubs of the own feed that are offered."""
+_KINDS = {
+    "post": N_("A post"),
+    "contact": N_("A change of whom you follow or block"),
+    "vote": N_("A like or reaction"),
+    "about": N_("A name, picture or description"),
+}
+
+
+class Newest(msgspec.Struct, frozen=True):
+    """The newest own message. ``text`` is the beginning of its text, if it has one."""
+
+    key: MsgId
+    timestamp: float
+    text: str
+    kind: str = ""
+    """What it is, in English words; for an uncommon message, its type."""
 
 
 class Returned(msgspec.Struct, frozen=True, rename="camel"):
@@ -59,7 +78,7 @@ class _OwnBlobs:
         return self._named
 
 
-async def read_returned(service: "Service") -> Returned:
+async def read_returned(service: "Service", *, decrypts: bool = False) -> Returned:
     """Return what has come back, and ask peers for the own blobs that have not."""
     peer, core, own = service.peer_for(""), service.shell.core, service.keyring.id
     await peer.folded()
@@ -87,7 +106,7 @@ async def read_returned(service: "Service") -> Returned:
             if relations.get(pub) == FOLLOWS and pub not in connected
         },
         sequence=sequence,
-        newest=newest_own(service.context),
+        newest=newest_own(peer, decrypts=decrypts),
         follows=sum(relation == FOLLOWS for relation in relations.values()),
         circles=len(await asyncio.to_thread(peer.circles.joined)),
         private=await asyncio.to_thread(_count_private, peer),
@@ -95,6 +114,23 @@ async def read_returned(service: "Service") -> Returned:
         blobs_named=len(blobs),
         holders=core.own_feed.holders,
     )
+
+
+def newest_own(peer: Peer, *, decrypts: bool = False) -> Newest | None:
+    """Return the newest own message, by which the owner can tell whether any is missing."""
+    if (stored := peer.log.at(peer.id, peer.log.received(peer.id))) is None:
+        return None
+    value = parse_json(stored.signed.data)
+    claimed = value.get("timestamp") if isinstance(value, dict) else None
+    timestamp = claimed if isinstance(claimed, int | float) else 0
+    opened = peer.private.get(stored.key) if decrypts else None
+    content = opened.content if opened else content_of(stored)
+    if not isinstance(content, dict):
+        return Newest(stored.key, timestamp, "", str(N_("Something private")))
+    labels = {kind.type: kind.label for app, _ in peer.apps() for kind in app.kinds} | _KINDS
+    text, kind = content.get("text"), str(content.get("type"))
+    excerpt = (chat_words if opened else first_words)(text) if isinstance(text, str) else ""
+    return Newest(stored.key, timestamp, excerpt, str(labels.get(kind, kind)))
 
 
 def _pubs(peer: Peer) -> dict[FeedId, str]:

@@ -13,8 +13,7 @@ from lichen.api.pause import SENTENCES, method_for
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
-from lichen.node.publishing import newest_own
-from lichen.node.recovery.progress import Returned, read_returned
+from lichen.node.recovery.progress import Returned, newest_own, read_returned
 from lichen.people.faces import Face
 from lichen.version import __version__
 from lichen.web.data.readonly import ScriptPeer
@@ -111,7 +110,7 @@ class Comeback(msgspec.Struct, frozen=True):
 
 async def read_comeback(visit: OwnVisit) -> Comeback:
     """Return the data of the steps on the page Publishing."""
-    returned, status = await read_returned(visit.service), visit.peer.status()
+    returned, status = await read_returned(visit.service, decrypts=True), visit.peer.status()
     people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
     offered = dict(status.nearby) | returned.pubs
     is_hidden = status.lan_mode == "listen" and not status.has_proxy
@@ -128,7 +127,8 @@ async def show_publishing(
     Only the owner's computer gets the steps of coming back, which count private data.
     """
     pause, shell = visit.service.store.pause, visit.service.shell
-    is_open = not (pause or visit.device or isinstance(visit.peer, ScriptPeer))
+    is_script = isinstance(visit.peer, ScriptPeer)
+    is_open = not (pause or visit.device or is_script)
     is_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(visit.peer.id)
     has_steps = is_open and (is_returning or shell.is_guarded or is_unknown)
     comeback = await read_comeback(visit) if has_steps else None
@@ -137,7 +137,7 @@ async def show_publishing(
         "state": waiting_state(visit.service, visit.words),
         "override": visit.words.translate(SENTENCES[pause.reason] if pause else OVERRIDE_WORDS),
         "typed": typed,
-        "newest": newest_own(visit.service.context),
+        "newest": None if is_script else newest_own(visit.peer, decrypts=True),
         "comeback": comeback,
         "version": digest_of(comeback),
         "faces": comeback.faces if comeback else {},
@@ -148,7 +148,7 @@ async def show_publishing(
 async def allow_publishing(visit: OwnVisit) -> Answer:
     """Allow publishing if the user has typed the confirmation, or resume the duties."""
     if "last" in visit.form:
-        newest = newest_own(visit.service.context)
+        newest = newest_own(visit.peer)
         if newest and newest.key == visit.form["last"]:
             visit.service.shell.resume_duties()
         return Moved("/publishing")

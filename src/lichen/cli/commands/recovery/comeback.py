@@ -198,7 +198,8 @@ def warn_if_exposed(session: Session, secret: Path) -> bool:
 async def status_command(session: Session) -> None:
     """Show what has come back after an import, and what publishing still waits for."""
     async with session.client() as client:
-        back, names = await client.call("lichen.identityStatus"), Names(client)
+        back = await client.call("lichen.identityStatus", {"private": not session.out.is_json})
+        names = Names(client)
         asked, unaware = ([*map(str, list_member(back, name))] for name in ("asked", "unaware"))
         await names.learn([*asked, *unaware])
         status = await client.call("status")
