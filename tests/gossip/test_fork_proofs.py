@@ -5,7 +5,7 @@ from typing import Any
 import orjson
 import pytest
 
-from lichen.gossip import effects
+from lichen.gossip import effects, events
 from lichen.gossip.calls.forks import FORK_PROOF
 from lichen.lab.world.formats import encode_message
 from lichen.wire.events import CallKind
@@ -44,3 +44,13 @@ def test_anything_else_is_ignored(make_probe: Any, args: bytes) -> None:
     probe.call(probe.connect_ebt(1), *FORK_PROOF, args=args, kind=CallKind.ASYNC)
     assert not probe.of(effects.Ingest)
     assert not probe.closed()
+
+
+def test_a_branch_is_not_spread_until_the_owner_continues_it(make_probe: Any) -> None:
+    probe = make_probe()
+    probe.hold(0, 2)
+    prove(probe, probe.connect_ebt(1), author=0)
+    probe.ingest()
+    probe.connect_ebt(2, {0: 2})
+    assert probe.runs() == []
+    assert probe.runs(probe.dispatch(events.GuardLifted())) == [(0, 2, 2)]

@@ -190,7 +190,8 @@ class Shell:
 
     def sendable(self, feed: FeedId) -> int:
         """Return the last sequence of a feed that may be passed on. Safe from any thread."""
-        return 0 if self.is_guarded and feed == self.keyring.id else self.store.log.audited(feed)
+        is_in_doubt = self.is_guarded or self.store.log.is_forked(feed)
+        return 0 if is_in_doubt and feed == self.keyring.id else self.store.log.audited(feed)
 
     async def connected(self, peer: FeedId) -> None:
         """Wait until a peer is connected and responsive. Raises ``ConnectionError``.

@@ -169,6 +169,8 @@ def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:
         hint = _("Your messages are not sent while publishing waits. See: lichen identity status")
     elif member(report, "isTimedOut") and not is_caught_up:
         hint = _("Run it again, with a longer --timeout if you can: it continues where it ended.")
+    elif any(text_member(peer, "state") == "other-branch" for peer in list_member(report, "peers")):
+        hint = _("Only a new identity reaches those who saw another version: lichen identity move")
     else:
         hint = _("Try again later, or add a peer that follows you: lichen sync --peer ADDRESS")
     if text_member(report, "outcome") == Exit.UNREACHABLE.slug:

@@ -36,12 +36,19 @@ class Guard:
         self._state.ebt.sources.frozen.pop(self._state.own, None)
         if self._state.own_feed.is_guarded:
             self._lift("publishing was allowed by hand")
+        else:
+            self._offer()
 
     def _lift(self, words: str) -> None:
         state = self._state
         state.own_feed.lift()
         state.out.append(Notify("guard-lifted", detail=words))
         state.sync_guard()
+        self._offer()
+
+    def _offer(self) -> None:
+        """Send the own messages that were withheld."""
+        state = self._state
         if last := state.log.audited(state.own):
             state.announce(state.own, last)
 

@@ -211,8 +211,7 @@ class Session(FlowControl):
         while session is not None and (session.notes or session.must_note):
             if self.awaits_drain:
                 return
-            if ebt.is_guarded:
-                ebt.lower_own_note(session)
+            ebt.lower_own_note(session)
             self._send_notes(out, session, now)
         if not self.server.ready and (session is None or not session.is_ready):
             return

@@ -296,12 +296,14 @@ class Ebt:
         return 0 if self._is_withheld(feed) else self._log.audited(feed)
 
     def _is_withheld(self, feed: FeedId) -> bool:
-        return self.is_guarded and feed == self._own
+        """Return whether it is the own feed, and guarded, or forked until the owner decides."""
+        return feed == self._own and (self.is_guarded or feed in self.sources.frozen)
 
     def lower_own_note(self, session: EbtSession) -> None:
         """Note no more of the withheld own feed than a peer has, or it would wait for the rest."""
-        own, slot = self._own, session.slots.get(self._own)
-        if own in session.notes and slot is not None and slot.sent != NOT_NOTED:
+        own = self._own
+        slot = session.slots.get(own) if own in session.notes and self._is_withheld(own) else None
+        if slot is not None and slot.sent != NOT_NOTED:
             note = decode_note(session.notes[own])
             if note.sequence > slot.sent:
                 session.notes[own] = encode_note(slot.sent, receives=note.receives)

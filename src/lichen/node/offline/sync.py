@@ -241,7 +241,7 @@ class SyncRun:
         is_met = self._is_met()
         if is_met and self._named:
             return True
-        is_storing = not self._service.shell.is_guarded and any(
+        is_storing = self._service.shell.sendable(self._service.keyring.id) > 0 and any(
             self._state(each.peer) == "behind" for each in self._open
         )
         if self._dialled or (is_storing and (not is_met or quiet_s < STRAGGLERS_S_MAX)):
