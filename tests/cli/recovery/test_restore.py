@@ -178,3 +178,13 @@ def test_the_fullest_of_plain_backups_is_taken(at: Any) -> None:
         at(home, "backup", f"stick/of-{home}", "--with-secret")
     assert "of-older" in at("new", "restore", "stick").err.split("Other backups:")[1]
     assert at("new", "status", "--json").lines[0]["ownSequence"] == 2
+
+
+@pytest.mark.parametrize("command", [["restore"], ["identity", "import", "--yes"]])
+def test_the_words_decide_on_a_shared_stick(
+    command: list[str], at: Any, backups: list[Path]
+) -> None:
+    at("partner", "post", "mine")
+    at("partner", "backup", "stick/partner", "--with-secret")
+    assert backups[2].name in at("new", *command, "stick").err
+    assert_restored(at)

@@ -34,6 +34,9 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 KEY_BYTES_MAX = 64 * 1024
+SEVERAL_IDENTITIES = N_(
+    "This folder has backups of several identities. Give your recovery words, or choose one backup."
+)
 
 
 class Arrival(msgspec.Struct, frozen=True):
@@ -49,10 +52,10 @@ class Arrival(msgspec.Struct, frozen=True):
 
 
 class KeyNeeded(ApiError):  # noqa: N818 (the name states the problem)
-    """A backup is encrypted, or has no secret."""
+    """A backup is encrypted, has no secret, or lies among those of other identities."""
 
-    def __init__(self) -> None:
-        message = N_("This backup needs your recovery words or your secret file.")
+    def __init__(self, message: str = "") -> None:
+        message = message or N_("This backup needs your recovery words or your secret file.")
         super().__init__("wrong-key", message)
 
 
@@ -90,7 +93,7 @@ def _secret_hint() -> str:
 def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     """Add an identity's best backup, which is ``folder`` or lies in it. Raises ApiError. Blocks.
 
-    Without a key, that of the newest backup with a secret file is used.
+    Without a key, a backup's secret file is used if all backups are of that identity.
     """
     plain = find_plain_backups(folder)
     encrypted = [] if folder in plain else find_backups(folder)
@@ -105,6 +108,11 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
         if not with_secret:
             raise KeyNeeded
         key = read_key_file(max(with_secret)[1] / SECRET_FILE)
+        is_shared = any(
+            each.is_readable and not each.belongs_to(key.identity) for each in encrypted
+        )
+        if is_shared or len({each.feed for each in plain.values()}) > 1:
+            raise KeyNeeded(SEVERAL_IDENTITIES)
     own_plain = [
         Candidate(path, each.created_ms, each.own_sequence)
         for path, each in plain.items()

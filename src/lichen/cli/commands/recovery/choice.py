@@ -22,9 +22,9 @@ def choose_backup(out: Output, key: Arrival | None, folder: Path) -> Arrival:
 
 
 def choose_plain_backup(out: Output, folder: Path) -> Path:
-    """Return the best plain backup in a folder if all are of one identity, else the folder."""
+    """Return the best plain backup in a folder, or else the folder."""
     found = find_plain_backups(folder)
-    if folder in found or len({each.feed for each in found.values()}) != 1:
+    if folder in found or not found:
         return folder
     ranked = rank([Candidate(path, it.created_ms, it.own_sequence) for path, it in found.items()])
     _print_choice(out, ranked)

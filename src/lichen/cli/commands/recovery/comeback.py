@@ -15,7 +15,7 @@ from lichen.cli.ids import Names
 from lichen.cli.notices import GUARD_WAITS, newest_words, publishing_words
 from lichen.cli.session import Session, list_member, member, number_member, text_member, with_counts
 from lichen.cli.terminal import safe_line
-from lichen.cli.words import _
+from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.later import later
@@ -86,8 +86,11 @@ def _read_arrival(session: Session, path: Path | None, file: Path | None) -> "co
         from lichen.node.recovery.unused_folder import refuse_server  # noqa: PLC0415
 
         refuse_server(session.home)
-        with suppress(comeback.KeyNeeded):
+        try:
             return choose_backup(session.out, ask() if file else None, path.absolute())
+        except comeback.KeyNeeded as error:
+            if error.message == comeback.SEVERAL_IDENTITIES:
+                session.out.info(error.translate(WORDS)[0])
         return choose_backup(session.out, ask(), path.absolute())
     if file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
         raise usage_error(_("With --words, PATH must be the folder of a backup."))

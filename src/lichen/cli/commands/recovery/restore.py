@@ -30,7 +30,10 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
     if unused is None:
         with store_errors():
             refuse_used_target(session.home.directory)  # before anybody types the words
-    if path in find_plain_backups(path) or not find_backups(path):
+    plain = find_plain_backups(path)
+    if is_shared := len({each.feed for each in plain.values()}) > 1:
+        session.out.info(WORDS.translate(comeback.SEVERAL_IDENTITIES))
+    if path in plain or not (is_shared or find_backups(path)):
         result = await _restore_plain(session, choose_plain_backup(session.out, path), unused)
     else:
         result = await _restore_best(session, path, ask_identity(session, words_file), unused)
