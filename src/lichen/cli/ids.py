@@ -91,7 +91,12 @@ class Names:
         missing = [ref for ref in dict.fromkeys(refs) if ref not in self._known]
         for first in range(0, len(missing), NAMES_AT_ONCE):
             ids = missing[first : first + NAMES_AT_ONCE]
-            answer = await self._client.call("social.names", {"ids": [*ids]})
+            try:
+                answer = await self._client.call("social.names", {"ids": [*ids]})
+            except ApiError as error:
+                if "is not in list of allowed methods" not in error.words:  # a pub has no apps
+                    raise
+                answer = None
             self._known |= {ref: text_member(answer, ref) or None for ref in ids}
 
     def forget(self, ref: str) -> None:

@@ -10,8 +10,12 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
 from lichen.gossip.events import DisclosureChanged, PeerDismissed
 from lichen.node.automatic import automatic
+from lichen.node.errors import ApiError
+from lichen.node.invites.friend_links import REFUSALS
 from lichen.node.invites.guests import Guests
+from lichen.node.logs import log
 from lichen.node.net.links import Link
+from lichen.node.publishing import DUTY_REFUSED, publishing_of
 from lichen.node.service import Service
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
@@ -34,6 +38,8 @@ class Pub(Server):
         self._shell.deliver(DisclosureChanged(offers_all=True))
         if service.store.local.setting("hops") is None:
             service.set_hops(HOPS_DEFAULT)
+        if publishing_of(service.context).state != "allowed":
+            log.warning("invites-refused", words=str(DUTY_REFUSED))
 
     @property
     def is_healthy(self) -> bool:
@@ -59,6 +65,8 @@ class Pub(Server):
 
     async def use(self, key: FeedId, feed: FeedId, _options: object = None) -> bytes:
         """Follow a feed for an invite. Return the contact message, or ``true`` if none is new."""
+        if publishing_of(self._service.context).state != "allowed":  # the invite stays unused
+            raise ApiError("failed", REFUSALS["failed"])
         async with self._service.lock("pub"):
             await self.db.write(self.db.invites.claim, key, feed)
             published = await self._publish({feed: _FOLLOWED})

@@ -256,6 +256,8 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     out.text(with_counts(words, member(last, "manifest"), path=dest))
     if (config := config_path(session.home.directory)).exists():
         out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
+    if (members := session.home.directory / "pub.db").exists():
+        out.warning(_("The pub's members are not in it. Keep a copy: {path}").format(path=members))
     if with_secret:
         out.info(_("Your secret key is in it: whoever can read this backup can write as you."))
     else:
