@@ -113,6 +113,8 @@ class Published(Hidden, frozen=True, omit_defaults=True):
     ``named``, ``followed``, ``thread`` or ``nearby``."""
     unknown: list[str] | None = None
     """In a dry run, the names in the text that match nobody."""
+    block: str | None = None
+    """After an unfollow of a blocked feed: whether the block is ``kept`` or ``ended``."""
 
 
 @cache

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from commanding import run_command
 
 from lichen.feed.identity import generate_identity
+from lichen.node.paths import segment_of
 from lichen.people.abouts import encode_follow, encode_unfollow
 from lichen.people.network import BLOCKS, FOLLOWS
 from lichen.sdk.blocks import own_contacts
@@ -90,8 +91,23 @@ def test_every_order(visit: Any) -> None:
 def test_the_commands_keep_a_private_block_and_name_unblock(tmp_path: Path, writer: Any) -> None:
     feed = writer(1).id
     assert "Undo: lichen unblock ID" in run_command(tmp_path, "block", feed).stderr
-    for arguments in (["follow"], ["block", "--private"], ["unfollow"]):
+    for arguments in (["follow"], ["block", "--private"]):
         assert run_command(tmp_path, *arguments, feed).returncode == 0
+    assert "block stays" in run_command(tmp_path, "unfollow", feed).stderr
     assert "blocked privately" in run_command(tmp_path, "people", "blocked").stdout
     run_command(tmp_path, "unblock", feed)
     assert "Nobody." in run_command(tmp_path, "people").stderr
+
+
+def test_the_profile_ends_a_follow_under_a_private_block(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        feed = writer(1).id
+        path = f"/people/{segment_of(feed)}"
+        for step in ("follow", "private block"):
+            await take(site, step, feed)
+        assert 'value="unfollow"' in (await site.get(path)).text
+        await site.post(f"{path}/relate", {"act": "unfollow"})
+        assert 'value="unfollow"' not in (await site.get(path)).text
+        assert (await site.call("social.unfollow", {"id": feed}))["block"] == "ended"
+
+    visit(scene)

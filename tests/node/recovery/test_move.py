@@ -277,3 +277,14 @@ def test_after_a_loss_the_old_feed_comes_from_a_friend_and_is_taken_over_once(
                 assert await call("social.name", own) == "New"
 
     asyncio.run(scene())
+
+
+def test_a_public_follow_stays_public_after_a_private_block_has_ended(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        await site.call("social.follow", ANA)
+        await site.call("moderation.block", {"id": ANA, "private": True})
+        await site.call("moderation.unblock", {"id": ANA})
+        (entry,) = (await site.call("lichen.previewMove", {}))["entries"]
+        assert (entry["kind"], entry["subject"], entry["isPrivate"]) == ("follow", ANA, False)
+
+    visit(scene)

@@ -20,6 +20,7 @@ from lichen.node.net.runs import encode_for_program
 from lichen.people import abouts
 from lichen.people.faces import faces
 from lichen.sdk import (
+    BLOCKS,
     FOLLOWS,
     ApiError,
     Json,
@@ -127,8 +128,10 @@ async def unfollow(peer: Peer, request: api.Unfollow) -> Published:
         check_content(end, request.recps)
     if request.dry_run:
         return Published(content=contents[0])
-    stored, *_ = await peer.publish(contents)
-    return Published(message_json(peer, stored))
+    was_blocked = peer.relation(feed) == BLOCKS
+    stored, *renewed = await peer.publish(contents)
+    outcome = "kept" if renewed else "ended"
+    return Published(message_json(peer, stored), block=outcome if was_blocked else None)
 
 
 async def block(peer: Peer, request: api.Block) -> Published:

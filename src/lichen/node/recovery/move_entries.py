@@ -63,6 +63,7 @@ class Decisions:
         """By topic and subject, oldest first; None if it was taken back."""
         self.pubs: dict[FeedId, str] = {}
         self.allows_radio = False
+        self._public: dict[FeedId, int] = {}
 
     def read(self, context: Context, last: int, until_ms: float = math.inf) -> "Decisions":
         """Read up to a sequence, and stop at the first message after a time. Blocks."""
@@ -121,6 +122,10 @@ class Decisions:
         if contact.value == BLOCKS:
             reason = mutes.reason_in(content)
             kind, renewed = "block", encode_block(target) | ({"reason": reason} if reason else {})
+        if not is_private:
+            self._public[target] = contact.value
+        elif contact.value == self._public.get(target) == FOLLOWS:
+            is_private = False  # the end of a private block repeats the public follow
         self._set(kind, target, renewed, reason, topic="contact", is_private=is_private)
 
     def _set(

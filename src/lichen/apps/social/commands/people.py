@@ -116,6 +116,10 @@ async def _relate(
             feed = await resolve_id(client, who, FEED)
             answer = await request(feed, dry_run=is_dry_run).call(client)
     report_published(session.out, answer, next_step)
+    if answer.block == "kept":
+        session.out.info(_("Your private block stays. To end it: lichen unblock ID"))
+    elif answer.block == "ended":
+        session.out.warning(_("This has ended your block."))
 
 
 @command(

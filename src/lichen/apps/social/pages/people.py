@@ -29,7 +29,8 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.files import prepare_face
 from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import ApiError, Peer, Published, SocialNetwork, StoreError, network_of
+from lichen.sdk import FOLLOWS, ApiError, Peer, Published, SocialNetwork, StoreError, network_of
+from lichen.sdk.blocks import own_contacts
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, query_number, segment_of
 
 RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {
@@ -83,6 +84,7 @@ async def show_profile(visit: Visit) -> Answer:
     named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)
     named.update([feed], movers, profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
+    is_blocked_privately = profiles.is_blocked_privately(store, network, feed)
     is_measured = "measure" in visit.query or profiles.is_quick(store, feed)
     used = await asyncio.to_thread(profiles.storage_of, store, feed) if is_measured else None
     return Shown(
@@ -96,7 +98,8 @@ async def show_profile(visit: Visit) -> Answer:
             "storage": used,
             "is_limited": feed in store.storage.limit.feeds(),
             "is_hidden": feed in network.hidden,
-            "is_blocked_privately": profiles.is_blocked_privately(store, network, feed),
+            "is_blocked_privately": is_blocked_privately,
+            "hides_follow": is_blocked_privately and await _follows_publicly(store, feed),
             "shares_circle": bool(await shared_circles(store, ListSharedCircles(feed))),
             "is_first": before is None,
             "faces": await visit.peer.faces(named),
@@ -138,6 +141,11 @@ async def _replies(
     found = await asyncio.to_thread(visit.peer.log.with_keys, roots)
     starters = {key: root.author for key, root in found.items() if root.feed not in network.hidden}
     return {"page": page, "likes": likes, "starters": starters}, set(starters.values())
+
+
+async def _follows_publicly(peer: Peer, feed: FeedId) -> bool:
+    contacts = await asyncio.to_thread(own_contacts, peer, {feed})
+    return any(each.value == FOLLOWS and not each.is_private for each in contacts)
 
 
 async def relate(visit: Visit) -> Answer:
