@@ -312,3 +312,20 @@ def test_feeds_that_arrive_one_after_another_are_shown_by_time(
         assert (await shown(site, path))[0] == 1
 
     visit(scene)
+
+
+def test_the_list_shows_the_message_that_ends_the_chat(
+    visit: Visit, writer: Any, seal: Any, follow: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        await follow(site, anna)
+        seal(anna, [site.own], text="Written long ago")
+        await site.service.publish(
+            [{"type": "post", "text": "Just now", "recps": [site.own, anna.id]}]
+        )
+        await site.receive(anna)
+        page = (await site.get("/private")).text
+        assert ("Just now" in page, "Written long ago" in page) == (True, False)
+
+    visit(scene)

@@ -225,14 +225,24 @@ def _unread(
 
 def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:
     """Return conversations with their last messages."""
-    stored = peer.log.at_numbers([each.last_no for each in found])
+    numbers = {each.others: _last_written(peer, each) for each in found}
+    stored = peer.log.at_numbers([*numbers.values()])
     blocks = blocked(peer)
     last = {
         each.received_no: read_message(peer, each.key)
         for each in stored
         if each.author not in blocks
     }
-    return [msgspec.structs.replace(each, last=last.get(each.last_no)) for each in found]
+    return [msgspec.structs.replace(each, last=last.get(numbers[each.others])) for each in found]
+
+
+def _last_written(peer: Peer, summary: Summary) -> int:
+    """Return the ``received_no`` of the message that ends a chat; it need not have come last."""
+    if len(summary.others) > 1:  # it could be a request, which no preview shows
+        return summary.last_no
+    ids = conversation_ids(summary.others, *peer.private.own_ids)
+    _, number = max(_places(peer, ids, _WRITTEN_BEFORE, EVERYTHING, 0, 1), default=(0, EVERYTHING))
+    return min(number, summary.last_no)
 
 
 def read_conversation(
