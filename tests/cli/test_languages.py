@@ -87,7 +87,7 @@ def test_what_stands_first_in_a_line_of_the_status_is_parted_from_the_rest(tmp_p
     run_with({"LANG": "de_DE.UTF-8"}, "-m", "lichen", "post", "x", "--home", home)
     (tmp_path / "home" / "local.db").unlink()
     status = run_with({"LANG": "de_DE.UTF-8"}, "-m", "lichen", "status", "--home", home).stdout
-    assert "Veröffentlichen  wartet" in status
+    assert "Veröffentlichen  Das Veröffentlichen pausiert" in status
 
 
 def test_errors_of_the_peer_are_reported_in_the_language_of_the_terminal(tmp_path: Path) -> None:

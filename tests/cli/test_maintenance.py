@@ -57,7 +57,7 @@ def test_damage_is_named_repaired_and_reported(lichen: Lichen, home: str) -> Non
     assert ended.code == Exit.PARTLY_DONE
     assert "now ends before message 10" in ended.out
     assert "9 messages kept, 11 set aside, 0 could not be read." in ended.out
-    assert "Publishing waits" in ended.err
+    assert "Publishing is paused until" in ended.err
     assert str(Path(home) / "damaged") in ended.err
     assert lichen("fsck", "--full", "--home", home).code == Exit.DONE
     ended = lichen("post", "on", "--home", home)
@@ -136,7 +136,11 @@ def test_damaged_backup(lichen: Lichen, home: str, tmp_path: Path) -> None:
     ended = lichen("restore", str(tmp_path / "copy"), "--home", str(tmp_path / "again"))
     assert ended.code == Exit.DAMAGED
     assert "log.db" in ended.err
-    assert lichen("restore", str(tmp_path), "--home", str(tmp_path / "x")).code == Exit.REFUSED
+    (tmp_path / "none").mkdir()
+    assert (
+        lichen("restore", str(tmp_path / "none"), "--home", str(tmp_path / "x")).code
+        == Exit.REFUSED
+    )
 
 
 @pytest.fixture

@@ -76,9 +76,9 @@ def test_source_is_searched_everywhere() -> None:
     assert {"click", "cli/commands/publish.py", "words/words.py"} <= places
     assert not any(place.startswith("apps/social") for place in places)
     found = {first(message) for each in collected.values() for message in each}
-    assert "Unfollow or unblock a feed. Messages already fetched are kept." in found, (
-        "help of a command"
-    )
+    assert (
+        "Show what has come back after an import, and what publishing still waits for." in found
+    ), "help of a command"
 
 
 def test_templates_are_searched(tmp_path: Path) -> None:

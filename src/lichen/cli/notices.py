@@ -69,9 +69,9 @@ def warn_if_paused(out: Output, answer: JsonValue) -> None:
 def publishing_words(answer: JsonValue) -> list[str]:
     """Return what publishing waits for and the remedy, from a status or the report of a sync."""
     found = member(answer, "publishing")
-    if found is None:  # an older peer is running
-        guarded = [GUARD_WAITS, "lichen allow-publishing"] if member(answer, "isGuarded") else []
-        return pause_words(answer) or guarded
+    if found is None:  # an older peer is running, whose guard counts any answer
+        waiting = _("waiting until other peers have been asked for your feed")
+        return pause_words(answer) or ([waiting] if member(answer, "isGuarded") else [])
     if text_member(found, "state") == "allowed":
         return []
     return [phrase_member(found, name) for name in ("words", "remedy")]

@@ -428,7 +428,9 @@ def test_reactions_are_counted_by_what_they_say(visit: Visit, writer: Any) -> No
     async def scene(site: Any) -> None:
         people = [writer(number) for number in range(1, 6)]
         root = people[0].write(type="post", text="root")
-        for person, expression in zip(people, ("❤", "Like", "", "❤", "<b>" * 30), strict=True):
+        for person, expression in zip(
+            people, ("❤", "Like", "", "❤\ufe0f", "<b>" * 30), strict=True
+        ):
             person.write(type="vote", vote={"link": root, "value": 1, "expression": expression})
         await site.receive(*people)
         path = f"/thread/{segment_of(root)}"
