@@ -10,9 +10,11 @@ from typing import Any
 import pytest
 import structlog
 from callers import Caller
+from commanding import run_command
 from lichen_room import LichenRoom
 from peers import PeerError, wait_until
 
+from lichen.api.pause import SENTENCES
 from lichen.cli.group import build_group
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -83,6 +85,24 @@ def test_pub_takes_more_than_a_peer_and_follows_its_database(tmp_path: Path, run
         wait_until(lambda: pub.metric("messages") == 1)
         asyncio.run(scene())
         assert (pub.stop(), pub.printed) == (0, "")
+
+
+def test_a_guarded_pub_keeps_its_invite_until_the_operator_confirms(
+    tmp_path: Path, run: Any
+) -> None:
+    with LichenRoom(tmp_path, "pub") as pub:
+        wait_until(lambda: pub.metric("messages") == 1)
+        claim = {"id": Caller().id, "invite": run(pub, "invite")[0]["url"][-64:]}
+        pub.stop()
+    (pub.home / "local.db").unlink()
+    with pub, pub.browser() as browser:
+        assert "cannot publish now" in browser.post("/invite/consume", json=claim).text
+        assert run(pub, "members") == []
+        assert "lichen allow-publishing" in pub.printed
+        assert run_command(pub.home, "log").returncode == 0
+        assert "Your newest message" in run_command(pub.home, "allow-publishing").stderr
+        run_command(pub.home, "allow-publishing", SENTENCES["guard"])
+        browser.post("/invite/consume", json=claim).raise_for_status()
 
 
 def test_url_is_written_as_browsers_do() -> None:

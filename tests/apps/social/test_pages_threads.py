@@ -435,7 +435,7 @@ def test_reactions_are_counted_by_what_they_say(visit: Visit, writer: Any) -> No
         await site.receive(*people)
         path = f"/thread/{segment_of(root)}"
         page = (await site.get(path)).text
-        assert "<bdi>❤ 2</bdi>" in page
+        assert "<bdi>❤\ufe0f 2</bdi>" in page
         assert re.search(r"Like</span><span>2</span>", page)
         assert "<b><b>" not in page
         react = f"/message/{segment_of(root)}/react"
@@ -444,9 +444,9 @@ def test_reactions_are_counted_by_what_they_say(visit: Visit, writer: Any) -> No
             assert answer.headers["location"] == f"{path}#m-{segment_of(root)}"
         assert len(site.own_messages()) == 1
         mine = (await site.get(path)).text
-        assert 'aria-pressed="true"><span>Reacted</span><bdi>❤</bdi><span>3' in mine
+        assert 'aria-pressed="true"><span>Reacted</span><bdi>❤\ufe0f</bdi><span>3' in mine
         await site.post(react, {"value": "0", "expression": "❤"})
-        assert "<bdi>❤ 2</bdi>" in (await site.get(path)).text
+        assert "<bdi>❤\ufe0f 2</bdi>" in (await site.get(path)).text
         for fields in ({"value": "1", "expression": "x" * 5000}, {"value": "1", "expression": RTL}):
             assert (await site.post(react, fields)).status_code == 400
         assert len(site.own_messages()) == 2

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from contextlib import aclosing, closing
 from pathlib import Path
 from typing import Any
 
@@ -184,17 +183,3 @@ def test_only_a_link_made_since_is_honoured_before_the_owner_confirms(open_peer:
             assert me.store.log.received(me.keyring.id) == 1
 
     asyncio.run(scene())
-
-
-@pytest.mark.unix("runs a pub")
-def test_a_restored_pub_refuses_before_it_claims_an_invite(open_peer: Any, tmp_path: Path) -> None:
-    from lichen.rooms.database import ServerDatabase  # noqa: PLC0415 (not on every system)
-    from lichen.rooms.pub import Pub  # noqa: PLC0415
-
-    async def scene(db: ServerDatabase) -> None:
-        async with open_peer(identity=ME) as service, aclosing(Pub(db, service)) as pub:
-            with pytest.raises(ApiError, match="cannot publish now"):
-                await pub.use(WALLET.id, WALLET.id)
-
-    with closing(ServerDatabase(tmp_path / "pub.db")) as db:
-        asyncio.run(scene(db))
