@@ -42,6 +42,7 @@ def test_words_and_two_friends_bring_everything_back(
         expect(page.get_by_role("heading", name="Publishing is paused")).to_be_visible()
         reach(window, life.js_peer.address)
         expect(page.locator("#counts dd")).to_have_text(["6", "2", "1", "1", "1 / 1"])
+        expect(page.get_by_role("button", name="Yes, it is the last")).to_be_visible()
         audit_page(page)
         write_again(life, window)
 
