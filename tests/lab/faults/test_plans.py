@@ -52,3 +52,8 @@ def test_the_json_of_a_drawn_plan_has_its_times_even_if_they_are_the_defaults() 
     plans = [msgspec.to_builtins(draw_plan(seed)) for seed in range(20)]
     assert {plan["sync_s"] for plan in plans} == {1.0, 20.0}
     assert {plan["audit_s"] for plan in plans} == {0.05, 1.0, 5.0}
+
+
+def test_a_peer_that_forks_on_purpose_ignores_the_proof() -> None:
+    assert "equivocate" in draw_plan(177).roles.values()
+    assert not fuzz([177]).failures

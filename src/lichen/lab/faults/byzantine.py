@@ -12,6 +12,7 @@ import orjson
 
 from lichen.feed.message import ChainedMessage, FeedId, FeedState
 from lichen.gossip.calls.ebt import EBT_REPLICATE
+from lichen.gossip.calls.forks import FORK_PROOF
 from lichen.gossip.exchange.notes import encode_note
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import START_MS, Behaviour, LabPeer
@@ -157,6 +158,11 @@ class Old:
 
 class TwoFaced(LabPeer):
     """A peer that shows a different branch of its feed to each half of the world."""
+
+    def start(self) -> None:
+        """Start without the method that takes proofs of the fork, which stop an honest author."""
+        super().start()
+        del self.node._calls.methods[FORK_PROOF]
 
     def publish(self, content: dict[str, object] | None = None) -> int:
         """Publish a message, and a different one on the second branch."""
