@@ -68,7 +68,7 @@ async def identity_status(call: OwnCall) -> JsonValue:
     peers that have it and nothing newer. ``follows``, ``circles`` and ``private`` (messages) are
     counts. ``blobs`` are here, of the latest ``blobsNamed`` by own messages.
 
-    The newest message is decrypted only with ``{private: true}``.
+    The newest message is decrypted only with ``{private: true}``, and while anything waits.
     """
     decrypts = call.options().get("private") is True
     return to_json(await read_returned(call.service, decrypts=decrypts))

@@ -14,6 +14,7 @@ from lichen.node import limits
 from lichen.node.hub import content_of
 from lichen.node.net.blob_sharing import named_in
 from lichen.node.peer import Peer
+from lichen.node.publishing import publishing_of
 from lichen.people.network import FOLLOWS
 from lichen.store.views.queries import LogPage
 from lichen.text.chat import chat_words
@@ -79,7 +80,11 @@ class _OwnBlobs:
 
 
 async def read_returned(service: "Service", *, decrypts: bool = False) -> Returned:
-    """Return what has come back, and ask peers for the own blobs that have not."""
+    """Return what has come back, and ask peers for the own blobs that have not.
+
+    ``decrypts`` applies to the newest message, and only while the owner has to judge it.
+    """
+    decrypts = decrypts and publishing_of(service.context).state != "allowed"
     peer, core, own = service.peer_for(""), service.shell.core, service.keyring.id
     await peer.folded()
     await peer.private.folded()
