@@ -1,5 +1,6 @@
 """Streams, colour, settings and the way a program ends."""
 
+import io
 import os
 import subprocess
 import sys
@@ -73,6 +74,20 @@ def test_the_limit_on_open_files_is_raised_within_the_hard_one_and_never_lowered
     monkeypatch.setattr("resource.setrlimit", lambda _kind, new: calls.append(new))
     raise_file_limit(1024)
     assert calls == raised
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_a_result_appears_at_once_on_a_terminal_and_elsewhere_before_the_next_message(
+    monkeypatch: pytest.MonkeyPatch, is_terminal: bool
+) -> None:
+    shown = io.BytesIO()
+    shown.isatty = lambda: is_terminal
+    monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(io.BufferedWriter(shown), "utf-8"))
+    out = Output(is_json=False)
+    out.text("Code 4711")
+    assert bool(shown.getvalue()) == is_terminal
+    out.info("Waiting")
+    assert shown.getvalue() == b"Code 4711\n"
 
 
 def test_module_form_is_the_command() -> None:

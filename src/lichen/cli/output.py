@@ -17,6 +17,7 @@ import sys
 import time
 from collections import deque
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -79,6 +80,7 @@ class Output:
         """Ask a question of yes or no; without a terminal, the answer is no."""
         if not self.can_ask():
             return False
+        _flush_results()
         # The event loop's handler would leave the prompt waiting after Ctrl-C.
         handler = signal.signal(signal.SIGINT, signal.default_int_handler)
         try:
@@ -199,6 +201,8 @@ class Output:
     def _write(self, data: bytes) -> None:
         try:
             sys.stdout.buffer.write(data)
+            if self._is_tty:
+                sys.stdout.flush()
         except OSError as error:
             _close_stdout()
             raise OutputClosed(error) from error
@@ -311,9 +315,16 @@ def _print_message(text: str) -> None:
 
 
 def _write_error(text: str) -> None:
+    _flush_results()
     encoding = sys.stderr.encoding or "utf-8"
     sys.stderr.write(text.encode(encoding, "replace").decode(encoding) + "\n")
     sys.stderr.flush()
+
+
+def _flush_results() -> None:
+    """Send what a message or a question may refer to. The command's last flush reports errors."""
+    with suppress(OSError):
+        sys.stdout.flush()
 
 
 def _close_stdout() -> None:
