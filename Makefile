@@ -122,11 +122,11 @@ screenshots: setup chromium ## pictures of every page, into build/screenshots
 
 .PHONY: chromium
 chromium: setup ## find Chromium, or install Debian's
-	$(BIN)/python tests/browser/chromium.py
+	$(BIN)/python tests/support/needs.py chromium whole-chromium
 
 .PHONY: js
 js: setup ## install the JavaScript peers that the tests talk to, into build/js
-	$(BIN)/python tests/js/install.py
+	$(BIN)/python tests/support/needs.py js js-programs
 
 BASELINES := $(BUILD)/baselines
 

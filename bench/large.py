@@ -75,7 +75,7 @@ def main() -> int:
     chosen = parser.parse_args()
     if unknown := set(chosen.names) - set(SETUPS):
         parser.error(f"no setup is called {', '.join(sorted(unknown))}")
-    install.main()
+    install.install_all()
     figures.print_table([figures.machine()])
     missed: list[str] = []
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as temporary:

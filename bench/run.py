@@ -59,7 +59,7 @@ def main() -> None:
     if unknown:
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
     show = figures.print_json if chosen.json else figures.print_table
-    install.main()
+    install.install_all()
     show([figures.machine()])
     for name in chosen.names or benches:
         with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:

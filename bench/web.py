@@ -59,7 +59,7 @@ def main() -> int:
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
     show = figures.print_json if chosen.json else figures.print_table
     if names != {"chat"}:
-        install.main()
+        install.install_all()
     show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
         if "start" in names:

@@ -1,11 +1,7 @@
-"""Fixtures for all packages: authors of messages, and a peer with its web app in this process.
-
-The tests expect English on any machine. The command line chooses its language on import.
-"""
+"""Fixtures for all packages: authors of messages, and a peer with its web app in this process."""
 
 import asyncio
 import gc
-import importlib
 import os
 import shutil
 import signal
@@ -19,6 +15,7 @@ import httpx
 import pytest
 import structlog
 from hypothesis import HealthCheck, settings
+from sizes import IS_FULL, sized
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
@@ -34,19 +31,8 @@ from lichen.store import auditor
 from lichen.system.locks import take_turn
 from lichen.web import server as web
 
-sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]
-
-from sizes import IS_FULL, SLICE, sized  # noqa: E402 (found by the line above)
-
-# No test, and no process that one starts, may talk to this machine's router or Tor.
-GUARD = Path(__file__).resolve().parent / "support" / "guard"
-importlib.import_module("guard.sitecustomize")
-os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (str(GUARD), os.getenv("PYTHONPATH"))))
 # Collect garbage rarely: a full collection visits the objects of thousands of tests.
 gc.set_threshold(20_000)
-os.environ["LICHEN_LANGUAGE"] = "en"
-# Tests start hundreds of processes; without bytecode on disk each compiles all that it imports.
-os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 # A job in a shell's background ignores interrupts, and its children with it; tests send them.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
@@ -56,21 +42,14 @@ settings.register_profile(
     settings(),
     max_examples=sized(40, 100),
     deadline=None,
+    derandomize=False,  # also in CI: the slice is the seed
     suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("patient")
 
 IS_WINDOWS = sys.platform == "win32"
 collect_ignore = [] if IS_WINDOWS else ["windows/inside"]
-IS_CI = os.environ.get("CI", "").lower() in {"1", "true"}
 DATA_SHOWN_BYTES_MAX = 100
-ANSWER_S_MAX = 20.0
-ANSWER_LIMITS = (
-    "lichen.node.limits.FOLD_S_MAX",
-    "lichen.web.limits.NUMBER_S_MAX",
-    "lichen.apps.social.search.service.FOLD_S_MAX",
-    "lichen.apps.social.pages.search.SLOW_S_MAX",
-)
 MEMORY = Path("/dev/shm")
 MEMORY_BYTES_MIN = 4 << 30
 
@@ -84,12 +63,6 @@ def pytest_configure() -> None:
         os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", str(MEMORY))
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Say how to run the same cases on another commit."""
-    if not IS_FULL:
-        terminalreporter.line(f"To repeat this slice of the large tests, set LICHEN_SLICE={SLICE}")
-
-
 @pytest.fixture(autouse=True, scope="session")
 def _free_memory(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
@@ -98,16 +71,6 @@ def _free_memory(
     yield
     if not request.session.testsfailed:
         shutil.rmtree(tmp_path_factory.getbasetemp(), ignore_errors=True)
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Turn a skipped test into a failure in CI, where everything needed must be installed."""
-    report = yield
-    if IS_CI and report.skipped:
-        report.outcome = "failed"
-        report.longrepr = f"CI must be able to run this: {report.longrepr}"
-    return report
 
 
 @pytest.hookimpl(wrapper=True)
@@ -155,15 +118,6 @@ def _usual_logging() -> Iterator[None]:
     yield
     structlog.reset_defaults()
     log.reset()
-
-
-@pytest.fixture(autouse=True, scope="session")
-def _patient_answers() -> Iterator[None]:
-    """Raise the timeouts after which a busy peer gives a partial answer."""
-    with pytest.MonkeyPatch.context() as patch:
-        for limit in ANSWER_LIMITS:
-            patch.setattr(limit, ANSWER_S_MAX)
-        yield
 
 
 class Writer(SignedFeed):

@@ -53,6 +53,11 @@ def seeds_offer_line(content, author, names):
 IMPORT = "from lichen.cli.app import Commands\n"
 Ended = subprocess.CompletedProcess[str]
 Lichen = Callable[..., Ended]
+ON_LOOPBACK = ("--host", "127.0.0.1", "--port", "0", "--no-lan")
+
+
+def path_with(folder: Path) -> str:
+    return os.pathsep.join((str(folder), os.environ["PYTHONPATH"]))
 
 
 @pytest.fixture
@@ -68,7 +73,7 @@ def installed(example_folder: Path, tmp_path: Path) -> Path:
 @pytest.fixture
 def lichen(installed: Path, tmp_path: Path) -> Lichen:
     """Return what runs a command where the folder's packages are installed."""
-    home = {"PYTHONPATH": str(installed), "LICHEN_HOME": str(tmp_path / "home")}
+    home = {"PYTHONPATH": path_with(installed), "LICHEN_HOME": str(tmp_path / "home")}
 
     def lichen(*arguments: str, stdin: str = "", language: str = "en") -> Ended:
         return subprocess.run(
@@ -205,7 +210,7 @@ def test_nothing_is_loaded_in_vain(
     )
     ended = subprocess.run(
         [sys.executable, "-c", program],
-        env={**os.environ, "PYTHONPATH": str(installed)},
+        env={**os.environ, "PYTHONPATH": path_with(installed)},
         capture_output=True,
         text=True,
         check=True,
@@ -216,8 +221,12 @@ def test_nothing_is_loaded_in_vain(
 def test_a_peer_says_which_app_it_has_to_do_without(installed: Path, tmp_path: Path) -> None:
     add_package(installed, "zoo_app", IMPORT + "COMMANDS = Commands()")
     with subprocess.Popen(
-        [sys.executable, "-m", "lichen", "start", "--port", "0", "--no-lan", "--no-web"],
-        env={**os.environ, "PYTHONPATH": str(installed), "LICHEN_HOME": str(tmp_path / "home")},
+        [sys.executable, "-m", "lichen", "start", *ON_LOOPBACK, "--no-web"],
+        env={
+            **os.environ,
+            "PYTHONPATH": path_with(installed),
+            "LICHEN_HOME": str(tmp_path / "home"),
+        },
         stderr=subprocess.PIPE,
         stdout=subprocess.DEVNULL,
         text=True,

@@ -30,7 +30,7 @@ class Reader:
         self.environment = {
             "HOME": str(folder),
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
-            "PYTHONPATH": str(self.installed),
+            "PYTHONPATH": os.pathsep.join((str(self.installed), os.environ["PYTHONPATH"])),
             "BROWSER": "true",
             "LICHEN_HOME": str(folder / "home"),
             "LICHEN_LANGUAGE": "en",

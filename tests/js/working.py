@@ -106,5 +106,6 @@ class Work:
 
 def lichen_environment(home: Path, python: str = sys.executable) -> dict[str, str]:
     """Return the variables with which git and ``lichen`` use the peer in a data folder."""
-    path = f"{Path(python).parent}{os.pathsep}{os.environ['PATH']}"
+    folders = (os.environ.get("FORKED_SCRIPTS"), str(Path(python).parent), os.environ["PATH"])
+    path = os.pathsep.join(filter(None, folders))
     return {"PATH": path, "LICHEN_HOME": str(home), "LICHEN_GIT_WAIT": "120"}

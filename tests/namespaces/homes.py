@@ -127,7 +127,7 @@ class Router:
             more="\n".join(self._kind.settings),
         )
         (self._folder / "conf").write_text(text)
-        program = debian.program("miniupnpd", "miniupnpd-nftables")
+        program = debian.program("miniupnpd")
         with (self._folder / "log").open("wb") as log:
             self._daemon = subprocess.Popen(
                 (*self.within, program, "-d", "-f", "conf", "-P", "pid"),
@@ -182,7 +182,7 @@ class Router:
 
     def nft(self, script: str) -> str:
         """Run commands of nftables, and return what they print."""
-        return _run(self._name, debian.program("nft", "nftables"), "-nf", "-", script=script)
+        return _run(self._name, debian.program("nft"), "-nf", "-", script=script)
 
 
 class Home(NamedTuple):

@@ -84,7 +84,7 @@ class Tor:
         """Create the keys of an authority, and return the line that tells others of it."""
         keys = self.folder / "keys"
         keys.mkdir(mode=0o700)
-        program = debian.program("tor-gencert", "tor")
+        program = debian.program("tor-gencert")
         command = (program, "--create-identity-key", "-a", place, "--passphrase-fd", "0")
         subprocess.run(command, cwd=keys, input=b"\n", check=True, capture_output=True)
         dummy = ("DirAuthority", f"a {place} {'f' * 40}")  # a test network must name one

@@ -4,8 +4,6 @@ A peer with its web app runs on a disk of a few megabytes, which this test mount
 namespace. That needs root on Linux.
 """
 
-import os
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -16,10 +14,7 @@ TESTS = Path(__file__).resolve().parent.parent
 
 pytestmark = [
     pytest.mark.unix("mounts a disk"),
-    pytest.mark.skipif(
-        sys.platform != "linux" or os.geteuid() != 0 or shutil.which("unshare") is None,
-        reason="mounting a small disk needs root on Linux",
-    ),
+    pytest.mark.needs("root"),
 ]
 
 LIFE = """

@@ -13,19 +13,30 @@ from lichen.system.locks import take_turn
 
 FOLDER = Path(__file__).resolve().parents[2] / "build" / "debian"
 FETCH_S_MAX = 240
+PACKAGES = {"miniupnpd": "miniupnpd-nftables", "nft": "nftables", "tor-gencert": "tor"}
+
+
+def package_of(name: str) -> str:
+    """Return the package that has a program."""
+    return PACKAGES.get(name, name)
+
+
+def find(name: str) -> str | None:
+    """Return the path of a program that is installed or unpacked already."""
+    return shutil.which(name) or shutil.which(name, path=FOLDER / package_of(name))
 
 
 @cache
-def program(name: str, package: str = "") -> str:
+def program(name: str) -> str:
     """Return the path of the machine's program, or of a script that runs Debian's."""
-    if found := shutil.which(name):
+    if found := find(name):
         return found
-    root = FOLDER / (package or name)
+    root = FOLDER / package_of(name)
     script = root / name
     root.mkdir(parents=True, exist_ok=True)
     with take_turn(root):  # tests run side by side
         if not script.exists():
-            _unpack(package or name, root)
+            _unpack(package_of(name), root)
             real = next(path for path in root.rglob(f"*bin/{name}") if not path.is_symlink())
             libraries = ":".join({str(path.parent) for path in root.rglob("lib*.so*")})
             script.write_text(f'#!/bin/sh\nLD_LIBRARY_PATH="{libraries}" exec "{real}" "$@"\n')

@@ -24,6 +24,7 @@ class Terminals:
             "HOME": str(home),
             "TMPDIR": str(home),
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
+            "PYTHONPATH": os.environ["PYTHONPATH"],
             "BROWSER": "true",
             "LICHEN_LANGUAGE": "en",
             # The last step starts a peer with default settings; confine it to loopback.

@@ -1,7 +1,7 @@
 """Large tests have two sizes: one for ``make test``, one for ``make campaign-full``.
 
-The small size takes a slice of long lists of cases. The commit chooses it, so that all cases run
-over a number of commits; ``LICHEN_SLICE`` chooses another.
+The small size takes a slice of long lists of cases: the first, or that numbered ``LICHEN_SLICE``.
+``make test-systems`` sets it to ``commit``, so that all cases run over a number of commits.
 """
 
 import os
@@ -27,7 +27,8 @@ def slice_of_commit(project: Path) -> int:
         return 0
 
 
-SLICE = int(os.environ.get("LICHEN_SLICE") or slice_of_commit(Path(__file__).resolve().parents[2]))
+_CHOSEN = os.environ.get("LICHEN_SLICE") or "0"
+SLICE = slice_of_commit(Path(__file__).parents[2]) if _CHOSEN == "commit" else int(_CHOSEN)
 os.environ["LICHEN_SLICE"] = str(SLICE)  # all workers must collect the same tests
 
 

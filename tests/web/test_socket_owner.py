@@ -105,10 +105,8 @@ except ConnectionError:
 """
 
 
-@pytest.mark.skipif(
-    not Path("/proc/net/tcp").exists() or UID != 0 or not PYTHON,
-    reason="needs Linux, two users, and a Python that both may run",
-)
+@pytest.mark.needs("root")
+@pytest.mark.skipif(not PYTHON, reason="needs a Python that two users may run")
 @pytest.mark.parametrize("version", ["4", "6"])
 def test_another_user_is_cut_off(version: str, live_port: Callable[[], int]) -> None:
     port = live_port()

@@ -22,7 +22,7 @@ FOLDER = (PROJECT / "build" / "windows").resolve()
 PYTHON = FOLDER / "python" / "python.exe"
 LICHEN = PYTHON.parent / "Scripts" / "lichen.exe"
 DRIVE_C = FOLDER / "prefix" / "drive_c"
-GUARD = PROJECT / "tests" / "support" / "guard"
+STARTUP = PROJECT / "tests" / "support" / "startup"
 COMPILER = "x86_64-w64-mingw32-gcc"
 PACKAGES = ("wine", "wine64", "gcc-mingw-w64-x86-64-win32")
 

@@ -39,7 +39,7 @@ class Machine:
 
 
 @pytest.fixture
-def machine(monkeypatch: pytest.MonkeyPatch) -> Machine:
+def machine(monkeypatch: pytest.MonkeyPatch, real_timeouts: None) -> Machine:
     made = Machine()
     monkeypatch.setattr(monitor, "read_clocks", lambda: made.clocks)
     monkeypatch.setattr(monitor, "find_routes", lambda _hosts: dict(made.ways))

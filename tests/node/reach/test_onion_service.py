@@ -401,6 +401,7 @@ def real_tor(folder: Path, *options: str) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("has_cookie", ["0", "1"])
+@pytest.mark.needs("tor")
 @pytest.mark.unix("runs Debian's Tor")
 def test_the_address_outlasts_restarts_of_tor_and_of_the_peer(
     has_cookie: str, open_peer: Any, folder: Path
@@ -421,6 +422,7 @@ def test_the_address_outlasts_restarts_of_tor_and_of_the_peer(
     asyncio.run(run())
 
 
+@pytest.mark.needs("tor")
 @pytest.mark.unix("runs Debian's Tor")
 def test_a_password_is_asked_for_and_checked(open_peer: Any, folder: Path) -> None:
     command = [debian.program("tor"), "--quiet", "--hash-password", PASSWORD]

@@ -23,7 +23,7 @@ def _open(*command: object) -> "subprocess.Popen[str]":
     words = [wine.windows_path(each) if isinstance(each, Path) else str(each) for each in command]
     return subprocess.Popen(
         ["wine", *words],
-        env=wine.environment(PYTHONPATH=wine.windows_path(wine.GUARD)),
+        env=wine.environment(PYTHONPATH=wine.windows_path(wine.STARTUP)),
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,

@@ -1,8 +1,8 @@
 """Keeps the tests, and every Python process that they start, from this machine's router and Tor.
 
 Some tests call every method and send every form, and so may switch on port mapping or the onion.
-``conftest.py`` runs this file and puts its folder on ``PYTHONPATH``. A process in a network
-namespace that a test has made is left alone, except for sockets in the file system.
+A process in a network namespace that a test has made is left alone, except for sockets in the file
+system.
 """
 
 import errno

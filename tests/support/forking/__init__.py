@@ -1,0 +1,13 @@
+"""Starts Python programs by forking a server that has imported Lichen, at a fraction of the cost.
+
+Under pytest, ``subprocess`` forks every ``python -m lichen``, unless the test has the marker
+``real_start``. ``spawn`` and ``run`` also fork other modules, scripts and ``python -c``. The
+process becomes a child of the caller, so pipes, signals, waiting and exit codes work as usual.
+
+Starts are real at the full size, on other systems than Linux, and wherever a fork would differ:
+with another language or locale, with options for the interpreter, and with rare ones of ``Popen``.
+"""
+
+from forking.client import run, spawn
+
+__all__ = ["run", "spawn"]

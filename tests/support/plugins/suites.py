@@ -1,0 +1,110 @@
+"""Divides the tests between ``make test`` and ``make test-systems``.
+
+Tests whose needs the machine does not meet are left out and named. In CI they fail.
+"""
+
+from collections import defaultdict
+from collections.abc import Generator
+from functools import cache
+from pathlib import Path
+
+import needs
+import pytest
+import sizes
+
+SYSTEMS = (
+    "browser",
+    "crash",
+    "docs/test_circles_guide.py",
+    "docs/test_first_app.py",
+    "docs/test_first_hour.py",
+    "interop",
+    "lab/conformance",
+    "lab/failures",
+    "namespaces",
+    "released",
+    "research",
+)
+"""Places below ``tests`` whose tests belong to the second suite, unless marked ``quick``."""
+FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--suite", choices=needs.OF_SUITE, help="run only the tests of this suite")
+
+
+def is_in(place: str, path: Path, config: pytest.Config) -> bool:
+    return f"{path.as_posix()}/".startswith(f"{config.rootpath.as_posix()}/tests/{place}/")
+
+
+@cache
+def is_of_systems(path: Path, config: pytest.Config) -> bool:
+    return any(is_in(place, path, config) for place in SYSTEMS)
+
+
+def needs_of(item: pytest.Item) -> set[str]:
+    marked = {name for marker in item.iter_markers("needs") for name in marker.args}
+    return marked | {FOLDER_NEEDS[at] for at in FOLDER_NEEDS if is_in(at, item.path, item.config)}
+
+
+def is_quick(item: pytest.Item) -> bool:
+    is_chosen = item.get_closest_marker("quick") or not is_of_systems(item.path, item.config)
+    return bool(is_chosen) and needs_of(item) <= set(needs.OF_SUITE["quick"])
+
+
+def is_varied(item: pytest.Function) -> bool:
+    """Return whether a test may have other cases in another slice."""
+    has_slices = hasattr(item.module, "sliced") or hasattr(item.module, "crossed")
+    return not sizes.IS_FULL and (has_slices or hasattr(item.obj, "is_hypothesis_test"))
+
+
+def is_in_suite(item: pytest.Function, suite: str) -> bool:
+    return is_quick(item) if suite == "quick" else not is_quick(item) or is_varied(item)
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Spare the first suite from importing the files of the second."""
+    if config.getoption("suite") != "quick" or collection_path.suffix != ".py":
+        return None
+    is_other = is_of_systems(collection_path, config)
+    return (is_other and b"mark.quick" not in collection_path.read_bytes()) or None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
+    if suite := config.getoption("suite"):
+        items[:] = [item for item in items if is_in_suite(item, suite)]
+
+
+@cache
+def is_met(name: str) -> bool:
+    return bool(needs.NEEDS[name].is_met())
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    for name in sorted(needs_of(item)):
+        if not is_met(name):
+            pytest.skip(f"These need {needs.NEEDS[name].what}. {needs.NEEDS[name].remedy}")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Turn a skipped test into a failure in CI, where everything needed must be installed."""
+    report = yield
+    if needs.IS_CI and report.skipped:
+        report.outcome = "failed"
+        report.longrepr = f"CI must be able to run this: {report.longrepr}"
+    return report
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Name what was left out, and why."""
+    files = defaultdict(list)
+    for report in terminalreporter.stats.get("skipped", ()):
+        files[report.longrepr[2].removeprefix("Skipped: ")].append(report.nodeid.split("::")[0])
+    if files:
+        terminalreporter.section("left out", yellow=True)
+    for reason, names in sorted(files.items()):
+        terminalreporter.line(reason)
+        for name in sorted(set(names)):
+            terminalreporter.line(f"{names.count(name):5} in {name}")

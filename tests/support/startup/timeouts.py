@@ -1,0 +1,54 @@
+"""Raises the timeouts that would make a test depend on the machine's load or network.
+
+Each is set as soon as its module has run, so that default arguments and other modules get the
+raised value. This file imports nothing new, because tests count the modules of a start.
+"""
+
+import os
+import sys
+
+from guard import IS_REAL_NETWORK
+
+ANSWER_S = 20.0
+NEVER_S = 1e6
+RAISED = {
+    "lichen.node.limits": {"FOLD_S_MAX": ANSWER_S},
+    "lichen.web.limits": {"NUMBER_S_MAX": ANSWER_S, "LIVE_FOLD_S_MAX": ANSWER_S},
+    "lichen.apps.social.search.service": {"FOLD_S_MAX": ANSWER_S, "PRIVATE_S_MAX": ANSWER_S},
+    "lichen.apps.social.pages.search": {"SLOW_S_MAX": ANSWER_S},
+    "lichen.cli.commands.scripting.completion": {"WAIT_S_MAX": ANSWER_S},
+}
+"""After these, a busy peer gives a partial answer."""
+if IS_REAL_NETWORK:
+    # The monitor would report the machine's routes, and take a stall for sleep.
+    RAISED["lichen.node.limits"]["MONITOR_S"] = NEVER_S
+
+REAL: dict[str, float] = {}
+"""The values that were replaced, by their full names."""
+KEEP_REAL = "TESTS_REAL_TIMEOUTS"
+
+
+class Finder:
+    """An import hook that leaves finding to the others."""
+
+    def find_spec(self, name: str, *where: object) -> object:
+        if name not in RAISED:
+            return None
+        others = sys.meta_path[sys.meta_path.index(self) + 1 :]
+        spec = next(filter(None, (each.find_spec(name, *where) for each in others)), None)
+        if spec is not None:
+            execute = spec.loader.exec_module
+
+            def execute_and_raise(module: object) -> None:
+                execute(module)
+                for limit, seconds in RAISED[name].items():
+                    REAL[f"{name}.{limit}"] = getattr(module, limit)
+                    setattr(module, limit, seconds)
+
+            spec.loader.exec_module = execute_and_raise
+        return spec
+
+
+if KEEP_REAL not in os.environ:
+    assert not RAISED.keys() & sys.modules.keys(), "Lichen was imported too early"
+    sys.meta_path.insert(0, Finder())
