@@ -6,64 +6,95 @@ BIN := $(VENV)/bin
 BUILD := build
 RUNNABLE := $(VENV)/ready
 READY := $(BUILD)/ready
+NEEDS := $(BIN)/python tests/support/needs.py
 # Files of tests run side by side, each whole, so that its tests share what is slow to make.
 # One process more than cores, because tests wait for peers a third of the time.
-PROCESSES := $(shell $(PYTHON) -c 'import os; print(min(4, os.cpu_count() + 1))')
-PARALLEL := --numprocesses $(PROCESSES) --dist loadfile
+PROCESSES := $(shell $(PYTHON) -c 'import os; print(min(8, os.cpu_count() + 1))')
+PARALLEL := --numprocesses $(PROCESSES) --dist loadfile --no-loadscope-reorder
+# Each job prints its output whole when it ends, if this make can do that.
+TWO_JOBS := --jobs 2 --no-print-directory $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
+# The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
+HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 11) else "")')
 # Many containers set this. Every process would then compile all that it imports.
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help setup run test lint unit lowest interop browser screenshots bench campaign-canonical campaign-fuzz lock words clean
+.PHONY: $(shell grep -oE '^[a-z-]+:' Makefile | tr -d :)
 
-help: ## list the commands
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-20s %s\n", $$1, $$2}'
+help:
+	@awk -F ':.*## ' '/^## / {printf "%s%s\n", gap, substr($$0, 4); gap = "\n"} \
+		/^[a-z-]+:.*## / {printf "  make %-20s %s\n", $$1, $$2}' Makefile
 
-setup: $(READY) ## install Lichen, the libraries of the lab and the development tools into .venv
-
-$(RUNNABLE): requirements.lock requirements-build.lock pyproject.toml
-	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
-	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements.lock -r requirements-build.lock
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
-	touch $@
-
-$(READY): requirements-dev.lock $(RUNNABLE)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
-	mkdir -p $(BUILD) && touch $@
+## Start here
 
 run: $(RUNNABLE) ## start a peer and open its web app (its data: LICHEN_HOME, else your data folder)
 	$(BIN)/lichen start --open
 
-.PHONY: demo
 demo: $(RUNNABLE) ## try Lichen: eight peers on this computer, in a temporary folder
 	$(BIN)/lichen demo --open
 
-# The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
-HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 11) else "")')
+test: setup ## lint, unit tests, a sync with each JavaScript peer, one story in a browser
+	@$(NEEDS) quick
+	@$(MAKE) $(TWO_JOBS) lint bytecode
+	$(BIN)/pytest $(PARALLEL) --suite quick
 
-# Each job prints its output whole when it ends, if this make can do that.
-WHOLE := --no-print-directory $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
-
-# Two jobs at a time, the longest suite first: one computes while the other waits for a peer or
-# a download.
-test: setup ## everything: rules, unit tests, the manual, JavaScript peers, a real browser
-	@echo "The tests take some minutes. Each suite prints its result when it ends."
-	@$(MAKE) $(WHOLE) --jobs 2 lint unit browser interop docs $(if $(HAS_LOWEST),lowest)
-	@echo "All tests passed."
+test-systems: export LICHEN_SLICE ?= commit
+test-systems: setup ## the other tests: browser, interop, crashes, releases, the manual; some need root
+	@$(NEEDS) systems
+	@$(MAKE) $(TWO_JOBS) lint-systems docs $(if $(HAS_LOWEST),$(LOWEST)/ready)
+	$(BIN)/pytest $(PARALLEL) --suite systems
+	$(if $(HAS_LOWEST),@$(MAKE) --no-print-directory lowest,@echo "Left out: the lowest versions. Set PYTHON=python3.11.")
 
 lint: setup ## style, types and the borders between packages
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
-	$(BIN)/mypy bench/*.py
-	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
-	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
 	$(BIN)/lint-imports --no-cache
 	$(BIN)/python tests/structure/cycles.py lichen
 
-unit: setup ## tests that need no other program
+# Uses the core that mypy leaves idle. The run of the tests reports any error.
+bytecode: setup
+	@$(BIN)/pytest --suite quick --collect-only >/dev/null || true
+
+## After a change
+
+words: setup ## find new texts in the source and put them into the catalogues
+	$(BIN)/python tests/words/collect.py
+
+docs-generate: setup ## write the manual's generated reference pages
+	$(BIN)/python docs/generate.py
+
+screenshots: setup chromium ## pictures of every page, into build/screenshots
+	$(BIN)/python tests/browser/screenshots.py
+
+lock: setup ## renew the lock files from pyproject.toml
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv
+	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header tests/install/tools.in -o tests/install/tools.lock
+
+## Parts of the tests
+
+unit: setup ## all tests but those of `make interop` and `make browser`
 	$(BIN)/pytest $(PARALLEL) --ignore tests/interop --ignore tests/browser
+
+interop: setup js ## tests against real JavaScript peers
+	$(BIN)/pytest $(PARALLEL) tests/interop
+
+browser: setup js chromium ## tests of the web app in a real browser
+	$(BIN)/pytest $(PARALLEL) tests/browser
+
+lint-systems: setup ## types on Windows and macOS, and of the benchmarks
+	$(BIN)/mypy bench/*.py
+	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
+	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
+
+docs: setup ## build the manual into build/site; fails on a dead link or anchor
+	$(BIN)/python -m zensical build --clean --strict
 
 LOWEST := $(BUILD)/lowest
 
@@ -104,44 +135,47 @@ lowest: $(LOWEST)/ready ## unit tests with the lowest versions that pyproject.to
 	$(LOWEST)/bin/pytest $(PARALLEL) -W ignore::DeprecationWarning $(addprefix tests/,$(NEAREST)) \
 		$(patsubst %,--deselect 'tests/%',$(REPEATED))
 
-interop: setup js ## tests against real JavaScript peers
-	$(BIN)/pytest $(PARALLEL) tests/interop
+## Installing and building
 
-browser: setup js chromium ## tests of the web app in a real browser
-	$(BIN)/pytest $(PARALLEL) tests/browser
+setup: $(READY) ## install Lichen, the libraries of the lab and the development tools into .venv
 
-.PHONY: docs docs-generate
-docs: setup ## build the manual into build/site; fails on a dead link or anchor
-	$(BIN)/python -m zensical build --clean --strict
-
-docs-generate: setup ## write the manual's generated reference pages
-	$(BIN)/python docs/generate.py
-
-screenshots: setup chromium ## pictures of every page, into build/screenshots
-	$(BIN)/python tests/browser/screenshots.py
-
-.PHONY: chromium
-chromium: setup ## find Chromium, or install Debian's
-	$(BIN)/python tests/support/needs.py chromium whole-chromium
-
-.PHONY: js
-js: setup ## install the JavaScript peers that the tests talk to, into build/js
-	$(BIN)/python tests/support/needs.py js js-programs
-
-BASELINES := $(BUILD)/baselines
-
-.PHONY: bench-lab
-bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
-	$(BIN)/python bench/lab.py
-
-.PHONY: bench-network
-bench-network: setup ## the acceptance tests of the network and their baselines, then real processes against the lab
-	$(BIN)/python bench/network.py $(GATES); gates=$$?; $(BIN)/python bench/agreement.py && exit $$gates
-
-$(BASELINES)/ready: bench/baselines.lock
-	$(PYTHON) -m venv $(BASELINES)
-	$(BASELINES)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
+$(RUNNABLE): requirements.lock requirements-build.lock pyproject.toml
+	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
+	$(PYTHON) -m venv $(VENV)
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements.lock -r requirements-build.lock
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	touch $@
+
+$(READY): requirements-dev.lock $(RUNNABLE)
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
+	mkdir -p $(BUILD) && touch $@
+
+js: setup ## install the JavaScript peers that the tests talk to, into build/js
+	$(NEEDS) js js-programs
+
+chromium: setup ## find Chromium; as root, install Debian's
+	$(NEEDS) chromium
+
+INSTALLERS := $(BUILD)/installers
+
+$(INSTALLERS)/ready: tests/install/tools.lock
+	$(PYTHON) -m venv --clear $(INSTALLERS)
+	$(INSTALLERS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
+	touch $@
+
+# uv builds the source archive, and then the wheel from that archive.
+archives: $(INSTALLERS)/ready
+	rm -rf dist
+	$(INSTALLERS)/bin/uv build --quiet --python $(INSTALLERS)/bin/python --build-constraints requirements-build.lock --require-hashes --no-create-gitignore
+
+dist: setup archives ## build wheel and source archive into dist/; check, install and update them with uv and pipx
+	$(BIN)/pytest -m campaign --timeout 900 tests/install
+	@ls -l dist
+
+clean: ## remove what setup and tests made; never a peer's data
+	rm -rf $(VENV) $(BUILD) dist .mypy_cache .ruff_cache .pytest_cache .hypothesis .cache
+
+## Benchmarks
 
 INSTALLED := $(BUILD)/installed
 
@@ -157,65 +191,71 @@ bench: setup js $(INSTALLED)/ready ## measure, with the baselines in the same ru
 	$(BIN)/python bench/run.py
 	$(BIN)/python bench/boxes.py
 
-.PHONY: bench-large
-bench-large: setup js ## sync a million messages from Lichen and from ssb-db2, also on one core; then every main page
-	$(BIN)/python bench/large.py $(PARTS)
+BASELINES := $(BUILD)/baselines
 
-.PHONY: bench-failures
-bench-failures: setup ## the board of seven failures with 1,000 peers, into build/failures
-	$(BIN)/lichen lab failures --out build/failures
+$(BASELINES)/ready: bench/baselines.lock
+	$(PYTHON) -m venv $(BASELINES)
+	$(BASELINES)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
+	touch $@
 
-.PHONY: bench-web
-bench-web: setup js chromium $(INSTALLED)/ready ## measure the web app: pages, live updates in two browsers, start and idle
-	$(BIN)/python bench/web.py $(PARTS)
-
-.PHONY: bench-attachments
-bench-attachments: setup js chromium ## measure files: over the network, and until a picture is seen
-	$(BIN)/python bench/attachments.py
-
-.PHONY: bench-rooms
-bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
-	$(BIN)/python bench/rooms.py
-	$(BIN)/python bench/friend_links.py
-
-.PHONY: bench-search
-bench-search: setup js ## measure full-text search, ssb-search2 in the same run
-	$(BIN)/python bench/search.py
-
-.PHONY: bench-api
 bench-api: setup js $(INSTALLED)/ready ## measure streams, publishing and import, ssb-server and ssb-db2 in the same run
 	$(BIN)/python bench/api.py $(PARTS)
 
-.PHONY: bench-market
-bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
-	$(BIN)/python bench/market.py
+bench-attachments: setup js chromium ## measure files: over the network, and until a picture is seen
+	$(BIN)/python bench/attachments.py
 
-.PHONY: bench-together
-bench-together: setup ## measure circles: a pledge among 1,000 people, bytes per member, the page of a question
-	$(BIN)/python bench/together.py $(PARTS)
-
-.PHONY: bench-backup
 bench-backup: setup ## measure encrypted backups beside plain ones
 	$(BIN)/python bench/backup.py
 
-.PHONY: bench-radio
+bench-failures: setup ## the board of seven failures with 1,000 peers, into build/failures
+	$(BIN)/lichen lab failures --out build/failures
+
+bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
+	$(BIN)/python bench/git.py
+
+bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
+	$(BIN)/python bench/lab.py
+
+bench-large: setup js ## sync a million messages from Lichen and from ssb-db2, also on one core; then every main page
+	$(BIN)/python bench/large.py $(PARTS)
+
+bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
+	$(BIN)/python bench/market.py
+
+bench-network: setup ## the acceptance tests of the network and their baselines, then real processes against the lab
+	$(BIN)/python bench/network.py $(GATES); gates=$$?; $(BIN)/python bench/agreement.py && exit $$gates
+
 bench-radio: setup ## measure radio: packed sizes, then simulated stations beside flooding and connections
 	$(BIN)/python bench/packing.py
 	$(BIN)/python bench/radio.py
 
-.PHONY: bench-reach
 bench-reach: setup ## measure the time until a router has mapped a port, by each protocol; needs root
 	$(BIN)/python bench/reach.py
 
-.PHONY: campaign-namespaces
+bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
+	$(BIN)/python bench/rooms.py
+	$(BIN)/python bench/friend_links.py
+
+bench-search: setup js ## measure full-text search, ssb-search2 in the same run
+	$(BIN)/python bench/search.py
+
+bench-together: setup ## measure circles: a pledge among 1,000 people, bytes per member, the page of a question
+	$(BIN)/python bench/together.py $(PARTS)
+
+bench-web: setup js chromium $(INSTALLED)/ready ## measure the web app: pages, live updates in two browsers, start and idle
+	$(BIN)/python bench/web.py $(PARTS)
+
+## Campaigns: tests that take too long for every change
+
+# Each run tries other cases, and prints its number.
+campaign-%: export LICHEN_SLICE ?= $(shell date +%s)
+
+campaign-full: ## `make test` and `make test-systems` at the full size, with real starts
+	LICHEN_FULL_SIZE=1 $(MAKE) --jobs 1 test test-systems
+
 campaign-namespaces: setup ## Dire Wolf at 1,200 bit/s, routers of every kind, a private Tor network; needs root
 	$(BIN)/pytest --numprocesses 4 -m campaign --timeout 0 tests/namespaces
 
-.PHONY: campaign-full
-campaign-full: ## all of `make test`, with the large tests at their full size
-	LICHEN_FULL_SIZE=1 $(MAKE) test
-
-.PHONY: campaign-marked
 campaign-marked: setup js chromium archives ## every test that is marked `campaign`
 	$(BIN)/pytest -m campaign --timeout 0 --ignore tests/browser
 	$(BIN)/pytest -m campaign --timeout 0 tests/browser
@@ -223,66 +263,38 @@ campaign-marked: setup js chromium archives ## every test that is marked `campai
 WINE := $(BIN)/python tests/windows/wine.py
 ON_WINDOWS := store feed wire gossip node api library cli web system windows/inside
 
-.PHONY: campaign-windows
 campaign-windows: setup js chromium ## the wheel in a Windows Python under Wine: unit tests, then a user's story
 	$(WINE) --install
 	$(WINE) --wheel -m pytest -p no:cacheprovider -o faulthandler_timeout=280 --numprocesses 2 --dist loadfile \
 		$(addprefix tests/,$(ON_WINDOWS)); \
 		units=$$?; $(BIN)/pytest -m campaign --timeout 1800 tests/windows/story && exit $$units
 
-.PHONY: bench-git
-bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
-	$(BIN)/python bench/git.py
-
-.PHONY: campaign-git
 campaign-git: setup js ## real histories to and from git-ssb, and a peer killed in a push
 	$(BIN)/pytest -m campaign --timeout 0 tests/apps/git tests/interop/test_git.py
 
 campaign-canonical: setup js ## one million values and messages compared with V8
 	LICHEN_CANONICAL_COUNT=1000000 LICHEN_QUICK_COUNT=3000000 $(BIN)/pytest --timeout 0 tests/feed/test_quick.py tests/interop/test_canonical.py tests/interop/test_verdicts.py
 
-.PHONY: campaign-lab
 campaign-lab: setup ## thousands of simulations with faults, and every planted bug until it is found
 	LICHEN_FULL_SIZE=1 LICHEN_LAB_SEEDS=1000 $(BIN)/pytest -m "" --timeout 0 -s tests/lab/faults
 	$(BIN)/pytest -m campaign tests/research
 
-.PHONY: campaign-together
 campaign-together: setup ## 10,000 histories of a circle with partitions and liars; pledges and added totals
 	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" --timeout 0 -s tests/apps/circles/test_histories.py tests/apps/circles/test_rules.py
 
-.PHONY: campaign-crash
 campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEED=... for the same again
 	$(BIN)/python tests/crash/power/power.py --cuts 10000 $(if $(SEED),--seed $(SEED))
 	$(BIN)/python tests/crash/kills/kills.py --kills 2000 $(if $(SEED),--seed $(SEED))
 	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" tests/crash/power
 
-.PHONY: campaign-damage
 campaign-damage: setup ## 400 randomly damaged data folders, checked or healed
 	LICHEN_DAMAGE_SEEDS=100 $(BIN)/pytest tests/store/maintenance/test_random_damage.py
 
 campaign-fuzz: setup ## the fuzz targets for long: every parser, any bytes
 	LICHEN_FUZZ_EXAMPLES=200000 $(BIN)/pytest --timeout 0 tests/fuzz
 
-.PHONY: campaign-wired
 campaign-wired: setup ## 50 peers with real crypto on every link leave the trace of the sealed run
 	LICHEN_WIRED_PEERS=50 $(BIN)/pytest --timeout 0 tests/lab/conformance/test_wired.py
-
-INSTALLERS := $(BUILD)/installers
-
-$(INSTALLERS)/ready: tests/install/tools.lock
-	$(PYTHON) -m venv --clear $(INSTALLERS)
-	$(INSTALLERS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
-	touch $@
-
-# uv builds the source archive, and then the wheel from that archive.
-.PHONY: archives dist
-archives: $(INSTALLERS)/ready
-	rm -rf dist
-	$(INSTALLERS)/bin/uv build --quiet --python $(INSTALLERS)/bin/python --build-constraints requirements-build.lock --require-hashes --no-create-gitignore
-
-dist: setup archives ## build wheel and source archive into dist/; check, install and update them with uv and pipx
-	$(BIN)/pytest -m campaign --timeout 900 tests/install
-	@ls -l dist
 
 NEWEST := $(BUILD)/newest
 NEWEST_VERSION := 3.15
@@ -294,23 +306,6 @@ $(NEWEST_CONDA):
 	micromamba create --quiet --yes --prefix $(abspath $(@D)/..) --override-channels --channel conda-forge python=$(NEWEST_VERSION)
 
 # With glibc before 2.39, pip compiles orjson for this Python, which needs Rust.
-.PHONY: campaign-newest
 campaign-newest: ## unit tests with the newest Python: NEWEST_PYTHON=..., else on PATH, else from conda-forge
 	$(if $(filter $(NEWEST_CONDA),$(NEWEST_PYTHON)),$(MAKE) $(NEWEST_CONDA))
 	$(MAKE) unit PYTHON=$(NEWEST_PYTHON) VENV=$(NEWEST) READY=$(NEWEST)/tools-ready
-
-lock: setup ## renew the lock files from pyproject.toml
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv
-	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header tests/install/tools.in -o tests/install/tools.lock
-
-words: setup ## find new texts in the source and put them into the catalogues
-	$(BIN)/python tests/words/collect.py
-
-clean: ## remove what setup and tests made; never a peer's data
-	rm -rf $(VENV) $(BUILD) dist .mypy_cache .ruff_cache .pytest_cache .hypothesis .cache

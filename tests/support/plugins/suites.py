@@ -12,6 +12,8 @@ import needs
 import pytest
 import sizes
 
+from lichen.system.locks import take_turn
+
 SYSTEMS = (
     "browser",
     "crash",
@@ -76,14 +78,19 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
 
 
 @cache
-def is_met(name: str) -> bool:
-    return bool(needs.NEEDS[name].is_met())
+def is_met(name: str, config: pytest.Config) -> bool:
+    """Return whether a need is met. Before a suite, make has installed what it could."""
+    need = needs.NEEDS[name]
+    if config.getoption("suite"):
+        return bool(need.is_met())
+    with take_turn(Path(__file__)):
+        return needs.provide(need)
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     for name in sorted(needs_of(item)):
-        if not is_met(name):
+        if not is_met(name, item.config):
             pytest.skip(f"These need {needs.NEEDS[name].what}. {needs.NEEDS[name].remedy}")
 
 

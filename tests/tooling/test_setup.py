@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import sizes
 
-PROJECT = Path(__file__).resolve().parent.parent
+PROJECT = Path(__file__).resolve().parents[2]
 
 
 def pins(lock: str) -> set[str]:
@@ -47,3 +47,9 @@ def test_the_slices_together_have_every_case(monkeypatch: pytest.MonkeyPatch) ->
         pairs.update(sizes.crossed("ab", "xyz"))
     assert sorted(cases) == [*range(10)]
     assert len(pairs) == 6
+
+
+def test_the_help_begins_with_what_a_newcomer_needs() -> None:
+    said = subprocess.check_output(["make", "--silent", "help"], cwd=PROJECT, text=True)
+    first = re.findall(r"(?m)^  make (\S+)", said.split("\n\n")[0])
+    assert first == ["run", "demo", "test", "test-systems", "lint"]
