@@ -8,6 +8,7 @@ import signal
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -31,8 +32,10 @@ from lichen.store import auditor
 from lichen.system.locks import take_turn
 from lichen.web import server as web
 
-# Collect garbage rarely: a full collection visits the objects of thousands of tests.
 gc.set_threshold(20_000)
+# httpx tries this import several times for each request, and Python remembers no failure.
+if find_spec("sniffio") is None:
+    sys.modules["sniffio"] = None
 # A job in a shell's background ignores interrupts, and its children with it; tests send them.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
@@ -103,6 +106,13 @@ def pytest_make_parametrize_id(val: object, argname: str) -> str | None:
     All workers must compute the same ids, and generated data may contain the time.
     """
     return argname if isinstance(val, bytes) and len(val) > DATA_SHOWN_BYTES_MAX else None
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _frozen_objects() -> None:
+    """Spare the garbage collector the modules, and the objects of thousands of collected tests."""
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.fixture

@@ -5,6 +5,7 @@ The same pages use plain words, and offer a paired device nothing that is closed
 
 import re
 from collections.abc import Callable, Iterator
+from functools import cache
 from html.parser import HTMLParser
 from typing import Any
 from urllib.parse import quote, urlsplit
@@ -266,8 +267,10 @@ def test_a_device_is_offered_nothing_that_is_closed_to_it(
         pages = [page for app in (WEB_APP, *site.service.apps) for page in app.pages]
         routes = [(page, compile_path(page.path)[0]) for page in pages]
 
+        @cache
         def is_closed(method: str, url: str) -> bool:
-            fitting = (page for page, pattern in routes if pattern.match(urlsplit(url).path))
+            path = urlsplit(url).path
+            fitting = (page for page, pattern in routes if pattern.match(path))
             return not next((each.is_everyday for each in fitting if each.method == method), True)
 
         monkeypatch.setattr(FrameBuilder, "visit", on_device)

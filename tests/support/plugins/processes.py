@@ -5,6 +5,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 
@@ -52,6 +53,15 @@ def _real_start(request: pytest.FixtureRequest, _fork_server: Server | None) -> 
         yield
 
 
+@pytest.fixture(autouse=True, scope="module")
+def _real_views(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Copy no empty views where creating the files is among the subjects."""
+    with pytest.MonkeyPatch.context() as patch:
+        if request.node.nodeid.startswith(("tests/store/", "tests/crash/")):
+            patch.setenv(import_module("reuse").NO_COPIES, "1")
+        yield
+
+
 @pytest.fixture
 def real_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
     """Give this test and its children the timeouts and the network monitor that users have."""
@@ -65,8 +75,11 @@ def real_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     import reuse  # noqa: PLC0415 (imports Lichen, which must follow the lines above)
 
-    if IS_FULL:
+    if IS_FULL or sys.platform != "linux":
         return
+    # A thread that is woken would preempt the one that holds the GIL, only to wait for it.
+    with suppress(OSError):
+        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     if reuse.FOLDER not in os.environ:
         folder = tempfile.TemporaryDirectory(prefix="lichen-")
         config.add_cleanup(folder.cleanup)
