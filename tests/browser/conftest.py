@@ -1,5 +1,6 @@
 """Fixtures for browser tests: one browser, and peers with a web app."""
 
+import asyncio
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -8,7 +9,7 @@ from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, expect
-from sizes import IS_FULL, sized
+from sizes import sized
 
 TESTS = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "browser"), str(TESTS / "js")]
@@ -19,24 +20,34 @@ from windows import PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer, Window, open_
 
 
 @pytest.fixture(scope="session")
-def browser() -> Iterator[Browser]:
-    """Return the browser that all windows share."""
+def _browser_and_loop() -> Iterator[tuple[Browser, asyncio.AbstractEventLoop]]:
     expect.set_options(timeout=PATIENCE_MS)
     with open_browser() as opened:
-        yield opened
+        loop = asyncio.get_running_loop()
+        yield opened, loop
+        asyncio._set_running_loop(loop)
+
+
+@pytest.fixture(scope="module")
+def browser(_browser_and_loop: tuple[Browser, asyncio.AbstractEventLoop]) -> Iterator[Browser]:
+    """Return the browser that all windows of this process share.
+
+    Playwright keeps its loop marked as running between calls. The mark is removed after each file,
+    so that other tests can call ``asyncio.run``.
+    """
+    opened, loop = _browser_and_loop
+    asyncio._set_running_loop(loop)
+    yield opened
+    asyncio._set_running_loop(None)
 
 
 @contextmanager
 def _web_peers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MakeWebPeer]:
     folder = tmp_path_factory.mktemp("peers")
-    templates = tmp_path_factory.getbasetemp() / "templates"
-    templates.mkdir(exist_ok=True)
     started: list[WebPeer] = []
 
     def make(kind: type[WebPeer] = WebPeer, **settings: Any) -> WebPeer:
         peer = kind(folder / f"peer-{len(started)}", **settings)
-        if kind is WebPeer and not IS_FULL:
-            peer.program = (str(TESTS / "browser" / "cached_peer.py"), str(templates))
         started.append(peer)
         return peer.start()
 

@@ -12,6 +12,8 @@ from scenes import befriend
 from lichen.node.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.needs("js")
+
 
 @pytest.fixture
 def js_peer(tmp_path: Path) -> Iterator[JsPeer]:

@@ -144,6 +144,7 @@ def chat_post_and_be_revoked(phone: Page, origin: str, anna: WebPeer, cleo: WebP
     expect(phone.get_by_role("heading", name="Connect to your Lichen")).to_be_visible()
 
 
+@pytest.mark.needs("root", "whole-chromium")
 def test_with_lichens_own_certificate(
     machines: list[Machine], browser: Browser, friends: Friends, tmp_path: Path
 ) -> None:
@@ -162,6 +163,7 @@ def test_with_lichens_own_certificate(
         audit_page(phone)
 
 
+@pytest.mark.needs("root", "whole-chromium", "nginx")
 def test_through_nginx(
     machines: list[Machine], browser: Browser, friends: Friends, tmp_path: Path
 ) -> None:

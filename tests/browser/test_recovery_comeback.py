@@ -14,6 +14,8 @@ from lichen.node.recovery.words import read_words
 from lichen.store.maintenance.encrypted import EncryptedBackup
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.needs("js")
+
 
 def test_words_and_two_friends_bring_everything_back(
     make_web_peer: MakeWebPeer,

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
@@ -9,6 +10,8 @@ from recovery import allow_publishing, confirm, living, lose, reach, write_again
 from scenes import befriend
 
 from windows import MakeWebPeer, OpenWindow, Window
+
+pytestmark = pytest.mark.needs("js")
 
 
 def help_friend(window: Window, request: str, words: list[str]) -> str:

@@ -184,7 +184,7 @@ OpenWindow = Callable[..., Window]
 def open_browser() -> Iterator[Browser]:
     """Start the machine's Chromium, headless."""
     program = find_browser()
-    assert program, "there is no Chromium; run: make browser"
+    assert program, "there is no Chromium; run: make chromium"
     flags = [*FLAGS, *(["--no-sandbox"] if os.geteuid() == 0 else [])]
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=flags)

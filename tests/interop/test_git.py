@@ -10,6 +10,8 @@ import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 from working import Work, lichen_environment
 
+pytestmark = pytest.mark.needs("js-programs")
+
 PROJECT = Path(__file__).resolve().parents[2]
 EARLY_COMMIT = "6e59186e8c047cd29e9c6996de31a112860864a5"
 """Of this project: 63 commits with 8 merges, 1.2 MB. git-ssb is too slow for the whole history."""

@@ -5,10 +5,13 @@ from pathlib import Path
 from typing import Any
 
 import gitssb
+import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend
 from working import Work, lichen_environment
 
 import install
+
+pytestmark = pytest.mark.needs("js-programs")
 
 # git-ssb has no command for issues; this does with its library what its web pages do.
 WRITE = """

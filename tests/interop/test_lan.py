@@ -3,11 +3,13 @@
 import json
 from typing import Any
 
+import pytest
 from networks import network
 from peers import wait_until
 from scenes import MakePeer
 
 
+@pytest.mark.needs("root")
 def test_ssb_lan_and_lichen_see_each_other(make_peer: MakePeer) -> None:
     with network(2) as (here, there):
         lichen = make_peer("lichen", within=here.within, serving=("--lan",))

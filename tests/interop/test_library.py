@@ -71,6 +71,7 @@ def test_lichen(tmp_path: Path) -> None:
         peer.run(use_the_rest)
 
 
+@pytest.mark.needs("js-programs")
 def test_ssb_server(tmp_path: Path) -> None:
     async def scene(folder: Path) -> None:
         while not (folder / "socket").exists():  # noqa: ASYNC110

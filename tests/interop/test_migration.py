@@ -132,6 +132,7 @@ def test_both_logs_are_read_and_an_own_message_without_its_feed_is_waited_for(
 
 @pytest.mark.campaign
 @pytest.mark.parametrize("is_in_place", [False, True])
+@pytest.mark.needs("js-programs")
 def test_lichen_takes_the_place_of_ssb_server_and_keeps_it_from_starting(
     tmp_path: Path, is_in_place: bool
 ) -> None:

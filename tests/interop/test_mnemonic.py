@@ -13,6 +13,8 @@ from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.recovery.words import read_words, words_of
 
+pytestmark = pytest.mark.needs("js-programs")
+
 KEY_COUNT = 1000
 Convert = Callable[[list[str]], list[Any]]
 

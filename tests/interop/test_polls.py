@@ -16,6 +16,8 @@ from lichen.apps.circles import content
 from lichen.apps.circles.content import Question, Vote
 from lichen.node.paths import segment_of
 
+pytestmark = pytest.mark.needs("js-programs")
+
 PRELOAD = f"NODE_OPTIONS=--require={Path(__file__).with_name('scuttle-poll.js')}"
 TREES = ["Oak", "Ash", "Grüne Erle 🌱"]
 FUTURE = [each.replace("2031", "2101") for each in DATES]
@@ -23,7 +25,6 @@ FUTURE = [each.replace("2031", "2101") for each in DATES]
 
 @pytest.fixture(scope="module")
 def modules() -> Path:
-    install.install("programs")
     return install.modules("programs")
 
 

@@ -86,9 +86,9 @@ QUERIES = [
 """The queries that ssb-private has an index for. For any other, it ignores all steps."""
 
 
+@pytest.mark.needs("js-programs")
 def test_programs_are_answered_as_by_ssb_private(make_peer: MakePeer) -> None:
     """Both can read the same messages, in whatever order they got them."""
-    install.install("private")
     plugin = install.modules("private") / "ssb-private"
     preload = f"NODE_OPTIONS=--require={METHODS.with_name('private-plugin.js')}"
     lichen = make_peer("lichen")

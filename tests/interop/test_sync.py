@@ -35,6 +35,7 @@ def hear(peer: Peer, feed: str) -> int:
             return at
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(("kind", "dialler"), crossed(KINDS, DIALLERS))
 def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
     make_peer: MakePeer, kind: str, dialler: str
@@ -61,7 +62,9 @@ def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
         assert peer.count() == 2 * (MESSAGES + LIVE_MESSAGES)
 
 
-@pytest.mark.parametrize("dialler", DIALLERS)
+@pytest.mark.parametrize(
+    "dialler", [pytest.param(DIALLERS[0], marks=pytest.mark.quick), DIALLERS[1]]
+)
 def test_a_peer_without_ebt_is_served_through_history_streams(
     make_peer: MakePeer, dialler: str
 ) -> None:

@@ -15,15 +15,22 @@ import random
 import signal
 import socket
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
+from importlib import import_module
 from pathlib import Path
 from typing import Any, Protocol, Self
 
 import install
+
+sys.path.append(str(install.SOURCE.with_name("support")))  # benchmarks run without pytest
+
+# By name, because mypy checks this file for the benchmarks, and that package uses private names.
+spawn: Callable[..., subprocess.Popen[bytes]] = import_module("forking").spawn
 
 START_S_MAX = 60
 CALL_S_MAX = 60
@@ -73,7 +80,7 @@ class Process:
 
     def __init__(self, command: Sequence[str], log: Path, environment: Mapping[str, str]) -> None:
         with log.open("ab") as stderr:
-            self.popen = subprocess.Popen(
+            self.popen = spawn(
                 command,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,

@@ -2,19 +2,15 @@
 
 Each network has a namespace for the bridge and one for each machine, with unique names, so that
 nothing is sent on a real interface and parallel tests do not interfere. This needs root and the
-program ``ip``. Without them a test is skipped, except in CI (``CI`` is set), where it fails.
+program ``ip``.
 """
 
 import os
 import secrets
-import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from functools import cache
 from typing import NamedTuple
-
-import pytest
 
 INTERFACE = "eth0"
 
@@ -43,8 +39,6 @@ def network(count: int) -> Iterator[list[Machine]]:
 @contextmanager
 def namespace() -> Iterator[str]:
     """Create a namespace that has only loopback, and yield its name."""
-    if missing := _find_missing():
-        pytest.skip(f"network namespaces cannot be made: {missing}")
     name = f"lichen-{os.getpid()}-{secrets.token_hex(4)}"
     ip("netns", "add", name)
     try:
@@ -80,24 +74,6 @@ def wire(one: str, one_interface: str, other: str, other_interface: str) -> None
 def within(name: str) -> tuple[str, ...]:
     """Return the command prefix that runs a program in a namespace."""
     return ("ip", "netns", "exec", name)
-
-
-@cache
-def _find_missing() -> str:
-    if shutil.which("ip") is None:
-        return "the program ip (iproute2) is missing"
-    if os.geteuid() != 0:
-        return "this needs root"
-    probe = f"lichen-probe-{secrets.token_hex(4)}"
-    try:
-        ip("netns", "add", probe)
-        try:
-            ip("netns", "exec", probe, "true")
-        finally:
-            ip("netns", "delete", probe)
-    except subprocess.CalledProcessError as error:
-        return str(error.stderr).strip()
-    return ""
 
 
 def ip(*arguments: str) -> None:

@@ -8,6 +8,8 @@ from homes import homes
 from lichen_peer import LichenPeer
 from peers import wait_until
 
+pytestmark = pytest.mark.needs("router")
+
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 POST = {"type": "post", "text": "through a friend"}
 RECORDING = """

@@ -13,7 +13,7 @@ from tor_network import Tor, tor_network
 
 from lichen.feed.invites import FriendLink, parse_invite
 
-pytestmark = pytest.mark.campaign
+pytestmark = [pytest.mark.campaign, pytest.mark.needs("router", "tor")]
 
 WAIT_S_MAX = 300
 Places = list[tuple[tuple[str, ...], Tor]]

@@ -15,6 +15,8 @@ from air import DEVICE, DireWolf, air
 from lichen_peer import LichenPeer
 from peers import wait_until
 
+pytestmark = pytest.mark.needs("direwolf")
+
 IN_RANGE = {"anna": ["bert"], "bert": ["anna", "cleo"], "cleo": ["bert"]}
 CROSSING_S_MAX = 900
 """Far more than is usual: after a few collisions in a row, stations wait for minutes."""

@@ -3,8 +3,11 @@
 from collections.abc import Callable
 from typing import Any
 
+import pytest
 from homes import homes
 from peers import wait_until
+
+pytestmark = pytest.mark.needs("router")
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 

@@ -37,6 +37,8 @@ from working import Work
 
 import install
 
+pytestmark = pytest.mark.needs("js-programs")
+
 PROGRAMS = install.modules("programs")
 GIT_SSB = install.modules("gitssb")
 SERVERS = ["lichen", pytest.param("ssb-server", marks=pytest.mark.campaign)]
@@ -64,7 +66,6 @@ def account(client: Client) -> Iterator[Account]:
 @pytest.fixture(scope="module")
 def pushed(client: Client) -> Work:
     """A repository that git-ssb has created and pushed."""
-    install.install("gitssb")
     home = client.account.home
     for name in ("node", "nodejs"):
         (home / name).symlink_to(install.NODE)
