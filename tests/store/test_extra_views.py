@@ -159,8 +159,10 @@ class Peer:
         self.waiting.append(self.folding.wait_for([name], interval))
 
     def finish(self) -> None:
-        while self.folding.fold() is not None or self.boxes.answer():
-            pass
+        """Fold everything. Instead of waiting until a commit is due, age the transactions."""
+        while (pause_s := self.folding.fold()) is not None or self.boxes.answer():
+            for engine in self.engines:
+                engine._started_at -= pause_s or 0
 
     def tables(self) -> list[dict[str, list[Any]]]:
         return [
