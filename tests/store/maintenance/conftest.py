@@ -1,16 +1,21 @@
 """Data directories with messages of several people, and ways to damage them."""
 
-from collections.abc import Callable, Iterator
+import copy
+import shutil
+from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
 import apsw
 import pytest
 
+from lichen.feed.formats import classic
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.store.maintenance.check import Check
 from lichen.store.maintenance.repair import Repair
 from lichen.store.maintenance.report import Depth, RepairResult, Report
+from lichen.store.origin import forget_origin
 from lichen.store.store import Store
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views.private import PRIVATE_FILE, private_base_views
@@ -18,6 +23,7 @@ from lichen.store.views.rows import ViewsFile, log_rows
 
 FORMATS = {"classic": ClassicFormat()}
 OpenStore = Callable[..., Store]
+_verify_once = cache(classic.verify_signature)
 
 
 class Peer:
@@ -45,6 +51,18 @@ class Peer:
         store.local.begin_run()
         store.local.end_run().result(10)
         store.close()
+
+    def copy_to(self, directory: Path, open_store: OpenStore) -> "Peer":
+        """Return an equal peer, whose store takes its directory for the original."""
+        other = copy.copy(self)
+        other.directory, other._open_store = directory, open_store
+        other.me, other.ada, other.bob = (
+            who.again_from(len(who.messages)) for who in (self.me, self.ada, self.bob)
+        )
+        shutil.copytree(self.directory, directory)
+        forget_origin(directory / "local.db")
+        other.open().close()
+        return other
 
     @property
     def log(self) -> Path:
@@ -102,6 +120,23 @@ class Peer:
         return {d.feed: d.sequence for d in self.check(depth).damages if d.place == "feed"}
 
 
+_built: list[Peer] = []
+
+
 @pytest.fixture
-def peer(tmp_path: Path, open_store: OpenStore, author: Callable[[int], Any]) -> Iterator[Peer]:
-    return Peer(tmp_path / "peer", open_store, author)
+def peer(
+    tmp_path: Path,
+    tmp_path_factory: pytest.TempPathFactory,
+    open_store: OpenStore,
+    author: Callable[[int], Any],
+) -> Peer:
+    """Return a copy of a peer that is built once."""
+    if not _built:
+        _built.append(Peer(tmp_path_factory.mktemp("built") / "peer", open_store, author))
+    return _built[0].copy_to(tmp_path / "peer", open_store)
+
+
+@pytest.fixture(autouse=True)
+def _cached_signatures(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Verify the same key, signature and text only once: each check reads the same messages."""
+    monkeypatch.setattr(classic, "verify_signature", _verify_once)
