@@ -226,14 +226,14 @@ def test_notes_are_merged_while_the_pipe_is_full(make_probe: Any) -> None:
     for _ in range(3):
         probe.say(connection, dict.fromkeys(probe.ids[1:900], 1), call=-1)
     sent = 0
-    for _ in range(40):
+    for _ in range(6):  # 300 kB of notes, unless they are merged
         for feed in range(1, 900):
             probe.grow(feed)
             sent += sum(len(item) for each in probe.commands(SendItems) for item in each.items)
     assert 64 * 1024 <= sent < 128 * 1024
     assert probe.of(effects.AwaitDrain, probe.everything) == [effects.AwaitDrain(connection)]
     probe.dispatch(events.Drained(connection, 0))
-    assert probe.notes(call=-1) == dict.fromkeys(range(1, 900), 80)
+    assert probe.notes(call=-1) == dict.fromkeys(range(1, 900), 12)
 
 
 def test_a_peer_that_never_reads_is_closed(make_probe: Any) -> None:

@@ -204,7 +204,7 @@ def test_peers_that_say_nothing_or_read_nothing_cost_little_and_are_dropped() ->
     world = World(seed=4)
     peers = [world.add_peer() for _ in range(3)]
     befriend(peers)
-    for _ in range(20_000):
+    for _ in range(4_000):  # seven times the bytes that may be queued
         peers[0].publish({"type": "post", "text": "y" * 600})
     ids = [peer.id for peer in peers]
     mute = world.add_peer(make_core=lambda _: Mute())
