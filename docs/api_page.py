@@ -6,7 +6,6 @@ import ast
 import datetime as dt
 import inspect
 import json
-import textwrap
 from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from enum import Enum
@@ -264,9 +263,16 @@ def _attribute_docs(cls: type) -> dict[str, str]:
     """Return the docstring that follows each annotated attribute in the source of a class."""
     if not inspect.get_annotations(cls):
         return {}
-    body = ast.parse(textwrap.dedent(inspect.getsource(cls))).body[0].body
+    body = _classes_in(cls.__module__)[cls.__name__].body
     return {
         ast.unparse(attribute.target): following.value.value
         for attribute, following in pairwise(body)
         if isinstance(attribute, ast.AnnAssign) and isinstance(following, ast.Expr)
     }
+
+
+@cache
+def _classes_in(module: str) -> dict[str, ast.ClassDef]:
+    """Parse a module once; ``inspect.getsource`` would parse it again for each class."""
+    body = ast.parse(inspect.getsource(import_module(module))).body
+    return {node.name: node for node in body if isinstance(node, ast.ClassDef)}

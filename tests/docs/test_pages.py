@@ -1,13 +1,13 @@
 """The manual is complete and current, and links in all Markdown files lead somewhere."""
 
 import re
-import subprocess
 import sys
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
+import forking
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
@@ -29,6 +29,7 @@ def tokens_of(path: Path) -> list[Token]:
     return MarkdownIt().enable("table").parse(path.read_text("utf-8"))
 
 
+@cache
 def anchors_of(path: Path) -> set[str]:
     """Return the anchors that git hosts give to the headings."""
     tokens = tokens_of(path)
@@ -81,5 +82,5 @@ def test_index_and_navigation_list_every_page() -> None:
 
 def test_generated_pages_are_up_to_date() -> None:
     command = [sys.executable, DOCS / "generate.py", "--check"]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    result = forking.run(command, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
