@@ -3,6 +3,7 @@
 import ast
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -131,4 +132,9 @@ def test_the_app_passes_strict_type_checks(tmp_path: Path) -> None:
     for step in STEPS:
         if step["file"]:
             reader.write(step["file"], step["text"])
-    reader.run(sys.executable, "-m", "mypy", "--strict", "lichen_seeds", "tests")
+    # With the cache and the options of `make lint`, mypy need not analyse Lichen again.
+    cache = Path(".mypy_cache", f"{sys.version_info.major}.{sys.version_info.minor}")
+    if (ROOT / cache).exists():
+        shutil.copytree(ROOT / cache, reader.project / cache)
+    options = ("--strict", "--untyped-calls-exclude=distributed")
+    reader.run(sys.executable, "-m", "mypy", *options, "lichen_seeds", "tests")
