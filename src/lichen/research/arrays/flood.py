@@ -20,6 +20,7 @@ import numpy as np
 from scipy import sparse
 from scipy.sparse import csgraph
 
+from lichen.research.distinct import distinct
 from lichen.research.extras import Engine, best_engine, compiled
 from lichen.research.graphs.graph import Graph
 from lichen.research.rng import ArrayRng, Flags, Floats, Ints
@@ -100,7 +101,7 @@ def _spread(starts: Ints, ends: Ints, is_heard: Flags, source: int) -> Ints:
         informed = informed[hops[informed] == UNREACHED]
         hops[informed] = hop
         is_wide = len(informed) > len(hops) // 64
-        frontier = np.flatnonzero(hops == hop) if is_wide else np.unique(informed)
+        frontier = np.flatnonzero(hops == hop) if is_wide else distinct(informed)
     return hops
 
 

@@ -16,6 +16,7 @@ from enum import StrEnum
 import msgspec
 import numpy as np
 
+from lichen.research.distinct import distinct
 from lichen.research.rng import ArrayRng, Flags, Ints
 
 _SIDE_BY_SIDE = 500
@@ -56,7 +57,7 @@ class _Crowd:
 
     def hear(self, cells: Ints) -> Ints:
         """Let peers learn the rumour and return those to whom it was new."""
-        new = np.unique(cells[~self.knows[cells]])
+        new = distinct(cells[~self.knows[cells]])
         self.knows[new] = True
         self.heard_last[new // self.peers] = self.cycle
         return new

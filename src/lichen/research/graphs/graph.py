@@ -9,6 +9,7 @@ from functools import cached_property
 import numpy as np
 from scipy import sparse
 
+from lichen.research.distinct import distinct
 from lichen.research.experiments.experiment import ParameterError
 from lichen.research.rng import Flags, Ints
 
@@ -25,7 +26,7 @@ class Graph:
             raise GraphError("a graph needs at least one peer")
         ahead = first != second
         low, high = np.minimum(first, second)[ahead], np.maximum(first, second)[ahead]
-        links = np.unique(low.astype(np.int64) * peers + high)
+        links = distinct(low.astype(np.int64) * peers + high)
         self.peers = peers
         self.first = links // peers
         self.second = links % peers
