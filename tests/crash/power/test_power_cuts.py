@@ -28,7 +28,13 @@ RARE = {
 """Bugs that take more lives than every test run has time for."""
 QUICK = sliced(sorted(BUGS.keys() - ONLY_BY_KILLS - RARE), 2)
 LIKELY_LIVES = {
-    "the_log_is_cut_before_the_views": 1,
+    "blobs_are_named_before_they_are_flushed": 4,
+    "names_of_blobs_are_not_flushed": 5,
+    "notes_are_written_in_any_order": 1,
+    "old_clocks_are_of_the_same_generation": 1,
+    "own_messages_are_acknowledged_unwritten": 1,
+    "own_messages_are_not_flushed": 1,
+    "whose_log_it_is_is_not_flushed": 2,
 }
 """Lives that showed a bug are tried first. One that no longer shows it only costs time."""
 

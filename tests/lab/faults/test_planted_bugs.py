@@ -37,15 +37,21 @@ RARE = {
 """Bugs that need more plans than an ordinary test run has time for."""
 FOUND_SHARE = 0.95
 LIKELY_SEEDS = {
+    "blocks_are_ignored_when_feeds_are_shared": 3,
+    "a_refusal_is_never_taken_back": 3,
+    "audited_messages_are_not_announced": 4,
+    "an_unfollowed_feed_is_exchanged_further": 4,
+    "a_pipe_is_filled_without_end": 4,
     "the_chain_is_not_checked": 4,
     "the_signature_is_not_checked": 5,
     "nobody_is_blamed_for_a_failed_audit": 5,
     "distrust_is_forgotten_with_the_run": 5,
     "an_audit_finds_nothing": 5,
-    "nothing_is_handed_over": 5,
     "stalls_are_not_checked": 9,
     "a_new_block_changes_nothing": 20,
     "blocked_peers_are_let_in": 20,
+    "a_drained_pipe_is_not_noticed": 21,
+    "nothing_is_handed_over": 44,
     "a_failed_blob_is_not_tried_again": 55,
     "what_waits_for_its_audit_is_forgotten_with_the_run": 52,
 }
