@@ -7,7 +7,6 @@ dial each other in the same order, and write as often as those in the lab.
 import asyncio
 import json
 import signal
-import subprocess
 import sys
 import time
 from collections import Counter
@@ -16,6 +15,7 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
+import forking
 import pytest
 
 from lichen.api.client import open_client
@@ -66,7 +66,7 @@ class Process:
         self.counts = folder / f"p{number}.counts"
         self._out = folder / f"p{number}.out"
         with self._out.open("wb") as out, (folder / f"p{number}.err").open("wb") as err:
-            self.popen = subprocess.Popen(
+            self.popen = forking.spawn(
                 [
                     *(sys.executable, str(Path(__file__).with_name("counted_peer.py"))),
                     *(str(self.counts), "start", "--home", str(self.home.directory), "--json"),
