@@ -128,6 +128,7 @@ def test_without_its_libraries_the_lab_says_what_to_install(
     assert ended.out == ""
 
 
+@pytest.mark.real_start
 def test_a_peer_and_every_help_need_no_library_of_the_lab() -> None:
     script = (
         "import sys\n"

@@ -59,6 +59,7 @@ def test_a_newcomer_reads_the_nearest_people_long_before_all_is_there() -> None:
 
 
 @pytest.mark.campaign
+@pytest.mark.real_start
 def test_nothing_depends_on_pythons_hash_seed() -> None:
     values = sized(SMALL, {name: {"peers": 30 if name == "gossip" else 200} for name in SMALL})
     script = (

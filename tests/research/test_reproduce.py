@@ -186,6 +186,7 @@ def test_a_wrong_rule_misses_the_tolerance() -> None:
     assert not any(row.passes for row in gated)
 
 
+@pytest.mark.real_start
 def test_tables_and_experiments_are_listed_without_the_libraries_of_the_lab() -> None:
     script = (
         "import sys\n"

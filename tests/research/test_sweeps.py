@@ -115,6 +115,7 @@ def test_an_impossible_run_is_reported_and_the_others_are_saved(
     assert isinstance(perform_task(task), Failed)
 
 
+@pytest.mark.real_start
 def test_an_interrupted_sweep_keeps_what_is_done_and_goes_on(tmp_path: Path) -> None:
     command = (*LICHEN, "lab", "sweep", "flood", "--peers", "20000", "--out", str(tmp_path))
     with subprocess.Popen(
@@ -141,6 +142,7 @@ def test_an_interrupted_sweep_keeps_what_is_done_and_goes_on(tmp_path: Path) -> 
     assert len(lines(tmp_path)) == len(kept) + 1
 
 
+@pytest.mark.real_start
 def test_workers_leave_when_their_parent_is_killed(tmp_path: Path) -> None:
     command = (*LICHEN, "lab", "sweep", "flood", "--peers", "20000", "--out", str(tmp_path))
     with subprocess.Popen(

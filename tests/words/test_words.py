@@ -158,6 +158,7 @@ def test_an_app_adds_its_texts_also_to_words_that_are_there(
         add_locale(broken)
 
 
+@pytest.mark.real_start
 def test_babel_waits_until_it_is_needed() -> None:
     program = (
         "import sys; from lichen.words import words_for; w = words_for('de');"

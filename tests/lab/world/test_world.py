@@ -44,6 +44,7 @@ def test_real_signatures_change_nothing_but_themselves() -> None:
     assert sealed.byte_count == signed.byte_count
 
 
+@pytest.mark.real_start
 @pytest.mark.parametrize("hash_seed", ["0", "4242"])
 def test_the_trace_does_not_depend_on_how_python_hashes(hash_seed: str) -> None:
     program = (
