@@ -41,10 +41,12 @@ def test_version_imports_no_peer() -> None:
 
 # Forks for each command, so that none sees the imports of another.
 HELP_OF_EACH = """
-import os, sys
+import gc, os, sys
+import lichen.cli.command, lichen.cli.group
 from lichen.cli.main import run
 from lichen.cli.tree import built_in_tree
 
+gc.disable()
 for name in built_in_tree().commands:
     if os.fork() == 0:
         code = run([name, "--help"])

@@ -273,6 +273,7 @@ def test_two_peers_follow_each_other_and_hear_what_is_written(
 
 
 @pytest.mark.unix("sends signals")
+@pytest.mark.real_start
 def test_an_interrupt_ends_a_peer_in_silence(start: Callable[[str], Running]) -> None:
     process = start("peer").process
     process.send_signal(signal.SIGINT)
@@ -312,6 +313,7 @@ def test_a_peer_goes_on_when_nobody_reads_what_it_says(
     assert peer.stop()[0] == Exit.DONE
 
 
+@pytest.mark.real_start
 def test_following_ends_in_silence_when_nobody_reads(
     start: Callable[[str], Running], lichen: Lichen
 ) -> None:

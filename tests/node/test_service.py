@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import apsw
+import forking
 import pytest
 from structlog.testing import capture_logs
 
@@ -168,7 +169,7 @@ def test_directory_in_use_names_the_process_that_has_it(start: Start, open_peer:
 def test_of_twenty_simultaneous_starts_one_wins(tmp_path: Path) -> None:
     command = [sys.executable, "-c", RACERS, str(tmp_path / "peer")]
     pipe = subprocess.PIPE
-    with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe) as racers:
+    with forking.spawn(command, stdin=pipe, stdout=pipe, stderr=pipe) as racers:
         lines = [racers.stdout.readline().decode().split(maxsplit=2) for _ in range(20)]
         winners = [words[0] for words in lines if words[1] == "won"]
         assert len(winners) == 1, lines

@@ -9,6 +9,7 @@ import zipfile
 from importlib import import_module
 from pathlib import Path
 
+import forking
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -23,7 +24,8 @@ def python(*arguments: str | Path) -> str:
 
 
 def test_the_public_names_are_the_saved_ones() -> None:
-    found = python(ROOT / "docs" / "sdk_page.py")
+    command = [sys.executable, ROOT / "docs" / "sdk_page.py"]
+    found = forking.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
     assert found == SAVED, "If that is meant: python docs/sdk_page.py > tests/sdk/public.txt"
 
 

@@ -12,10 +12,12 @@ from jinja2 import FileSystemBytecodeCache
 from jinja2.bccache import Bucket
 from starlette import routing
 
-from lichen.apps import installed
+from lichen.apps import all_apps, installed
 from lichen.store.views.tables import Opener
 from lichen.system import drives
 from lichen.web import rendering
+from lichen.web.app import WEB_APP
+from lichen.web.application import twin_path
 from lichen.web.assets import Assets
 
 FOLDER = "TESTS_REUSED"
@@ -37,6 +39,14 @@ def install() -> None:
     known = {place: _has_apps(place) for place in sys.path if place.startswith(sys.prefix)}
     installed._has_apps = lambda place: known[place] if place in known else _has_apps(place)
     drives._mounts = lambda: _mounts_in(drives.MOUNTS.read_bytes())
+
+
+def compile_routes() -> None:
+    """Compile the paths of all pages, which is half of the start of a forked peer."""
+    for app in (WEB_APP, *all_apps()):
+        for page in app.pages:
+            routing.compile_path(page.path)
+            routing.compile_path(twin_path(page.path))
 
 
 class _Templates(rendering._Compiled):

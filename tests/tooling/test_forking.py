@@ -23,7 +23,7 @@ threading.Thread(target=lambda: print(threading.main_thread().join())).start()
 """
 LIMITS = """
 from lichen.node import limits, peer
-print(*peer.Peer.folded_all.__defaults__, limits.MONITOR_S)
+print(*peer.Peer.folded_all.__defaults__, limits.SUSPENDED_S_MIN)
 """
 
 
@@ -72,7 +72,7 @@ def test_a_test_can_ask_for_real_starts() -> None:
 @pytest.mark.parametrize("run", [subprocess.run, forking.run], ids=["real", "forked"])
 def test_children_have_the_raised_timeouts(run: Any) -> None:
     said = run([sys.executable, "-c", LIMITS], capture_output=True, check=True).stdout
-    assert [*map(float, said.split())] == [timeouts.ANSWER_S, timeouts.NEVER_S]
+    assert [*map(float, said.split())] == [timeouts.ANSWER_S, timeouts.STALL_S]
 
 
 def test_a_test_can_ask_for_real_timeouts(real_timeouts: None) -> None:

@@ -67,6 +67,8 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Readers, "_open", opened)
+        patch.setattr("lichen.lab.corpus.generator.COMPRESSION_LEVEL", 0)
+        patch.setattr(ClassicFormat, "is_signed", lambda *_: True)  # no query depends on it
         patch.setattr(results, "WINDOW", 20)
         patch.setattr("lichen.apps.social.queries.bumps.CHUNK_ROWS", 20)
         patch.setattr(views_of_all, "AUTHOR_NUMBERS_FIRST", 50)

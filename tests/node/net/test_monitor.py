@@ -18,9 +18,10 @@ from lichen.node.net.monitor import (
     Clocks,
     Network,
     NetworkMonitor,
-    find_routes,
     has_network,
 )
+
+pytestmark = pytest.mark.usefixtures("real_timeouts")
 
 OpenPeer = Callable[..., Any]
 
@@ -39,7 +40,7 @@ class Machine:
 
 
 @pytest.fixture
-def machine(monkeypatch: pytest.MonkeyPatch, real_timeouts: None) -> Machine:
+def machine(monkeypatch: pytest.MonkeyPatch) -> Machine:
     made = Machine()
     monkeypatch.setattr(monitor, "read_clocks", lambda: made.clocks)
     monkeypatch.setattr(monitor, "find_routes", lambda _hosts: dict(made.ways))
@@ -133,7 +134,7 @@ def test_a_new_connection_is_no_other_network(machine: Machine) -> None:
 
 
 def test_the_system_is_asked_for_routes(monkeypatch: pytest.MonkeyPatch) -> None:
-    ways = find_routes(["127.0.0.1"])
+    ways = monitor.find_routes(["127.0.0.1"])
     assert ways["127.0.0.1"] == "127.0.0.1"
     assert not has_network({"127.0.0.1": "127.0.0.1", WORLD[0]: "", HERE: ""})
 
@@ -142,7 +143,7 @@ def test_the_system_is_asked_for_routes(monkeypatch: pytest.MonkeyPatch) -> None
 
     monkeypatch.setattr(monitor, "own_networks", lambda: [Network("10.1.1.1", "10.1.1.255")])
     monkeypatch.setattr(socket.socket, "connect", unreachable)
-    assert find_routes([]) == {WORLD[0]: "", WORLD[1]: "", HERE: "10.1.1.1"}
+    assert monitor.find_routes([]) == {WORLD[0]: "", WORLD[1]: "", HERE: "10.1.1.1"}
 
 
 def test_a_clock_that_is_set_changes_no_time_of_a_running_peer(

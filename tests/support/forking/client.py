@@ -91,6 +91,8 @@ class Server(ExitStack):
         match call["args"]:
             case [sys.executable, "-m", "lichen", *_]:
                 pass
+            case [sys.executable, "-P", "-m", "lichen.store.verification.worker"]:
+                pass
             case _Forkable([sys.executable, first, *_]) if (
                 first in {"-m", "-c"} or str(first)[0] != "-"
             ):

@@ -19,13 +19,14 @@ def fixed_at_start(variables: dict[str, str]) -> dict[str, str]:
 
 def describe(arguments: list[str], variables: dict[str, str], folder: str | None) -> dict:
     """Return the request to run Python with these arguments."""
-    with open("/proc/self/status", "rb") as status:  # noqa: PTH123 (os.umask would change it)
-        umask = int(status.read().split(b"Umask:")[1].split()[0], 8)
+    with open("/proc/self/status", "rb") as file:  # noqa: PTH123
+        status = dict(line.split(b":", 1) for line in file)
     return {
         "arguments": [*map(os.fsencode, arguments)],
         "variables": {os.fsencode(name): os.fsencode(text) for name, text in variables.items()},
         "folder": os.fsencode(os.path.realpath(folder or ".")),
-        "umask": umask,
+        "umask": int(status[b"Umask"], 8),
+        "ignored_signals": int(status[b"SigIgn"], 16),
     }
 
 

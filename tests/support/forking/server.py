@@ -58,7 +58,9 @@ def prepare() -> None:
                 import_module(module.name)
     for name in OTHERS:
         import_module(name)
-    import_module("reuse").install()
+    reuse = import_module("reuse")
+    reuse.install()
+    reuse.compile_routes()
     assert threading.active_count() == 1
     gc.freeze()
     gc.enable()
@@ -71,7 +73,10 @@ def fork_twice(connection: socket.socket, request: Request, streams: list[int]) 
             os.waitpid(between, 0)
         return
     try:
+        between = os.getpid()
         if not (pid := os.fork()):
+            while "is_from_stub" not in request and os.getppid() == between:
+                time.sleep(0.001)
             become(request, streams)
         number = wait(pid, connection) if "is_from_stub" in request else pid
         connection.sendall(b"%d" % number)
@@ -118,7 +123,10 @@ def enter(request: Request, streams: list[int]) -> None:
     """Take over what a process inherits from its parent."""
     if request["has_own_session"]:
         os.setsid()
-    signal.signal(signal.SIGINT, signal.default_int_handler)
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
+        usual = signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL
+        is_ignored = request["ignored_signals"] >> (number - 1) & 1
+        signal.signal(number, signal.SIG_IGN if is_ignored else usual)
     for number, name in enumerate(("stdin", "stdout", "stderr")):
         os.dup2(streams[number], number)
         old, binary = getattr(sys, name), os.fdopen(number, "wb" if number else "rb", closefd=False)
@@ -127,7 +135,7 @@ def enter(request: Request, streams: list[int]) -> None:
         )
         setattr(sys, name, new)
         setattr(sys, f"__{name}__", new)
-    os.closerange(3, max(streams) + 1)
+    os.closerange(3, max(map(int, os.listdir("/proc/self/fd"))) + 1)  # noqa: PTH208
     os.chdir(request["folder"])
     os.umask(request["umask"])
     os.environb.clear()
@@ -142,6 +150,10 @@ def execute(arguments: list[str]) -> None:
     match arguments:
         case ["-m", module, *rest]:
             sys.argv, sys.path[:0] = [module, *rest], [os.path.realpath(".")]
+            runpy.run_module(module, run_name="__main__", alter_sys=True)
+        case ["-P", "-m", module, *rest]:
+            sys.argv = [module, *rest]
+            sys.modules.pop(module, None)
             runpy.run_module(module, run_name="__main__", alter_sys=True)
         case ["-c", program, *rest]:
             sys.argv, sys.path[:0] = ["-c", *rest], [""]

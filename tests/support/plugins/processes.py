@@ -68,8 +68,8 @@ def real_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(timeouts.KEEP_REAL, "1")
     for module in timeouts.RAISED:
         import_module(module)
-    for name, seconds in timeouts.REAL.items():
-        monkeypatch.setattr(name, seconds)
+    for name, value in timeouts.REAL.items():
+        monkeypatch.setattr(name, value)
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -1,4 +1,4 @@
-"""Raises the timeouts that would make a test depend on the machine's load or network.
+"""Keeps peers independent of the machine's load and network, mostly by raising timeouts.
 
 Each is set as soon as its module has run, so that default arguments and other modules get the
 raised value. This file imports nothing new, because tests count the modules of a start.
@@ -10,7 +10,7 @@ import sys
 from guard import IS_REAL_NETWORK
 
 ANSWER_S = 20.0
-NEVER_S = 1e6
+STALL_S = 600.0
 RAISED = {
     "lichen.node.limits": {"FOLD_S_MAX": ANSWER_S},
     "lichen.web.limits": {"NUMBER_S_MAX": ANSWER_S, "LIVE_FOLD_S_MAX": ANSWER_S},
@@ -20,10 +20,11 @@ RAISED = {
 }
 """After these, a busy peer gives a partial answer."""
 if IS_REAL_NETWORK:
-    # The monitor would report the machine's routes, and take a stall for sleep.
-    RAISED["lichen.node.limits"]["MONITOR_S"] = NEVER_S
+    # The monitor would take a stall for sleep, and report the machine's routes.
+    RAISED["lichen.node.limits"]["SUSPENDED_S_MIN"] = STALL_S
+    RAISED["lichen.node.net.monitor"] = {"find_routes": lambda _hosts: {"here": "10.0.0.2"}}
 
-REAL: dict[str, float] = {}
+REAL: dict[str, object] = {}
 """The values that were replaced, by their full names."""
 KEEP_REAL = "TESTS_REAL_TIMEOUTS"
 
@@ -41,9 +42,9 @@ class Finder:
 
             def execute_and_raise(module: object) -> None:
                 execute(module)
-                for limit, seconds in RAISED[name].items():
+                for limit, value in RAISED[name].items():
                     REAL[f"{name}.{limit}"] = getattr(module, limit)
-                    setattr(module, limit, seconds)
+                    setattr(module, limit, value)
 
             spec.loader.exec_module = execute_and_raise
         return spec
