@@ -69,7 +69,7 @@ class _Templates(rendering._Compiled):
 
 def _open_copy(opener: Opener, folder: Path) -> apsw.Connection:
     """Start a new file of views as a copy of the first one that had the same views."""
-    if NO_COPIES in os.environ or any(opener._path.parent.glob(f"{opener._path.name}*")):
+    if NO_COPIES in os.environ or opener._path.exists() or Path(f"{opener._path}-wal").exists():
         return _open_views(opener)
     views = [(each.view.name, each.view.version, each.view.schema) for each in opener._cursors]
     empty = folder / hashlib.sha256(repr(views).encode()).hexdigest()

@@ -1,6 +1,6 @@
 """Starts Python programs by forking a server that has imported Lichen, at a fraction of the cost.
 
-Under pytest, ``subprocess`` forks every ``python -m lichen`` and the store's worker, unless the test
+Under pytest, ``subprocess`` forks every ``python -m lichen`` and the store's worker, unless a test
 has the marker ``real_start``. ``spawn`` and ``run`` also fork scripts and ``python -c``. The
 process becomes a child of the caller, so pipes, signals, waiting and exit codes work as usual.
 

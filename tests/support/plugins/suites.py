@@ -26,6 +26,7 @@ SYSTEMS = (
     "namespaces",
     "released",
     "research",
+    "rooms/test_trial.py",
 )
 """Places below ``tests`` whose tests belong to the second suite, unless marked ``quick``."""
 FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
