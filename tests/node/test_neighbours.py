@@ -5,10 +5,12 @@ import json
 from typing import Any, get_args
 
 import pytest
+from ports import reserve_port
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.cli.main import run
+from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.message import FeedId
 from lichen.gossip import events
 from lichen.gossip.status import Choice, Choices, Why
@@ -52,19 +54,20 @@ def test_advice_for_somebody_whom_nobody_follows() -> None:
 
 
 def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> None:
-    feeds = [author(number).id for number in range(3)]
+    *feeds, other = [author(number).id for number in range(4)]
 
-    async def scene() -> None:
-        async with open_peer("other") as other, open_peer(is_metered=True, listens=False) as own:
+    async def scene(closed_port: int) -> None:
+        # The peer dials while it opens. One that answers would become a link, not a candidate.
+        address = encode_address(NetAddress("127.0.0.1", closed_port, other))
+        async with open_peer(is_metered=True, listens=False) as own:
             await own.publish([encode_follow(feed) for feed in feeds])
             local = own.store.local
-            local.save_address(SavedAddress(other.listeners.addresses()[0], other.keyring.id))
-            local.save_clock(other.keyring.id, dict.fromkeys(feeds, 1)).result()
+            local.save_address(SavedAddress(address, other))
+            local.save_clock(other, dict.fromkeys(feeds, 1)).result()
             local.save_clock(feeds[0], {"damaged": "clock"}).result()
             local.distrust_clocks()
             with pytest.raises(ApiError, match="true or false"):
                 await OfflineClient(own).call("lichen.metered", "yes")
-        # The other peer is gone, so that it stays a candidate however soon it is dialled.
         own = Service(own.home, Settings(), (), LOCAL_API)
         await own.open(is_online=True)
         choices = own.shell.core.choices(0)
@@ -72,7 +75,8 @@ def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> No
         assert choices.dialled_max == 4
         assert [(each.carries, each.is_estimate) for each in choices.candidates] == [(3, False)]
 
-    asyncio.run(scene())
+    with reserve_port() as port:
+        asyncio.run(scene(port))
 
 
 def test_page_and_switch(visit: Any, open_peer: Any, until: Any) -> None:

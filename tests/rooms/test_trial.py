@@ -7,7 +7,8 @@ import sys
 from contextlib import ExitStack
 from pathlib import Path
 
-from peers import CALL_S_MAX, free_port, wait_until
+from peers import CALL_S_MAX, wait_until
+from ports import reserve_port
 
 GUIDE = Path(__file__).parents[2] / "docs/guides/servers.md"
 
@@ -31,9 +32,9 @@ def test_the_documented_commands_make_two_friends(tmp_path: Path) -> None:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
-    with ExitStack() as stack:
+    with reserve_port() as port, ExitStack() as stack:
         logs = []
-        for line in servers.replace("8991", str(free_port())).splitlines():
+        for line in servers.replace("8991", str(port)).splitlines():
             logs.append(tmp_path / f"{len(logs)}.txt")
             log = stack.enter_context(logs[-1].open("w"))
             command = ["env", *line.split()]

@@ -1,14 +1,14 @@
 """The form for the proxy on the page of settings."""
 
-import socket
 from typing import Any
+
+from ports import reserve_port
 
 
 def test_the_proxy_is_set_tested_and_turned_off(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        with socket.socket() as deaf:
-            deaf.bind(("127.0.0.1", 0))
-            address = f"127.0.0.1:{deaf.getsockname()[1]}"
+        with reserve_port() as port:
+            address = f"127.0.0.1:{port}"
             await site.post("/settings", {"proxy": f"ada:hidden-word@{address}"})
             refused = await site.post("/settings", {"proxy": "<b>x"})
         assert refused.status_code == 400

@@ -7,7 +7,6 @@ import os
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -16,6 +15,7 @@ from typing import Any
 import httpx
 import pytest
 from access import has_mode
+from ports import reserve_port
 from running_peers import ask_to_stop
 
 from lichen.api.client import OfflineClient
@@ -52,9 +52,8 @@ def serve(tmp_path: Path) -> Iterator[Callable[..., Any]]:
 
 
 def test_a_port_that_is_taken(serve: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene() -> None:
-        with socket.create_server(("127.0.0.1", 0)) as taken:
-            port = taken.getsockname()[1]
+    async def scene(port: int) -> None:
+        with socket.create_server(("127.0.0.1", port)):
             monkeypatch.setattr(web, "PORT_DEFAULT", port)
             async with serve(None) as (_service, server):
                 assert server.port not in {0, port}
@@ -65,7 +64,8 @@ def test_a_port_that_is_taken(serve: Any, monkeypatch: pytest.MonkeyPatch) -> No
         async with serve(None) as (_service, server):
             assert server.port == port
 
-    asyncio.run(scene())
+    with reserve_port() as port:
+        asyncio.run(scene(port))
 
 
 def test_the_port_is_had_before_anything_else_happens() -> None:
@@ -228,9 +228,7 @@ def lichen(home: Path, *arguments: str) -> subprocess.CompletedProcess[bytes]:
 
 def stop(process: subprocess.Popen[bytes]) -> tuple[int, bytes]:
     ask_to_stop(process)
-    began = time.monotonic()
     _out, err = process.communicate(timeout=WAIT_S_MAX)
-    assert time.monotonic() - began < WAIT_S_MAX
     return process.returncode, err
 
 

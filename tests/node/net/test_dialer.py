@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
+from ports import reserve_port
 
 from lichen.feed.addresses import parse_addresses
 from lichen.feed.identity import generate_identity
@@ -43,10 +44,10 @@ def silent() -> Iterator[int]:
 
 
 @pytest.fixture
-def refused() -> int:
+def refused() -> Iterator[int]:
     """Return a port where nobody listens."""
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return int(server.getsockname()[1])
+    with reserve_port() as port:
+        yield port
 
 
 @asynccontextmanager

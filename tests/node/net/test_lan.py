@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 from typing import Any, NamedTuple
 
 import pytest
+from ports import reserve_udp_port
 
 from lichen.api.client import OfflineClient
 from lichen.feed.addresses import NetAddress, encode_address
@@ -27,20 +28,15 @@ PLACE = encode_address(NetAddress("10.9.8.7", 8008, ANNA.id))
 HERE, THERE = "127.0.0.1", "127.0.0.2"
 
 
-def free_udp_port() -> int:
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind((HERE, 0))
-        return int(probe.getsockname()[1])
-
-
 class Ports(NamedTuple):
     plain: int
     signed: int
 
 
 @pytest.fixture
-def ports() -> Ports:
-    return Ports(free_udp_port(), free_udp_port())
+def ports() -> Iterator[Ports]:
+    with reserve_udp_port() as plain, reserve_udp_port() as signed:
+        yield Ports(plain, signed)
 
 
 @pytest.fixture

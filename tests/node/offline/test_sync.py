@@ -4,8 +4,10 @@ import asyncio
 from typing import Any
 
 import pytest
+from ports import reserve_port
 
 from lichen.api.client import OfflineClient
+from lichen.feed.addresses import NetAddress, encode_address
 from lichen.gossip import events
 from lichen.node import receipts
 from lichen.node.offline import sync as once
@@ -34,10 +36,10 @@ def states(report: Any, *peers: Service) -> list[str]:
 
 
 def test_it_catches_up_and_reports_each_peer(open_peer: Any) -> None:
-    async def scene() -> None:
+    async def scene(closed_port: int) -> None:
         async with open_peer("me") as me, open_peer("a") as friend, open_peer("b") as stranger:
-            async with open_peer("gone") as gone:
-                address = gone.listeners.addresses()[0]
+            async with open_peer("gone", listens=False) as gone:
+                address = encode_address(NetAddress("127.0.0.1", closed_port, gone.keyring.id))
             await follow(me, friend)
             await follow(friend, me)
             await friend.publish([POST] * 300)
@@ -59,7 +61,8 @@ def test_it_catches_up_and_reports_each_peer(open_peer: Any) -> None:
         async with open_peer("me", listens=False) as again:
             assert [again.peer_for("").copies(sequence) for sequence in (1, 2)] == [1, 0]
 
-    asyncio.run(scene())
+    with reserve_port() as port:
+        asyncio.run(scene(port))
 
 
 def test_a_room_is_no_replica_and_a_dial_after_it_is_waited_for(

@@ -8,12 +8,13 @@ import subprocess
 import sys
 import threading
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager, closing, suppress
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 import pytest
 import serial
+from ports import reserve_port
 
 from lichen.node.errors import ApiError
 from lichen.node.net.transports import route as routes
@@ -52,23 +53,13 @@ class Terminal:
 class Server:
     """A modem on a TCP port of loopback. Unplugged, it keeps the port and refuses."""
 
-    def __init__(self) -> None:
-        self.holder = self._bind(("127.0.0.1", 0))
-        self.port = self.holder.getsockname()[1]
-        self.device = f"127.0.0.1:{self.port}"
+    def __init__(self, port: int) -> None:
+        self.port = port
+        self.device = f"127.0.0.1:{port}"
         self.sockets: list[socket.socket] = []
-        if not hasattr(socket, "SO_REUSEPORT"):
-            self.holder.close()
-
-    def _bind(self, address: Any) -> socket.socket:
-        sock = socket.socket()
-        sock.setsockopt(socket.SOL_SOCKET, getattr(socket, "SO_REUSEPORT", socket.SO_REUSEADDR), 1)
-        sock.bind(address)
-        return sock
 
     def plug(self) -> None:
-        self.sockets = [self._bind(("127.0.0.1", self.port))]
-        self.sockets[0].listen()
+        self.sockets = [socket.create_server(("127.0.0.1", self.port))]
 
     def unplug(self) -> None:
         while self.sockets:
@@ -140,8 +131,8 @@ def terminal(tmp_path: Path) -> Iterator[Terminal]:
 
 @pytest.fixture
 def server() -> Iterator[Server]:
-    made = Server()
-    with closing(made.holder):
+    with reserve_port() as port:
+        made = Server(port)
         yield made
         made.unplug()
 

@@ -1,11 +1,12 @@
 """Browsers on other devices, which reach a peer's listener over real TLS."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import httpx
 import pytest
+from ports import reserve_port
 
 from lichen.web.devices import server
 
@@ -68,10 +69,11 @@ class Phones:
 
 
 @pytest.fixture
-def phones(monkeypatch: pytest.MonkeyPatch) -> Phones:
-    """Return the maker of phones. Listeners take free ports, since tests run side by side."""
-    monkeypatch.setattr(server, "PORT_DEFAULT", 0)
-    return Phones()
+def phones(monkeypatch: pytest.MonkeyPatch) -> Iterator[Phones]:
+    """Return the maker of phones. The listener gets a port on which it can restart."""
+    with reserve_port() as port:
+        monkeypatch.setattr(server, "PORT_DEFAULT", port)
+        yield Phones()
 
 
 @pytest.fixture

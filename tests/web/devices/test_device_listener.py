@@ -99,16 +99,27 @@ def test_own_files_are_checked_and_reloaded(
     visit(scene)
 
 
-def test_a_taken_port(visit: Any, phones: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_taken_port_is_replaced_unless_it_was_chosen(visit: Any, phones: Any) -> None:
+    async def scene(site: Any) -> None:
+        taken = server.PORT_DEFAULT
+        with socket.create_server(("127.0.0.1", taken)):
+            phone = await phones.paired(site)
+            assert await phone.is_paired()
+            port = (await site.call("web.deviceStatus"))["listener"]["port"]
+            refused = await site.post("/settings/devices", {"act": "listen", "port": str(taken)})
+            assert f"port {taken}: Address already in use" in refused.text
+        assert (await site.call("web.deviceStatus"))["listener"]["port"] == port != taken
+
+    visit(scene)
+
+
+def test_a_saved_port_that_is_taken_is_waited_for(
+    visit: Any, phones: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(server, "CHECK_S", 0.01)
 
     async def scene(site: Any) -> None:
-        with socket.create_server(("127.0.0.1", 0)) as other:
-            taken = other.getsockname()[1]
-            monkeypatch.setattr(server, "PORT_DEFAULT", taken)
-            phone = await phones.paired(site)
-            refused = await site.post("/settings/devices", {"act": "listen", "port": str(taken)})
-            assert f"port {taken}: Address already in use" in refused.text
+        phone = await phones.paired(site)
         port = (await site.call("web.deviceStatus"))["listener"]["port"]
         await site.server.devices.aclose()
         with socket.create_server(("127.0.0.1", port)):
