@@ -1,12 +1,15 @@
 """Two commands on one data directory without a running peer: one has the lock, the other not."""
 
 import asyncio
+import itertools
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from running_peers import WAIT_S_MAX
 
 from lichen.api import client as readonly_client
 from lichen.api.client import open_client
@@ -61,14 +64,27 @@ def test_a_reader_is_answered_while_the_folder_is_locked(
     asyncio.run(run())
 
 
+@pytest.fixture(autouse=True)
+def _report_every_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(readonly_client, "NOTIFY_AFTER_S", 0)
+
+
+async def begin_waiting(calls: Any, text: str) -> asyncio.Task[Any]:
+    """Start to publish, and return once the call waits for the lock."""
+    is_waiting = asyncio.Event()
+    calls.on_wait = lambda _words: is_waiting.set()
+    writing = asyncio.create_task(calls.call("publish", post(text)))
+    await asyncio.wait_for(is_waiting.wait(), WAIT_S_MAX)
+    return writing
+
+
 def test_a_writer_waits_for_the_holder(open_calls: OpenCalls, tmp_path: Path) -> None:
     async def run() -> None:
         await write(open_calls, "one")
         lock = DirectoryLock(tmp_path / "peer")
         async with open_calls() as calls:
             assert await read(calls, "createLogStream") == ["one"]
-            writing = asyncio.create_task(calls.call("publish", post("two")))
-            await asyncio.sleep(3 * readonly_client.HOLDER_POLL_S)
+            writing = await begin_waiting(calls, "two")
             assert not writing.done()
             lock.release()
             assert (await writing)["value"]["sequence"] == 2
@@ -78,10 +94,8 @@ def test_a_writer_waits_for_the_holder(open_calls: OpenCalls, tmp_path: Path) ->
 
 
 def test_a_search_of_private_messages_waits_for_the_holder(
-    open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    open_calls: OpenCalls, tmp_path: Path
 ) -> None:
-    monkeypatch.setattr(readonly_client, "NOTIFY_AFTER_S", 0.0)
-
     async def run() -> None:
         async with open_calls() as calls:
             own = (await calls.call("whoami"))["id"]
@@ -99,8 +113,8 @@ def test_a_search_of_private_messages_waits_for_the_holder(
 def test_waiting_ends_and_says_for_whom(
     open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(readonly_client, "HOLDER_S_MAX", 0.3)
-    monkeypatch.setattr(readonly_client, "NOTIFY_AFTER_S", 0.0)
+    times = itertools.count(step=readonly_client.HOLDER_S_MAX / 3)
+    monkeypatch.setattr(readonly_client, "time", SimpleNamespace(monotonic=times.__next__))
     notices: list[str] = []
 
     async def run() -> None:
@@ -122,8 +136,7 @@ def test_a_waiting_command_reaches_the_peer_that_comes_up(
 ) -> None:
     async def run() -> None:
         async with open_peer(listens=False) as peer, open_calls() as calls:
-            writing = asyncio.create_task(calls.call("publish", post("one")))
-            await asyncio.sleep(2 * readonly_client.HOLDER_POLL_S)
+            writing = await begin_waiting(calls, "one")
             await peer.listen()
             assert (await writing)["value"]["author"] == peer.keyring.id
             assert calls.is_live

@@ -162,10 +162,9 @@ def test_slow_reader_stops_the_link_and_not_the_memory(
             await take(stream, 1)
             (queue,) = calls._waiting.values()
             await until(lambda: queue.qsize() > limits.LOCAL_STREAM_ITEMS)
-            await asyncio.sleep(0.05)
-            held = queue.qsize()
-            await asyncio.sleep(0.05)
-            assert queue.qsize() == held < 500, "a reader that waits is sent no more"
+            async with open_calls() as later:
+                assert len([each async for each in later.source("createLogStream")]) == 600
+            assert queue.qsize() < 500, "a reader that waits is sent no more"
             assert sequences(await take(stream, 599))[-1] == 600
 
     asyncio.run(run())

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -122,10 +123,15 @@ def test_the_work_of_all_apps_runs_and_ends() -> None:
 
 
 def test_a_timeout_says_what_was_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+    synced = testing._Network._synced
+
+    async def sync_then_hurry(network: Any) -> None:
+        await synced(network)
+        monkeypatch.setattr(testing, "TIMEOUT_S", 0.05)
+
     with peers() as (ana, _bo):
-        ana.call("whoami")
-        monkeypatch.setattr(testing, "TIMEOUT_S", 1)
-        with pytest.raises(TimeoutError, match="waited 1 s for the call to end"):
+        monkeypatch.setattr(testing._Network, "_synced", sync_then_hurry)
+        with pytest.raises(TimeoutError, match=r"waited 0\.05 s for the call to end"):
             ana.call("createLogStream", {"live": True})
         monkeypatch.setattr(testing, "_lacks", lambda *_peers: True)
         with pytest.raises(TimeoutError, match="for peer 0 to get the messages of peer"):

@@ -37,8 +37,11 @@ sys.stdin.read()
 """
 
 
-def test_closing_waits_for_a_reader_and_leaves_one_file(open_store: OpenStore) -> None:
+def test_closing_waits_for_a_reader_and_leaves_one_file(
+    open_store: OpenStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A cancelled task may still read in its thread. The last connection empties the WAL."""
+    monkeypatch.setattr("lichen.store.schema.LOAN_WAIT_S_MAX", 60)
     store = open_store()
     closing = threading.Thread(target=store.close)
     with store.log._readers.lend() as db:

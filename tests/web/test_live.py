@@ -152,6 +152,7 @@ def test_nothing_is_asked_of_views_that_are_behind(
     visit: Play, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
+        monkeypatch.setattr(limits, "LIVE_FOLD_S_MAX", 1e6)
         folded: Future[None] = Future()
         monkeypatch.setattr(site.service.store.__class__, "wait_newest", lambda _store: folded)
         counter = Counter()

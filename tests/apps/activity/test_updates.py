@@ -218,9 +218,10 @@ def test_the_hook_runs_for_a_reminder_without_a_message(
     file.touch()
 
     async def scene(site: Any) -> None:
-        install(site).append(item("Tomorrow", at_ms=time.time() * 1000 + 200))
+        items = install(site)
         await site.call("activity.hook", {"command": ["sh", "-c", 'cat >> "$0"', str(file)]})
         async with hook.running_hook(site.service.peer_for("activity")), asyncio.timeout(60):
+            items.append(item("Tomorrow", at_ms=time.time() * 1000 + 200))
             while "\n" not in file.read_text():  # noqa: ASYNC110 (another process writes)
                 await asyncio.sleep(0.01)
 

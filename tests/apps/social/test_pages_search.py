@@ -257,6 +257,13 @@ def test_an_id_in_a_query_does_not_redirect(visit: Visit, writer: Any) -> None:
 def test_slow_prefix_matching_does_not_delay_the_page(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    real = search.search_messages
+
+    async def search_then_hurry(*args: Any, **options: Any) -> Any:
+        found = await real(*args, **options)
+        monkeypatch.setattr(search, "SLOW_S_MAX", 0.01)  # the search has the same timeout
+        return found
+
     async def never(*_args: Any) -> list[str]:
         await asyncio.Event().wait()
         raise AssertionError
@@ -265,7 +272,7 @@ def test_slow_prefix_matching_does_not_delay_the_page(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await site.receive(anna)
-        monkeypatch.setattr(search, "SLOW_S_MAX", 0.5)
+        monkeypatch.setattr(search, "search_messages", search_then_hurry)
         monkeypatch.setattr(search, "_ids_with_prefix", never)
         assert "<mark>stone</mark>" in await page_of(site, "stone")
 

@@ -7,7 +7,6 @@ logged no error, has not grown in memory, and still exchanges messages with the 
 import asyncio
 import contextlib
 import json
-import os
 import random
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Iterator
@@ -39,7 +38,7 @@ WAIT_S_MAX = 30.0
 READ_BYTES = 1 << 18
 EBT = OpenCall(1, ("ebt", "replicate"), b'[{"version":3,"format":"classic"}]', CallKind.DUPLEX)
 
-seeds = random.Random(os.urandom(8))
+seeds = random.Random("attackers")
 
 
 class Attacker:

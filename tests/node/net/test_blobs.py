@@ -264,7 +264,7 @@ def test_local_programs_add_read_and_throw_away(
 
 
 def test_a_program_that_waits_is_notified_when_a_picture_comes(
-    open_peer: OpenPeer, open_calls: Any, link_up: LinkUp
+    open_peer: OpenPeer, open_calls: Any, link_up: LinkUp, until: Until
 ) -> None:
     async def run() -> None:
         async with (
@@ -275,7 +275,7 @@ def test_a_program_that_waits_is_notified_when_a_picture_comes(
             blob = await bert.blobs.add(PICTURE)
             asking = asyncio.create_task(calls.call("blobs.want", blob))
             given_up = asyncio.create_task(calls.call("blobs.want", blob))
-            await asyncio.sleep(0.05)
+            await until(lambda: len(anna.blobs._waiters.get(blob, ())) == 2)
             assert not asking.done()
             given_up.cancel()
             await link_up(anna, bert)
