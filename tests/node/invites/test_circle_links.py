@@ -129,7 +129,10 @@ def test_a_member_invites_while_the_steward_is_away(
     asyncio.run(scene())
 
 
-def test_a_circle_appears_when_a_new_key_opens_it(peer: Any, until: Any) -> None:
+@pytest.mark.parametrize("is_read_meanwhile", [False, True])
+def test_a_circle_appears_when_a_new_key_opens_it(
+    peer: Any, until: Any, is_read_meanwhile: bool
+) -> None:
     async def scene() -> None:
         async with peer("ana") as ana:
             store, group = ana.store, await ana.groups.create()
@@ -138,7 +141,13 @@ def test_a_circle_appears_when_a_new_key_opens_it(peer: Any, until: Any) -> None
                 (first,) = await ana.publish([{"type": "circle", "name": "A", "recps": [group.id]}])
                 await until(circles(ana).is_complete)
                 assert circles(ana).get(first.key) is None
-            await asyncio.wrap_future(store.read_again(PRIVATE_FILE, [store.log.last_no]))
+
+            def read(_db: object) -> None:
+                """Read as another thread may, in the middle of the writer's transaction."""
+                if is_read_meanwhile:
+                    circles(ana).get(first.key)
+
+            await asyncio.wrap_future(store.read_again(PRIVATE_FILE, [store.log.last_no], read))
             await until(circles(ana).is_complete)
             assert circles(ana).get(first.key).name == "A"
 
