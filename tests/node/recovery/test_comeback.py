@@ -10,6 +10,7 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
 from lichen.gossip import events
+from lichen.gossip.calls.newest import NewestOwn
 from lichen.gossip.exchange import own_feed
 from lichen.node.errors import ApiError
 from lichen.node.invites import approvals
@@ -17,6 +18,8 @@ from lichen.node.invites.own_requests import own_requests
 from lichen.node.offline import sync
 from lichen.node.recovery.progress import read_returned
 from lichen.node.service import Service
+from lichen.node.shell import Shell
+from lichen.wire.events import CallReceived, ItemsReceived
 
 ME, WALLET = generate_identity(b"m" * 32), generate_identity(b"w" * 32)
 PUBLISHED = 4
@@ -147,6 +150,35 @@ def test_nobody_knows_the_words_of_a_wallet(open_peer: Any, link_up: Any, until:
             found = await read_returned(back)
             assert (found.is_unknown, found.is_guarded, found.newest) == (True, True, None)
 
+    asyncio.run(scene())
+
+
+def test_a_peer_whose_refusal_crosses_the_request_does_not_keep_the_feed(
+    open_peer: Any, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def read_slowly(shell: Shell, link: Any, event: Any) -> None:
+        """Hold back the notes that name the feed until it is requested, as a slow link does."""
+        items = b"".join(event.items) if isinstance(event, ItemsReceived) else b""
+        if link.peer == WALLET.id and WALLET.id.encode() in items:
+            held.append(event)
+            return
+        if isinstance(event, CallReceived) and WALLET.id.encode() in event.args:
+            while held:
+                receive(shell, link, held.pop(0))
+        receive(shell, link, event)
+
+    async def scene() -> None:
+        async with open_peer("one") as one, open_peer("back", identity=WALLET) as back:
+            await link_up(back, one)
+            await until(lambda: answers)
+            found = await read_returned(back)
+            assert (found.asked, found.unaware) == ([], [one.keyring.id])
+
+    held: list[Any] = []
+    answers: list[None] = []
+    receive, end = Shell.received, NewestOwn._ended
+    monkeypatch.setattr(Shell, "received", read_slowly)
+    monkeypatch.setattr(NewestOwn, "_ended", lambda *args: answers.append(end(*args)))
     asyncio.run(scene())
 
 

@@ -104,4 +104,6 @@ class NewestOwn(CallPart):
 
     def _record(self, session: Session, claim: int, now: float) -> None:
         state = self._state
-        state.record_own_claim(session, max(claim, session.noted(state.own) or 0), now)
+        noted = session.noted(state.own) or 0
+        if claim or noted >= 0:  # on a slow link, a refusal arrives after the request has left
+            state.record_own_claim(session, max(claim, noted), now)
