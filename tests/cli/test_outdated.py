@@ -48,7 +48,14 @@ def test_the_installed_version_needs_no_restart(beside: Any) -> None:
 
 @pytest.mark.parametrize(
     "command",
-    ["post Hello", "health", "fsck", "fsck --heal", "config set hops 1", "sync --once --timeout 1"],
+    [
+        "post Hello",
+        "health",
+        "fsck",
+        "fsck --heal",
+        "config set hops 1",
+        "sync --once --timeout 0.1",
+    ],
 )
 def test_a_command_warns_once(beside: Any, unreported: None, command: str) -> None:
     told = beside(*command.split(), "--quiet").stderr

@@ -48,7 +48,11 @@ def test_a_program_that_fails_says_so() -> None:
     ],
     ids=["computes", "sleeps", "writes"],
 )
-def test_an_endless_program_is_killed(program: str, limits: dict[str, int]) -> None:
+def test_an_endless_program_is_killed(
+    program: str, limits: dict[str, int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if "sleep" in program:
+        monkeypatch.setattr("lichen.node.processes.WAITS_PER_CPU_S", 0.1)
     assert asyncio.run(run_limited(python(program), **limits)).code is None  # type: ignore[arg-type]
 
 

@@ -16,6 +16,7 @@ LONG = {"type": "post", "text": "x" * 7000}
 def _small(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(feed_limit, "BYTES_MIN", 1)
     monkeypatch.setattr(feed_limit, "TIES_S", 0.02)
+    monkeypatch.setattr(sync, "QUIET_S", 0.1)
 
 
 async def call(peer: Any, name: str, *args: Any) -> Any:

@@ -141,6 +141,6 @@ def test_a_file_that_ends_or_holds_up_the_process_is_refused(
 ) -> None:
     monkeypatch.setattr(files, "COMMAND", (sys.executable, "-c", does))
     if "sleep" in does:
-        monkeypatch.setattr(processes, "WAITS_PER_CPU_S", 2 / processes.CPU_S_MAX)
+        monkeypatch.setattr(processes, "WAITS_PER_CPU_S", 0.1 / processes.CPU_S_MAX)
     with pytest.raises(ApiError, match=words):
         face_of(b"\xff\xd8\xff" + b"\0" * 1_000_000)

@@ -89,10 +89,10 @@ def test_messages_cross_two_channels_and_reach_a_connected_peer(
             await a.publish([POST])
             await call(a, "lichen.allowRadio", True)
             await link_up(c, d)
-            await plug(a)
-            await plug(b)
-            await plug(b, far)
             await plug(c, far)
+            await plug(b, far)
+            await plug(b)
+            await plug(a)  # last, since it repeats a missed announcement only after seconds
             await until(lambda: held(c, a) == 3)
             (secret,) = await a.publish([POST | {"recps": [a.keyring.id, c.keyring.id]}])
             await until(lambda: held(d, a) == 4)
@@ -389,8 +389,8 @@ def test_a_private_message_that_was_on_air_does_not_wait(
             withdrawal = ALLOW | {"allowed": False}
             _, sent, _, kept = await a.context.publish([ALLOW, letter, withdrawal, letter])
             assert a.peer_for("").delivery(sent.key).state == "waiting"
-            await plug(a)
             await plug(b)
+            await plug(a)
             await until(lambda: held(b, a) == 3)
             await call(a, "lichen.removeRadio", "")
         async with open_peer("a") as a:
