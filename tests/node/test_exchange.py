@@ -82,9 +82,10 @@ def test_own_message_is_on_disk_before_it_is_sent(
                 else:
                     append(writer, messages, *args, **more)
 
-            def read_and_record(*args: Any) -> Any:
-                steps.append("read for a peer")
-                return read_run(*args)
+            def read_and_record(store: Any, run: Any) -> Any:
+                if store is anna.store:  # Bert reads for receipts, at any time
+                    steps.append("read for a peer")
+                return read_run(store, run)
 
             monkeypatch.setattr(LogWriter, "append", append_and_tell)
             monkeypatch.setattr(sender, "read_run", read_and_record)
