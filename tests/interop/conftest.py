@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from sizes import IS_FULL
 
 TESTS = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "js"), str(TESTS / "namespaces")]
@@ -19,6 +20,16 @@ import install  # noqa: E402
 
 PRINTED_CHARACTERS_MAX = 4000
 LICHENS = {"lichen": LichenPeer, "lichen-held": HeldPeer}
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _cheap_starts_of_node() -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        if not IS_FULL:
+            patch.setenv("NODE_OPTIONS", f'--require "{install.SOURCE / "code-cache.js"}"')
+        # Node would parse the machine's certificates at each start.
+        patch.delenv("NODE_EXTRA_CA_CERTS", raising=False)
+        yield
 
 
 @pytest.fixture(scope="session")
