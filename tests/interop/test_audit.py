@@ -4,8 +4,6 @@ A Lichen peer receives them, verified by chain, from a JavaScript peer, and is s
 of its audit. Others then get only the audited part from it, and later all messages, byte for byte.
 """
 
-import time
-
 import pytest
 from lichen_peer import HeldPeer
 from peers import Peer, wait_until
@@ -14,7 +12,8 @@ from sizes import sized
 
 KINDS = ("modern", *sized((), ("legacy",)), "legacy-without-ebt")
 MESSAGES = sized(1500, 2200)
-SILENCE_S = 1.0
+AUDITED_MIN = 800
+"""The audit stops shortly before message 1,000."""
 
 
 def hold_in_mid_audit(make_peer: MakePeer, author: Peer) -> HeldPeer:
@@ -30,8 +29,9 @@ def hold_in_mid_audit(make_peer: MakePeer, author: Peer) -> HeldPeer:
 
 def assert_no_more_comes(held: HeldPeer, reader: Peer, feed: str) -> None:
     """Assert that a peer gets the audited messages, and that these are not all."""
-    wait_until(lambda: reader.received(feed), SYNC_S_MAX)
-    time.sleep(SILENCE_S)
+    wait_until(lambda: reader.received(feed) >= AUDITED_MIN, SYNC_S_MAX)
+    later = held.publish_many([{"type": "post", "text": "after what it was willing to send"}])
+    reader.wait_for({held.feed: later}, SYNC_S_MAX)
     assert reader.received(feed) <= MESSAGES - held.unaudited()
     assert held.unaudited()
 
@@ -69,7 +69,7 @@ def test_a_lichen_that_has_it_chain_first_from_another_serves_it_on(
     second, reader = make_peer("lichen"), make_peer("legacy")
     for feed in (author.feed, held.feed):
         second.follow(feed)
-    reader.follow(author.feed)
+        reader.follow(feed)
     second.connect(held.address)
     reader.connect(second.address)
     wait_for_connection(second, reader)

@@ -1,6 +1,5 @@
 """What goes wrong between real peers: another network, another identity, sudden death."""
 
-import time
 from itertools import product
 
 import pytest
@@ -20,8 +19,6 @@ KINDS = ("modern", "legacy")
 VICTIMS = ("lichen", "other")
 OTHER_NETWORK = "YSBuZXR3b3JrIG9mIG91ciBvd24sIG5vdCB0aGVpcnM="
 MESSAGES = 3000
-FLUSHED_S = 1.0
-"""After this the JavaScript peers have written what they published."""
 REDIAL_S_MAX = 40
 
 
@@ -83,7 +80,9 @@ def test_nothing_is_lost_or_doubled_when_a_peer_dies_in_mid_sync(
     befriend(lichen, other)
     for peer in (lichen, other):
         peer.publish_many(make_contents(MESSAGES - 1))
-    time.sleep(FLUSHED_S)
+    lichen.wait_until_ready(SYNC_S_MAX)
+    if kind == "modern":  # ssb-db2 answers before it has written
+        other.call("invoke", "db", "onDrain")
     dying, surviving = (lichen, other) if victim == "lichen" else (other, lichen)
     surviving.connect(dying.address)
     wait_until(

@@ -5,7 +5,7 @@ import time
 from pathlib import Path
 
 import pytest
-from peers import PeerError, wait_until
+from peers import Peer, PeerError, wait_until
 from scenes import (
     SYNC_S_MAX,
     MadeFeed,
@@ -20,8 +20,17 @@ from scenes import (
 )
 
 KINDS = ("modern", "legacy")
-SETTLED_S = 1.0
-"""The time for both follow graphs to settle. What has not arrived by then never will."""
+NO_DIAL_S = 1.0
+"""How long a test watches for a dial that must not happen."""
+
+
+def pass_later_feed(giver: Peer, taker: Peer) -> None:
+    """Wait for a feed that is wanted only now. A short one that was wanted earlier comes first."""
+    later = MadeFeed(100 + giver.count()).write(*make_contents(20))
+    load(giver, [later], giver.home.parent / "later.jsonl")
+    giver.follow(later.id)
+    taker.follow(later.id)
+    taker.wait_for({later.id: 20}, SYNC_S_MAX)
 
 
 def make_chain() -> list[MadeFeed]:
@@ -49,13 +58,13 @@ def test_lichen_fetches_within_its_hops_and_no_further(
     other.publish({"type": "post", "text": "after all that"})
     lichen.wait_for({other.feed: 3}, SYNC_S_MAX)
     assert_same_feed(at_two.id, lichen, other, 11)
-    time.sleep(SETTLED_S)
+    pass_later_feed(other, lichen)
     assert [lichen.received(feed.id) for feed in (at_three, *far)] == [0, 0, 0]
 
     lichen.call("lichen.setHops", 3)
 
     lichen.wait_for({at_three.id: 11}, SYNC_S_MAX)
-    time.sleep(SETTLED_S)
+    pass_later_feed(other, lichen)
     assert [lichen.received(feed.id) for feed in far] == [0, 0]
 
 
@@ -74,7 +83,7 @@ def test_lichen_serves_follows_of_follows(make_peer: MakePeer, tmp_path: Path, k
     other.wait_for({lichen.feed: 3}, SYNC_S_MAX)
 
     assert_same_feed(at_two.id, lichen, other, 11)
-    time.sleep(SETTLED_S)
+    pass_later_feed(lichen, other)
     assert [other.received(feed.id) for feed in (at_three, *far)] == [0, 0, 0]
 
 
@@ -117,7 +126,7 @@ def test_unfollowing_ends_fetching(make_peer: MakePeer, kind: str) -> None:
     witness.publish({"type": "post", "text": "meanwhile"})
 
     lichen.wait_for({witness.feed: 2}, SYNC_S_MAX)
-    time.sleep(SETTLED_S)
+    pass_later_feed(other, lichen)
     assert lichen.received(other.feed) == 1
 
 
@@ -139,7 +148,7 @@ def test_a_peer_that_lichen_blocks_is_cut_off_and_turned_away_in_the_handshake(
     with pytest.raises(PeerError, match="You block this peer"):
         lichen.connect(other.address)
     lichen.publish({"type": "post", "text": "not for everybody"})
-    time.sleep(SETTLED_S)
+    time.sleep(NO_DIAL_S)
     assert other.received(lichen.feed) <= 2
     assert lichen.connected() == []
 
@@ -176,5 +185,5 @@ def test_a_feed_is_not_served_to_a_peer_that_its_author_blocks(
 
         taker.wait_for({neutral.id: 9}, SYNC_S_MAX)
         assert_same_feed(neutral.id, giver, taker, 9)
-        time.sleep(SETTLED_S)
+        pass_later_feed(giver, taker)
         assert taker.received(blocking.id) == 0

@@ -303,9 +303,11 @@ class LichenPeer:
     def watch(self) -> None:
         """Record in ``seen`` every message that is added from now on."""
         self._watching = LocalSocket(Home(self.home.absolute()).socket)
+        items = self._watching.source("createLogStream", {"live": True, "limit": 0})
+        marker = orjson.loads(next(items))  # the limit counts only old messages
+        assert marker == {"sync": True}
         self._watching.endless()
-        threading.Thread(target=self._hear, args=(self._watching,), daemon=True).start()
-        time.sleep(0.2)
+        threading.Thread(target=self._hear, args=(items,), daemon=True).start()
 
     def add_blob(self, data: bytes) -> str:
         """Add a blob, which pushes it; return its id."""
@@ -329,9 +331,9 @@ class LichenPeer:
         """Return the bytes of a blob that is here."""
         return b"".join(self.source("blobs.get", blob))
 
-    def _hear(self, api: LocalSocket) -> None:
+    def _hear(self, items: Iterator[bytes]) -> None:
         try:
-            for item in api.source("createLogStream", {"live": True, "old": False, "sync": False}):
+            for item in items:
                 at = time.monotonic_ns()
                 value = orjson.loads(item).get("value")
                 if value is not None:

@@ -5,13 +5,14 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from itertools import pairwise
 from typing import Any
 
 from networks import Machine, network
 from peers import wait_until
 
-HEARD_S = 5.0
-"""Time for two announcements of everybody."""
+SILENCE_S = 5.0
+"""Time for two announcements where no peer may hear them."""
 
 OVERHEAR = """
 import select, socket
@@ -52,6 +53,18 @@ def staged(peer: Any) -> dict[str, Any]:
     return {each["peer"]: each for each in peer.call("lichen.nearby")}
 
 
+def hear_twice(listener: Any, speaker: Any) -> None:
+    """Wait for two more announcements. The listener has then had a whole round to act."""
+    ages: list[float] = []
+
+    def count() -> int:
+        if seen := staged(listener).get(speaker.feed):
+            ages.append(seen["seen_s_ago"])
+        return sum(later < earlier for earlier, later in pairwise(ages))
+
+    wait_until(lambda: count() >= 2, every_s=0.25)
+
+
 def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any) -> None:
     with network(3) as (here, there, elsewhere), overhear(elsewhere) as overheard:
         anna = make_lichen("anna", within=here.within, serving=())
@@ -59,7 +72,7 @@ def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any)
         assert anna.call("lichen.lan")["mode"] == "listen"
 
         wait_until(lambda: bert.feed in staged(anna))
-        time.sleep(HEARD_S)
+        hear_twice(anna, bert)
         assert anna.feed not in staged(bert), "nobody sees who has not agreed"
         assert overheard() == {(there.host, 8008), (there.host, 26830)}
 
@@ -69,7 +82,7 @@ def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any)
         seen = staged(bert)[anna.feed]
         assert seen["is_verified"]
         assert seen["address"].startswith(f"net:{here.host}:")
-        time.sleep(HEARD_S)
+        hear_twice(bert, anna)
         assert (anna.connected(), bert.connected()) == ([], []), "being seen is no consent"
         assert bert.call("conn.addresses") == []
 
@@ -86,7 +99,7 @@ def test_a_person_consents_and_the_choice_is_remembered(make_lichen: Any) -> Non
     with network(2) as (here, there):
         anna = make_lichen("anna", within=here.within, serving=("--lan",))
         bert = make_lichen("bert", within=there.within, serving=("--no-lan",))
-        time.sleep(HEARD_S)
+        time.sleep(SILENCE_S)
         assert (staged(anna), staged(bert)) == ({}, {}), "one is silent, the other deaf as well"
 
         bert.command("lan", "quiet")
@@ -119,7 +132,7 @@ def test_friends_of_a_friend_meet_once_both_are_seen(make_lichen: Any) -> None:
         bert.publish({"type": "post", "text": "The network is down."})
         bert.command("lan", "on")
         wait_until(lambda: staged(anna).get(bert.feed, {}).get("is_verified"))
-        time.sleep(HEARD_S)
+        hear_twice(anna, bert)
         assert bert.connected() == [], "a dial would reveal who chose to stay unseen"
 
         anna.command("lan", "on")

@@ -14,6 +14,8 @@ from peers import wait_until
 POST = {"type": "post", "text": "are you there?"}
 NOTICED_S_MAX = 60.0
 """Far less than the ten minutes after which a silent connection counts as dead."""
+ASLEEP_S = 7.5
+"""Just long enough for the peer to take it for sleep."""
 
 
 def ip(machine: Machine, *arguments: str) -> None:
@@ -33,25 +35,25 @@ def friends(make_lichen: Any) -> Iterator[tuple[Machine, Any, Any]]:
         yield here, anna, bert
 
 
-def move(machine: Machine) -> None:
+def move(machine: Machine, _peer: Any) -> None:
     """Give a machine another address, as another Wi-Fi does."""
     ip(machine, "address", "flush", "dev", INTERFACE, "scope", "global")
     ip(machine, "address", "add", "10.77.0.99/24", "dev", INTERFACE)
 
 
-def lose_and_regain(machine: Machine) -> None:
-    """Take the network away for longer than it takes to notice, and bring it back."""
+def lose_and_regain(machine: Machine, peer: Any) -> None:
+    """Take the network away until the peer has given up its connection, and bring it back."""
     ip(machine, "link", "set", INTERFACE, "down")
-    time.sleep(15.0)
+    wait_until(lambda: not peer.connected(), NOTICED_S_MAX)
     ip(machine, "link", "set", INTERFACE, "up")
 
 
 @pytest.mark.parametrize("happen", [move, lose_and_regain])
 def test_news_come_soon_after_the_network_changed(
-    friends: tuple[Machine, Any, Any], happen: Callable[[Machine], None]
+    friends: tuple[Machine, Any, Any], happen: Callable[[Machine, Any], None]
 ) -> None:
     machine, anna, bert = friends
-    happen(machine)
+    happen(machine, anna)
     bert.publish(POST)
     wait_until(lambda: anna.received(bert.feed) == 2, NOTICED_S_MAX)
 
@@ -59,8 +61,9 @@ def test_news_come_soon_after_the_network_changed(
 def test_news_come_soon_after_sleep(friends: tuple[Machine, Any, Any]) -> None:
     machine, anna, bert = friends
     os.kill(anna.pid, signal.SIGSTOP)
-    move(machine)
-    time.sleep(10.0)
+    move(machine, anna)
+    time.sleep(ASLEEP_S)
     bert.publish(POST)
     os.kill(anna.pid, signal.SIGCONT)
+    wait_until(lambda: "stood-still" in anna.printed, NOTICED_S_MAX)
     wait_until(lambda: anna.received(bert.feed) == 2, NOTICED_S_MAX)
