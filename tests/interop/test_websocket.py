@@ -1,15 +1,23 @@
 """Web sockets with ssb-ws: either side dials, and messages and a blob go both ways."""
 
 import os
+from collections.abc import Iterator
 
 import pytest
-from peers import free_port, wait_until
+from peers import wait_until
+from ports import reserve_port
 from scenes import MakePeer
 
 
+@pytest.fixture
+def ports() -> Iterator[tuple[int, int]]:
+    with reserve_port() as ours, reserve_port() as theirs:
+        yield ours, theirs
+
+
 @pytest.mark.parametrize("dialler", ["lichen", "legacy"])
-def test_exchange_with_ssb_ws(dialler: str, make_peer: MakePeer) -> None:
-    our_port, their_port = free_port(), free_port()
+def test_exchange_with_ssb_ws(dialler: str, ports: tuple[int, int], make_peer: MakePeer) -> None:
+    our_port, their_port = ports
     serving = ("--host", "127.0.0.1", "--no-lan", "--no-web", "--ws-port", str(our_port))
     ours, theirs = make_peer("lichen", serving=serving), make_peer("legacy", ws_port=their_port)
     pairs = (ours, theirs), (theirs, ours)

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import psutil
-from peers import CALL_S_MAX, PeerError, Process, free_port, wait_until
+from peers import CALL_S_MAX, PeerError, Process, port_for, wait_until
 
 import install
 
@@ -32,7 +32,7 @@ class Account:
             install.install(kind)
         self.home = home
         self.folder = home / ".ssb"
-        self.port = free_port()
+        self.port = port_for(self)
         self._processes: list[Process] = []
         (self.folder / "node_modules").mkdir(parents=True)
         for name, kind in PLUGINS.items():

@@ -12,7 +12,7 @@ from typing import Any, Self
 
 import httpx
 import trustme
-from peers import CALL_S_MAX, PeerError, Process, free_port
+from peers import CALL_S_MAX, PeerError, Process, port_for
 
 from lichen.rooms.database import ServerDatabase
 
@@ -29,7 +29,7 @@ class LichenRoom:
         self.kind = kind
         self.home = folder / "home"
         self.feed = self.address = ""
-        self.port, self.web_port = free_port(), free_port()
+        self.port, self.web_port = port_for(self), port_for(self)
         self.url = f"{'https' if has_tls else 'http'}://127.0.0.1:{self.web_port}"
         self.authority = folder / "authority.pem"
         self.environment = dict.fromkeys(

@@ -11,16 +11,15 @@ import itertools
 import json
 import os
 import queue
-import random
 import signal
-import socket
 import subprocess
 import sys
 import threading
 import time
+import weakref
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import suppress
+from contextlib import ExitStack
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Protocol, Self
@@ -28,6 +27,8 @@ from typing import Any, Protocol, Self
 import install
 
 sys.path.append(str(install.SOURCE.with_name("support")))  # benchmarks run without pytest
+
+from ports import reserve_port
 
 # By name, because mypy checks this file for the benchmarks, and that package uses private names.
 spawn: Callable[..., subprocess.Popen[bytes]] = import_module("forking").spawn
@@ -147,12 +148,12 @@ class JsPeer:
             "invites": invites,
             "ws": ws_port,
             # The same one after a restart, so that others find the peer again.
-            "port": free_port(),
+            "port": port_for(self),
         }
         if kind == "tribes":
             self._settings["groups"] = True
         if kind == "viewer":
-            self._settings["viewer"] = free_port()
+            self._settings["viewer"] = port_for(self)
             self.web = f"http://127.0.0.1:{self._settings['viewer']}"
         if network_key is not None:
             self._settings["networkKey"] = network_key
@@ -329,13 +330,11 @@ class JsPeer:
             self._waiting.pop(line["id"]).set_result(line["value"])
 
 
-def free_port() -> int:
-    """Return a free port outside the range that the system assigns by itself."""
-    while True:
-        port = random.SystemRandom().randrange(10_000, 32_768)
-        with socket.socket() as probe, suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return port
+def port_for(owner: object) -> int:
+    """Return a port that stays reserved for as long as its owner exists, also between restarts."""
+    stack = ExitStack()
+    weakref.finalize(owner, stack.close)
+    return stack.enter_context(reserve_port())
 
 
 def wait_until(claim: Callable[[], object], timeout_s: float = 60, every_s: float = 0.05) -> None:

@@ -19,7 +19,7 @@ import pytest
 from accounts import HOST, SSB_SERVER, Account, Client
 from both_servers import fill_ssb_server, on_socket, take_over
 from gitssb import push
-from peers import CALL_S_MAX, free_port, wait_until
+from peers import CALL_S_MAX, port_for, wait_until
 from same_log import (
     BLOB,
     BLOB_TEXT,
@@ -80,7 +80,7 @@ def pushed(client: Client) -> Work:
 
 @contextmanager
 def website(account: Account, section: str, script: Path) -> Iterator[httpx.Client]:
-    port = free_port()
+    port = port_for(account)
     account.configure({section: {"host": HOST, "port": port}})
     process = account.start(install.NODE, script)
     account.wait_for_port(process, port)
