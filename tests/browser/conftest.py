@@ -3,18 +3,19 @@
 import asyncio
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, expect
-from sizes import sized
+from sizes import IS_FULL, sized
 
 TESTS = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "browser"), str(TESTS / "js")]
 
-from village import Village, settle_village  # noqa: E402 (found by the line above)
+from contexts import REUSE_FLAGS, Contexts  # noqa: E402 (found by the line above)
+from village import Village, settle_village  # noqa: E402
 
 from windows import PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer, Window, open_browser  # noqa: E402
 
@@ -22,7 +23,7 @@ from windows import PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer, Window, open_
 @pytest.fixture(scope="session")
 def _browser_and_loop() -> Iterator[tuple[Browser, asyncio.AbstractEventLoop]]:
     expect.set_options(timeout=PATIENCE_MS)
-    with open_browser() as opened:
+    with open_browser(*sized(REUSE_FLAGS, ())) as opened:
         loop = asyncio.get_running_loop()
         yield opened, loop
         asyncio._set_running_loop(loop)
@@ -72,17 +73,24 @@ def village(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Village]:
         yield settle_village(make, tmp_path_factory.mktemp("village"))
 
 
-@pytest.fixture
-def open_window(browser: Browser) -> Iterator[OpenWindow]:
-    """Return a function that opens a window at a peer; all of them close with the test."""
-    opened: list[Window] = []
+@pytest.fixture(scope="session")
+def contexts(_browser_and_loop: tuple[Browser, asyncio.AbstractEventLoop]) -> Contexts:
+    return Contexts(_browser_and_loop[0])
 
-    def open_one(peer: WebPeer, *, is_let_in: bool = True, **settings: Any) -> Window:
+
+@pytest.fixture
+def open_window(browser: Browser, contexts: Contexts) -> Iterator[OpenWindow]:
+    """Return a function that opens a window at a peer; all of them close with the test."""
+
+    def open_one(
+        peer: WebPeer, *, is_let_in: bool = True, is_fresh: bool = IS_FULL, **settings: Any
+    ) -> Window:
+        is_usual = is_let_in and settings.keys() <= {"java_script_enabled"}
+        context = contexts.lend(**settings) if is_usual and not is_fresh else None
         settings.setdefault("reduced_motion", sized("reduce", "no-preference"))
-        window = Window(browser, peer, **settings)
-        opened.append(window)
+        window = Window(browser, peer, context, **settings)
+        opened.callback(window.close)
         return window.come_in() if is_let_in else window
 
-    yield open_one
-    for window in opened:
-        window.close()
+    with ExitStack() as opened:
+        yield open_one

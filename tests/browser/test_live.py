@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import socket
+from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
@@ -13,6 +14,7 @@ import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import Route, expect
+from ports import reserve_udp_port
 from sizes import sized
 from village import Person, Village, bring
 
@@ -23,6 +25,7 @@ from windows import MakeWebPeer, OpenWindow, WebPeer
 IMPORTED = 2000
 ENTRY = "A long diary, of which every day says the same. " * 120
 """Together more than the buffers of a connection hold."""
+MARK_ANSWERED = 'addEventListener("answer", (event) => (event.target.dataset.answered = ""))'
 
 
 def test_a_neighbour_comes_and_goes_without_a_reload(
@@ -148,10 +151,11 @@ class LanPeer(WebPeer):
     program = (str(Path(__file__).parent / "lan_peer.py"),)
 
 
-def free_udp_port() -> int:
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
+@pytest.fixture
+def ports() -> Iterator[tuple[int, int]]:
+    """Return the ports for plain and for signed announcements."""
+    with reserve_udp_port() as plain, reserve_udp_port() as signed:
+        yield plain, signed
 
 
 @pytest.mark.parametrize("page", sized(["/welcome"], ["/welcome", "/network"]))
@@ -159,12 +163,11 @@ def test_somebody_nearby_is_connected_only_when_asked(
     open_window: OpenWindow,
     make_web_peer: MakeWebPeer,
     monkeypatch: pytest.MonkeyPatch,
-    village: Village,
+    ports: tuple[int, int],
     page: str,
 ) -> None:
-    ports = (free_udp_port(), free_udp_port())
     monkeypatch.setenv("LICHEN_TEST_LAN_PORTS", " ".join(map(str, ports)))
-    here, there = make_web_peer(LanPeer, serving=("--host", "127.0.0.1")), village.neighbour
+    here, there = make_web_peer(LanPeer, serving=("--host", "127.0.0.1")), make_web_peer()
     window = open_window(here)
     window.go(page)
     expect(window.page.get_by_text("Nobody can see you.")).to_be_visible()
@@ -202,6 +205,7 @@ def test_what_was_not_sorted_in_stays_in_its_place_when_it_is(
     open_window: OpenWindow, village: Village
 ) -> None:
     window = open_window(village.peer)
+    window.page.add_init_script(MARK_ANSWERED)
     behind = {"text": "12 of 900 messages are indexed.", "value": 12, "max": 900}
     answers: list[object] = [None, behind, None]
 
@@ -222,7 +226,7 @@ def test_what_was_not_sorted_in_stays_in_its_place_when_it_is(
             window.go(path)
             notice = window.page.locator("[data-watch^='web.folding']")
             if shown == 1:
-                window.page.wait_for_timeout(300)
+                expect(notice).to_have_attribute("data-answered", "")
                 expect(notice).to_be_hidden()
             elif shown == 2:
                 expect(notice.locator("[data-during]")).to_contain_text("12 of 900 messages")

@@ -3,7 +3,7 @@
 import os
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from http import HTTPStatus
 from pathlib import Path
 from typing import IO, Any
@@ -12,8 +12,10 @@ from urllib.parse import urlsplit
 import orjson
 from chromium import find_browser
 from lichen_peer import LichenPeer
+from peers import port_for
 from playwright.sync_api import (
     Browser,
+    BrowserContext,
     ConsoleMessage,
     Page,
     Request,
@@ -56,13 +58,13 @@ class WebPeer(LichenPeer):
     def __init__(self, home: Path, **settings: Any) -> None:
         super().__init__(home, **{"serving": ("--host", "127.0.0.1", "--no-lan")} | settings)
         self.origin = ""
+        self._web_port = port_for(self)
 
     def _start_command(self) -> list[str]:
-        port = urlsplit(self.origin).port or 0
         return [
             *(*self._within, sys.executable, *self.program, "start", *self._settings),
             *("--port", "0", "--hops", str(self._hops), "--json", "--verbose"),
-            *("--web-port", str(port), *self.serving),
+            *("--web-port", str(self._web_port), *self.serving),
         ]
 
     def _introduce(self, stdout: IO[bytes]) -> None:
@@ -79,6 +81,15 @@ class WebPeer(LichenPeer):
         return str(self.call("web.open")["url"])
 
 
+def new_context(browser: Browser, *, is_plain: bool = True, **settings: Any) -> BrowserContext:
+    """Return a wide, English browser context."""
+    context = browser.new_context(viewport=WIDE, locale="en-GB", **settings)
+    context.set_default_timeout(PATIENCE_MS)
+    if is_plain:
+        context.add_init_script(PLAIN)
+    return context
+
+
 class Window:
     """A separate browser context with one page, signed in to a peer.
 
@@ -87,17 +98,20 @@ class Window:
     """
 
     def __init__(
-        self, browser: Browser, peer: WebPeer, *, is_plain: bool = True, **settings: Any
+        self,
+        browser: Browser,
+        peer: WebPeer,
+        context: AbstractContextManager[BrowserContext] | None = None,
+        **settings: Any,
     ) -> None:
         self.peer = peer
         self.faults: list[str] = []
         self.has_scripts = settings.get("java_script_enabled", True)
-        self.context = browser.new_context(viewport=WIDE, locale="en-GB", **settings)
-        self.context.set_default_timeout(PATIENCE_MS)
-        if is_plain:
-            self.context.add_init_script(PLAIN)
-        self.context.on("request", self._see_request)
-        self.context.on("page", self._watch)
+        self._stack = ExitStack()
+        self.context = self._stack.enter_context(context or new_context(browser, **settings))
+        for event, listener in (("request", self._see_request), ("page", self._watch)):
+            self.context.on(event, listener)
+            self._stack.callback(self.context.remove_listener, event, listener)
         self.page: Page = self.context.new_page()
 
     def come_in(self, peer: WebPeer | None = None) -> "Window":
@@ -155,7 +169,7 @@ class Window:
 
     def close(self) -> None:
         """Close the window, and assert that nothing forbidden has happened."""
-        self.context.close()
+        self._stack.close()
         assert self.faults == []
 
     def _watch(self, page: Page) -> None:
@@ -177,15 +191,18 @@ class Window:
 MakeWebPeer = Callable[..., WebPeer]
 """``make_web_peer(kind, **settings)`` starts a peer with a web app."""
 OpenWindow = Callable[..., Window]
-"""``open_window(peer, is_let_in=True, **settings)`` opens a separate browser on a peer."""
+"""``open_window(peer, is_let_in=True, **settings)`` opens a separate browser on a peer.
+
+With ``is_fresh=True`` no other test has used its context, or will.
+"""
 
 
 @contextmanager
-def open_browser() -> Iterator[Browser]:
+def open_browser(*more_flags: str) -> Iterator[Browser]:
     """Start the machine's Chromium, headless."""
     program = find_browser()
     assert program, "there is no Chromium; run: make chromium"
-    flags = [*FLAGS, *(["--no-sandbox"] if os.geteuid() == 0 else [])]
+    flags = [*FLAGS, *more_flags, *(["--no-sandbox"] if os.geteuid() == 0 else [])]
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=flags)
         try:
