@@ -170,9 +170,8 @@ def test_a_sync_delivers_what_an_app_publishes_once_caught_up(street: Any) -> No
     async def scene() -> None:
         async with street(1, 2) as (ana, ben):
             await found(ana, ben)
-            assert (
-                await ben.circle_feeds.settle()
-            )  # a sync does not wait for the other side's views
+            # A sync does not wait for the other side's views.
+            assert await ben.circle_feeds.settle()
             since_s = time.time()
 
             async def close_once(peer: Peer) -> None:

@@ -48,7 +48,7 @@ class Times:
     """Workers add a file's CPU time to its last report, and the main process sums them."""
 
     def __init__(self) -> None:
-        self._before_s = 0.0
+        self._before_s = self._final_s = 0.0
         self._is_last_of_file = False
         self._cpu_s: Counter[str] = Counter()
         self._wall_s: Counter[str] = Counter()
@@ -64,12 +64,14 @@ class Times:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_teardown(self, item: pytest.Item, nextitem: pytest.Item | None) -> None:
         self._is_last_of_file = nextitem is None or nextitem.path != item.path
+        if nextitem is None:  # the browser is about to end, and its time would be lost
+            self._final_s = used_s()
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         report = yield
         if report.when == "teardown" and self._is_last_of_file:
-            before_s, self._before_s = self._before_s, used_s()
+            before_s, self._before_s = self._before_s, self._final_s or used_s()
             # A descendant that has lost its parent takes its time with it.
             report.cpu_s = max(0, self._before_s - before_s)
         return report

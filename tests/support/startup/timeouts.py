@@ -9,13 +9,15 @@ import sys
 
 from guard import IS_REAL_NETWORK
 
-ANSWER_S = 20.0
+ANSWER_S = 20
 STALL_S = 600.0
 RAISED = {
     "lichen.node.limits": {"FOLD_S_MAX": ANSWER_S},
     "lichen.web.limits": {"NUMBER_S_MAX": ANSWER_S, "LIVE_FOLD_S_MAX": ANSWER_S},
     "lichen.apps.social.search.service": {"FOLD_S_MAX": ANSWER_S, "PRIVATE_S_MAX": ANSWER_S},
     "lichen.apps.social.pages.search": {"SLOW_S_MAX": ANSWER_S},
+    "lichen.api.ssb_server.folder": {"ANSWER_S_MAX": ANSWER_S},
+    "lichen.apps.git.viewer.objects": {"FORMAT_S_MAX": ANSWER_S},
     "lichen.cli.commands.scripting.completion": {"WAIT_S_MAX": ANSWER_S},
 }
 """After these, a busy peer gives a partial answer."""
