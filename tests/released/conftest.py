@@ -1,14 +1,32 @@
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 sys.path.append(str(Path(__file__).parent / "harness"))
+pytest.register_assert_rewrite("stories")
 
-from replay import Machine, unpack
+from releases import RELEASES, Release  # noqa: E402 (found by the path above)
+from replay import Machine  # noqa: E402
+
+
+@pytest.fixture(scope="module", params=RELEASES, ids=str)
+def release(request: pytest.FixtureRequest) -> Release:
+    return request.param
 
 
 @pytest.fixture
-def machine(tmp_path: Path) -> Machine:
+def machine(release: Release, tmp_path: Path) -> Iterator[Machine]:
     """Return a machine with a fresh copy of what the release wrote."""
-    return Machine(unpack("data", tmp_path))
+    with Machine(tmp_path) as machine:
+        machine.unpack(release)
+        yield machine
+
+
+@pytest.fixture(scope="module")
+def shared_machine(release: Release, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machine]:
+    """Return the same for all tests of a file."""
+    with Machine(tmp_path_factory.mktemp("released")) as machine:
+        machine.unpack(release)
+        yield machine

@@ -1,76 +1,85 @@
 """Methods, commands and pages answer on the release's data as the release did."""
 
 import json
-import re
-from collections.abc import Iterator
+from collections.abc import Iterable
 from typing import Any
 
 import pytest
-from corrections import CORRECTIONS
-from replay import Machine, Peer, ask_server, load, unpack
+from corrections import unexplained
+from releases import RELEASES, Release, since
+from replay import READING, Machine, Peer, ask_server
 from saved_answers import differences
+from stories import STORIES
+from transcript import Transcript
 
-ANSWERS = load("answers")
 LINES_MAX = 4
 """Differences that are printed for one question."""
-NAMES = {value: f"${name}" for name, value in load("ids").items() if isinstance(value, str)}
+WRITING = [
+    (each, group) for each in RELEASES for group in each.load("answers") if group not in READING
+]
+PLAYED = [(each, name) for each in since("d883760c") for name in each.load("stories")]
 
 
-def label_of(question: list[Any]) -> str:
-    """Return a question as it is written in ``recorder/questions.py``."""
-    label = " ".join(each if isinstance(each, str) else json.dumps(each) for each in question)
-    for key, name in NAMES.items():
-        segment = key[1:44].replace("+", "-").replace("/", "_")
-        label = label.replace(key, name).replace(f"/{segment}", f"/{name}")
-    return label
-
-
-def check(peer: Peer, group: str) -> None:
-    found = peer.answers(group, [question for question, _ in ANSWERS[group]])
+def compare(release: Release, answers: Iterable[tuple[list[Any], Any, Any]]) -> None:
+    """Take each question with the saved and the present answer, and fail with the differences."""
     broken = []
-    for (question, saved), answer in zip(ANSWERS[group], found, strict=True):
-        lines = [f"{label_of(question)} -> {line}" for line in differences(saved, answer)]
-        lines = [line for line in lines if not any(re.search(each, line) for each in CORRECTIONS)]
-        broken += lines[:LINES_MAX]
+    for question, saved, found in answers:
+        lines = (f"{release.label(question)} -> {line}" for line in differences(saved, found))
+        broken += unexplained(release, lines)[:LINES_MAX]
     if broken:
         pytest.fail("\n".join(broken), pytrace=False)
 
 
+def check(release: Release, peer: Peer, group: str) -> None:
+    pairs = release.load("answers")[group]
+    compare(release, ((each, saved, peer.answer(group, each)) for each, saved in pairs))
+
+
 @pytest.fixture(scope="module")
-def peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Peer]:
-    with Machine(unpack("data", tmp_path_factory.mktemp("released"))).peer("anna") as running:
-        yield running
+def peer(shared_machine: Machine) -> Peer:
+    return shared_machine.enter_context(shared_machine.peer("anna"))
 
 
-@pytest.mark.parametrize("group", ["reads", "pages", "read commands"])
-def test_reading(peer: Peer, group: str) -> None:
-    check(peer, group)
+@pytest.mark.parametrize("group", READING)
+def test_reading(release: Release, peer: Peer, group: str) -> None:
+    check(release, peer, group)
 
 
-@pytest.mark.parametrize("group", ["writes", "write commands"])
-def test_writing(machine: Machine, group: str) -> None:
-    with machine.peer("anna") as peer:
-        check(peer, group)
-
-
-def test_views_rebuilt_from_the_log_give_the_same_answers(machine: Machine) -> None:
-    for name in ("views.db", "private.db"):
-        (machine.folder / "anna" / name).unlink()
-    with machine.peer("anna") as peer:
-        check(peer, "reads")
-
-
-def test_methods_and_routes_exist(peer: Peer) -> None:
-    saved = load("interface")
+def test_methods_and_routes_exist(release: Release, peer: Peer) -> None:
+    saved = release.load("interface")
     assert list(differences(saved["methods"], peer.kinds)) == []
     assert {*saved["routes"]} - {*peer.routes()} == set()
 
 
+def test_views_rebuilt_from_the_log_give_the_same_answers(
+    release: Release, machine: Machine
+) -> None:
+    for name in ("views.db", "private.db"):
+        (machine.folder / "anna" / name).unlink()
+    with machine.peer("anna") as peer:
+        check(release, peer, "reads")
+
+
 @pytest.mark.parametrize("kind", ["room", "pub"])
-def test_a_server_starts_and_knows_its_members(machine: Machine, kind: str) -> None:
-    questions, saved = load("servers")[kind]
-    assert load("ids")["ben"] in json.dumps(saved["commands"][f"{kind} members"])
-    assert list(differences(saved, ask_server(machine, kind, questions))) == []
+def test_a_server_starts_and_knows_its_members(
+    release: Release, machine: Machine, kind: str
+) -> None:
+    questions, saved = release.load("servers")[kind]
+    assert release.ids["ben"] in json.dumps(saved["commands"][f"{kind} members"])
+    compare(release, [([kind], saved, ask_server(machine, kind, questions))])
+
+
+@pytest.mark.parametrize(("release", "group"), WRITING, ids=str)
+def test_writing(release: Release, machine: Machine, group: str) -> None:
+    with machine.peer("anna") as peer:
+        check(release, peer, group)
+
+
+@pytest.mark.parametrize(("release", "name"), PLAYED, ids=str)
+def test_a_story(release: Release, machine: Machine, name: str) -> None:
+    transcript, saved = Transcript(machine, release.ids), release.load("stories")[name]
+    STORIES[name](transcript)
+    compare(release, (([each], saved[each], transcript.answers.get(each)) for each in saved))
 
 
 @pytest.mark.parametrize(
@@ -82,6 +91,7 @@ def test_a_server_starts_and_knows_its_members(machine: Machine, kind: str) -> N
         ("<number>", "1", 1),
         ([1, 2], [2, 1], 2),
         ([], [1], 1),
+        (["<at least>", 1, 2, 3], [4, 2, 1], 1),
         ([{"check": 1}, {"check": 2}], [{"check": 3}, {"check": 1}], 1),
     ],
 )

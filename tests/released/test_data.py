@@ -2,54 +2,54 @@
 
 from typing import Any
 
-from replay import Machine, load
+from releases import Release
+from replay import Machine
 
-IDS = load("ids")
 POST = ["post", "Years later"]
 CHECK = ["fsck", "--full", "--blobs"]
 
 
-def assert_continues_the_feed(published: Any) -> None:
-    value = published["message"]["value"]
-    assert (value["author"], value["sequence"]) == (IDS["anna"], IDS["clock"][IDS["anna"]] + 1)
+def assert_continues_the_feed(release: Release, published: Any) -> None:
+    value, anna = published["message"]["value"], release.ids["anna"]
+    assert (value["author"], value["sequence"]) == (anna, release.ids["clock"][anna] + 1)
 
 
-def test_the_folder_is_intact_ten_years_later(machine: Machine) -> None:
-    later = Machine(machine.folder, later_s=10 * 365 * 86_400)
-    (status,), _, (published,), _ = later.outputs("anna", ["status"], CHECK, POST, CHECK)
-    assert status["messages"] == sum(IDS["clock"].values())
-    assert_continues_the_feed(published)
+def test_the_folder_is_intact_ten_years_later(release: Release, machine: Machine) -> None:
+    machine.set_clock(later_s=10 * 365 * 86_400)
+    (status,), _, (published,), _ = machine.outputs("anna", ["status"], CHECK, POST, CHECK)
+    assert status["messages"] == sum(release.ids["clock"].values())
+    assert_continues_the_feed(release, published)
 
 
-def test_the_log_of_the_pub_is_intact(machine: Machine) -> None:
-    _, follows = machine.outputs("pub", CHECK, ["log", "--author", IDS["pub"]])
-    assert IDS["ben"] in [each["value"]["content"].get("contact") for each in follows]
+def test_the_log_of_the_pub_is_intact(release: Release, machine: Machine) -> None:
+    _, follows = machine.outputs("pub", CHECK, ["log", "--author", release.ids["pub"]])
+    assert release.ids["ben"] in [each["value"]["content"].get("contact") for each in follows]
 
 
-def test_the_backup_is_restored(machine: Machine) -> None:
+def test_the_backup_is_restored(release: Release, machine: Machine) -> None:
     _, _, (status,), (blob,), letters, _, (published,) = machine.outputs(
         "restored",
         ["restore", "backup"],
         CHECK,
         ["status"],
-        ["blob", "has", IDS["blob"]],
-        ["private", IDS["ben"]],
+        ["blob", "has", release.ids["blob"]],
+        ["private", release.ids["ben"]],
         ["allow-publishing", "this key publishes only here and I have its newest message"],
         POST,
     )
-    assert (status["messages"], status["isGuarded"]) == (sum(IDS["clock"].values()), True)
+    assert (status["messages"], status["isGuarded"]) == (sum(release.ids["clock"].values()), True)
     assert blob["isHere"]
     assert [each["text"] for each in letters] == ["The key is under the pot", "Found it"]
-    assert_continues_the_feed(published)
+    assert_continues_the_feed(release, published)
 
 
-def test_the_bundle_is_read(machine: Machine) -> None:
+def test_the_bundle_is_read(release: Release, machine: Machine) -> None:
     _, messages, (blob,), _ = machine.outputs(
         "newcomer",
         ["bundle", "read", "bundle"],
-        ["log", "--author", IDS["anna"], "--limit", "500"],
-        ["blob", "has", IDS["blob"]],
+        ["log", "--author", release.ids["anna"], "--limit", "500"],
+        ["blob", "has", release.ids["blob"]],
         CHECK,
     )
-    assert len(messages) == IDS["clock"][IDS["anna"]]
+    assert len(messages) == release.ids["clock"][release.ids["anna"]]
     assert blob["isHere"]

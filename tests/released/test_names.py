@@ -1,34 +1,42 @@
 """Python names, module paths, commands and flags of the release are still there."""
 
 import json
-import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 import surface
-from corrections import CORRECTIONS
-from replay import Machine, load
+from corrections import unexplained
+from releases import RELEASES, Release, public_names, since
+from replay import Machine
 from saved_answers import differences
 
-SAVED = load("interface")
+
+def run_surface(machine: Machine, action: str, saved: Any = None) -> Any:
+    return json.loads(machine.python(surface.__file__, action, text=json.dumps(saved)))
 
 
-def run_surface(folder: Path, action: str, saved: Any = None) -> Any:
-    return json.loads(Machine(folder).python(surface.__file__, action, text=json.dumps(saved)))
+def test_names_have_their_members_and_parameters(release: Release, shared_machine: Machine) -> None:
+    assert run_surface(shared_machine, "check", release.load("interface")["names"]) == []
 
 
-def test_names_have_their_members_and_parameters(tmp_path: Path) -> None:
-    assert run_surface(tmp_path, "check", SAVED["names"]) == []
+def test_commands_have_their_flags_and_arguments(release: Release, shared_machine: Machine) -> None:
+    saved, found = release.load("interface")["commands"], run_surface(shared_machine, "commands")
+    assert unexplained(release, differences(saved, found)) == []
+
+
+@pytest.mark.parametrize("release", since("d883760c"), ids=str)
+def test_attributes_that_only_instances_have_are_still_public(release: Release) -> None:
+    """``tests/sdk`` compares the present list with the code."""
+    present = public_names(Path(__file__).parents[1] / "sdk" / "public.txt")
+    of_classes = release.load("interface")["names"]
+    for name, members in public_names(release.folder / "public.txt").items():
+        assert members - of_classes[name].keys() <= present.get(name, set()), name
 
 
 def test_every_module_path_can_be_imported(tmp_path: Path) -> None:
-    assert run_surface(tmp_path, "import", SAVED["modules"]) == []
-
-
-def test_commands_have_their_flags_and_arguments(tmp_path: Path) -> None:
-    lines = differences(SAVED["commands"], run_surface(tmp_path, "commands"))
-    assert [line for line in lines if not any(re.search(each, line) for each in CORRECTIONS)] == []
+    paths = [path for each in RELEASES for path in each.load("interface")["modules"]]
+    assert run_surface(Machine(tmp_path), "import", paths) == []
 
 
 @pytest.mark.parametrize(

@@ -2,38 +2,41 @@
 
 import json
 import re
-import subprocess
-import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from replay import Machine, Peer, attempts, load, register_app, unpack
+from releases import Release
+from replay import Machine, Peer, attempts, register_app
 
-APP_FILES = re.compile(r"^### `([^`]+)`\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-
-
-@pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return unpack("examples", unpack("data", tmp_path_factory.mktemp("released")))
+APP_FILES = re.compile(r"(?ms)^(?:### |\*\*)`([^`]+)`\**\n\n```\w+\n(.*?)^```$")
+GUIDE, TUTORIAL = "docs/apps.md", "docs/tutorials/first-app.md"
+"""The example app is in the guide of 385b0c59, and in the tutorial of later releases."""
 
 
 @pytest.fixture(scope="module")
-def peer(folder: Path) -> Iterator[Peer]:
-    """Run the saved peer with the example app of the release's guide, and with the probe."""
-    installed = folder / "installed"
-    for name, text in APP_FILES.findall((folder / "docs/apps.md").read_text("utf-8")):
+def folder(release: Release, shared_machine: Machine) -> Path:
+    return release.unpack("examples", shared_machine.folder)
+
+
+@pytest.fixture(scope="module")
+def peer(shared_machine: Machine, folder: Path) -> Peer:
+    """Run the saved peer with the example app of the release's manual, and with the probe."""
+    installed = shared_machine.installed
+    (page,) = filter(Path.exists, (folder / GUIDE, folder / TUTORIAL))
+    for name, text in APP_FILES.findall(page.read_text("utf-8")):
         (installed / name).parent.mkdir(parents=True, exist_ok=True)
         (installed / name).write_text(text, "utf-8")
     for package in ("lichen_seeds", "probe"):
         register_app(installed, package)
-    with Machine(folder, path=[installed]).peer("anna") as running:
-        running.sign_in()
-        yield running
+    running = shared_machine.enter_context(shared_machine.peer("anna"))
+    running.sign_in()
+    return running
 
 
-def test_objects_given_to_apps_have_their_members_and_parameters(peer: Peer) -> None:
-    assert peer.probe(load("ids"), saved=json.dumps(load("interface")["objects"])) == []
+def test_objects_given_to_apps_have_their_members_and_parameters(
+    release: Release, peer: Peer
+) -> None:
+    assert peer.probe(release.ids, saved=json.dumps(release.load("interface")["objects"])) == []
 
 
 def test_the_saved_draft_is_in_the_composer(peer: Peer) -> None:
@@ -41,6 +44,14 @@ def test_the_saved_draft_is_in_the_composer(peer: Peer) -> None:
 
 
 def test_the_example_app(peer: Peer, folder: Path) -> None:
+    if (folder / GUIDE).exists():
+        use_the_app_of_the_guide(peer, folder)
+    else:  # the tutorial has its own tests of methods, commands and pages
+        tests = ("-m", "pytest", "installed/tests")
+        assert " passed" in peer.machine.python(*tests, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+
+
+def use_the_app_of_the_guide(peer: Peer, folder: Path) -> None:
     assert peer.http.post("/seeds", data={"name": " "}).status_code == 400
     assert peer.http.post("/seeds", data={"name": "Marigold"}).headers["location"] == "/seeds"
     (offer,) = peer.call("seeds.list")
@@ -62,24 +73,18 @@ def test_the_example_app(peer: Peer, folder: Path) -> None:
 
 def test_the_examples_that_read(peer: Peer, folder: Path) -> None:
     peer.client.publish({"type": "post", "text": "hello"})
-    (code,) = re.findall(
-        r"(?s)```python\n(.*?)```", (folder / "docs/library.md").read_text("utf-8")
-    )
+    (page,) = folder.glob("docs/**/library.md")
+    (code,) = re.findall(r"(?s)```python\n(.*?)```", page.read_text("utf-8"))
     home = str(folder / "anna")
     assert peer.machine.python("-c", code, LICHEN_HOME=home).startswith(f"{peer.id} 'hello'\n")
     assert peer.machine.python("examples/latest.py", home).startswith(f"{peer.id[:9]} 'hello'\n")
 
 
 def test_the_example_bot(peer: Peer, folder: Path) -> None:
-    command = [sys.executable, folder / "examples/dice_bot.py", folder / "anna"]
     key = peer.client.publish({"type": "post", "text": "!roll"}).key
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as bot:
-        try:
-            assert bot.stdout is not None
-            assert bot.stdout.readline().startswith(f"{key} You rolled")
-        finally:
-            bot.terminate()
+    with peer.machine.process("examples/dice_bot.py", folder / "anna") as bot:
+        assert bot.stdout.readline().startswith(f"{key} You rolled")
 
 
-def test_the_example_with_two_peers(folder: Path) -> None:
-    assert Machine(folder).python("examples/two_peers.py") == "readings b'06:00,11.5'\n"
+def test_the_example_with_two_peers(shared_machine: Machine, folder: Path) -> None:
+    assert shared_machine.python("examples/two_peers.py") == "readings b'06:00,11.5'\n"

@@ -1,6 +1,11 @@
-"""Deliberate differences from the release: patterns for the lines that a failing test prints."""
+"""Deliberate differences from releases: patterns for the lines that a failing test prints."""
 
-CORRECTIONS = (
+import re
+from collections.abc import Iterable
+
+from releases import Release, since
+
+AFTER_385B0C59 = (
     # A public search says when private messages have results, too.
     r"search.* -> .*\.notes: had 0 items, has 1: .*results in your private messages",
     # An account that is proposed in hours counts minutes, so that it can hold 20 of them.
@@ -22,3 +27,15 @@ CORRECTIONS = (
     # Without a file, the recovery words are asked for.
     r"^\.lichen identity import\.arguments\.0\.required: was true, is false$",
 )
+AFTER_D883760C = (
+    # Cleo's deleted message does not count as unread.
+    r"^/?private.* -> \.(result|output|data\.conversations)\[0\]\.unread: was 2, is 1$",
+    r"^/private/\$cleo\.json .* -> \.data\.chat\.lines\[[23]\]\.is_first_unread: was \w+, is \w+$",
+)
+CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C}
+
+
+def unexplained(release: Release, lines: Iterable[str]) -> list[str]:
+    """Return the differences that no correction after this release explains."""
+    patterns = [each for later in since(release.commit) for each in CORRECTIONS.get(str(later), ())]
+    return [line for line in lines if not any(re.search(each, line) for each in patterns)]

@@ -1,7 +1,7 @@
 """Run the ``lichen`` command with a shifted clock, so that saved offers and tokens never expire.
 
     launcher.py run ARGUMENTS...   one command
-    launcher.py batch              a JSON list of command lines from standard input, in one process
+    launcher.py shell              a command for each line of JSON on standard input
 
 ``RELEASED_SHIFT_S`` is added to the clock. Routes are appended to the file ``RELEASED_ROUTES``.
 """
@@ -9,29 +9,45 @@
 import json
 import os
 import re
+import socket
 import sys
 import tempfile
 import time
+from contextlib import chdir
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
+DEVICES_PORT = 18992
+"""The port for paired devices in the saved data."""
 
-def shift_clock(shift_s: float) -> None:
-    real = time.time
+
+def shift_clock() -> None:
+    real, shift_s = time.time, float(os.environ["RELEASED_SHIFT_S"])
     time.time = lambda: real() + shift_s
+    if access := sys.modules.get("lichen.web.access"):  # imported before a fork, with the real one
+        access.Access.__init__.__defaults__ = (time.time,)
+
+
+def avoid_saved_port() -> None:
+    """Bind a free port instead of the saved one, since several copies of a folder run at once."""
+    real = socket.socket.bind
+
+    def bind(sock: socket.socket, address: Any) -> None:
+        real(sock, (address[0], 0) if address[1] == DEVICES_PORT else address)
+
+    socket.socket.bind = bind
 
 
 def record_routes(file: Path) -> None:
     from starlette.routing import Route  # noqa: PLC0415 (only servers need it)
 
-    create = Route.__init__
+    create, lines = Route.__init__, os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 
     def record(route: Route, *args: Any, **named: Any) -> None:
         create(route, *args, **named)
         path = re.sub(r"\{\w+", "{", route.path)  # the name of a parameter is in no address
-        with file.open("a") as lines:
-            lines.writelines(f"{method} {path}\n" for method in route.methods or ())
+        os.write(lines, "".join(f"{method} {path}\n" for method in route.methods or ()).encode())
 
     Route.__init__ = record
 
@@ -65,11 +81,19 @@ def run_captured(words: list[str]) -> dict[str, Any]:
         return {"exit": code, "out": stdout.read_text("utf-8"), "err": stderr.read_text("utf-8")}
 
 
+def shell() -> None:
+    with os.fdopen(os.dup(1), "w") as results:
+        os.dup2(2, 1)  # what git prints is no result
+        for folder, words in map(json.loads, sys.stdin):
+            with chdir(folder):
+                print(json.dumps(run_captured(words)), file=results, flush=True)
+
+
 if __name__ == "__main__":
-    shift_clock(float(os.environ["RELEASED_SHIFT_S"]))
+    os.environ["LC_ALL"] = "C.UTF-8"  # only now: with another locale, Python is not forked
+    shift_clock()
+    if "RELEASED_ANY_PORT" in os.environ:
+        avoid_saved_port()
     if "RELEASED_ROUTES" in os.environ:
         record_routes(Path(os.environ["RELEASED_ROUTES"]))
-    if sys.argv[1] == "run":
-        sys.exit(run(sys.argv[2:]))
-    results = [run_captured(words) for words in json.load(sys.stdin)]
-    json.dump(results, sys.stdout)
+    sys.exit(run(sys.argv[2:]) if sys.argv[1] == "run" else shell())

@@ -3,40 +3,40 @@
 The recorder uses this with the release, and the tests with the current code.
 """
 
-import gzip
 import json
 import os
 import subprocess
 import sys
-import tarfile
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+import forking
 import httpx
+from forking.protocol import fixed_at_start
+from releases import Release, mark_as_original
 
 from lichen.library import CallError, blocking
 
 HARNESS = Path(__file__).parent
-SAVED = HARNESS.parent / "385b0c59"
+STARTUP = HARNESS.parents[1] / "support" / "startup"
+"""Keeps each process from the router and from Tor, and raises its timeouts."""
 WRITTEN_S = 1_780_308_000
 """The time at which the data was written: 1 June 2026, 10:00 UTC."""
 LOOPBACK = ("--host", "127.0.0.1", "--port", "0", "--web-port", "0")
 PEER = ("start", *LOOPBACK, "--no-lan", "--no-pubs")
 WAIT_S_MAX = 120
+READING = ("reads", "pages", "read commands")
+"""The groups of questions that share a peer. Each other group gets fresh data."""
 
 
-def load(name: str) -> Any:
-    return json.loads(gzip.decompress((SAVED / f"{name}.json.gz").read_bytes()))
-
-
-def unpack(name: str, folder: Path) -> Path:
-    with tarfile.open(SAVED / f"{name}.tar.gz") as archive:
-        archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since 3.11.4
-        archive.extractall(folder)
-    return folder
+def without_progress(items: Any) -> Any:
+    """Keep only the last of a stream of reports: the number of the others depends on speed."""
+    last = items[-1] if items else None
+    return [last] if isinstance(last, dict) and last.get("done") is True else items
 
 
 def parse_lines(text: str) -> Any:
@@ -46,59 +46,81 @@ def parse_lines(text: str) -> Any:
     return text
 
 
-class Machine:
-    """Runs commands in a folder, with a clock that starts some time after the data was written."""
+class Machine(ExitStack):
+    """Runs commands in a folder, with a clock that starts some time after the data was written.
 
-    def __init__(self, folder: Path, later_s: float = 3600, path: Sequence[Path] = ()) -> None:
+    Apps can be installed into ``installed``. What the machine has started ends with its block.
+    """
+
+    def __init__(self, folder: Path, later_s: float = 3600) -> None:
+        super().__init__()
         self.folder = folder
+        self.installed = folder / "installed"
+        scripts = os.getenv("FORKED_SCRIPTS", Path(sys.executable).parent)
         self.environment = {
-            "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
-            "PYTHONPATH": os.pathsep.join(map(str, [HARNESS, *path])),
+            **fixed_at_start(os.environ),
+            "PATH": f"{scripts}{os.pathsep}{os.environ['PATH']}",
+            "PYTHONPATH": os.pathsep.join(map(str, [STARTUP, HARNESS, self.installed])),
             "HOME": str(folder),
             "TZ": "UTC",
-            "LC_ALL": "C.UTF-8",
+            "OPENBLAS_NUM_THREADS": "1",  # idle threads of numpy use CPU time
             "LICHEN_LANGUAGE": "en",
             "GIT_CONFIG_NOSYSTEM": "1",
-            "RELEASED_SHIFT_S": str(WRITTEN_S + later_s - time.time()),
         }
+        self.set_clock(later_s)
 
-    def python(self, *arguments: object, text: str = "", **variables: str) -> str:
-        done = subprocess.run(
+    def set_clock(self, later_s: float) -> None:
+        """Set the clock of the processes that start from now on."""
+        self.environment["RELEASED_SHIFT_S"] = str(WRITTEN_S + later_s - time.time())
+
+    def unpack(self, release: Release) -> None:
+        """Put a release's data into the folder, as if it had been written there."""
+        for origin in release.unpack("data", self.folder).glob("*/origin"):
+            mark_as_original(origin.parent)
+        self.environment["RELEASED_ANY_PORT"] = "1"
+
+    @contextmanager
+    def process(
+        self, *arguments: object, stdout: Any = subprocess.PIPE, **variables: str
+    ) -> Iterator[Any]:
+        """Run Python until the block ends."""
+        with forking.spawn(
             [sys.executable, *map(str, arguments)],
-            input=text,
-            capture_output=True,
+            stdin=subprocess.PIPE,
+            stdout=stdout,
             encoding="utf-8",
             cwd=self.folder,
             env=self.environment | variables,
-            check=False,
-        )
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        ) as process:
+            try:
+                yield process
+            finally:
+                process.terminate()
 
-    def commands(self, home: str, lines: Sequence[Sequence[str]]) -> list[dict[str, Any]]:
-        """Run commands with ``--json``; return the exit code and the output or error of each."""
-        marked = []
-        for words in lines:
-            end = words.index("<<<") if "<<<" in words else len(words)
-            marked.append([*words[:end], "--json", *words[end:]])
-        output = self.python(
-            HARNESS / "launcher.py",
-            "batch",
-            text=json.dumps(marked),
-            LICHEN_HOME=str(self.folder / home),
-        )
-        answers = []
-        for result in json.loads(output):
-            answer = {"exit": result["exit"], "output": parse_lines(result["out"])}
-            if result["exit"]:
-                last = parse_lines((result["err"] or result["out"]).strip().rpartition("\n")[2])
-                answer = {"exit": result["exit"], **(last[0] if isinstance(last, list) else {})}
-            answers.append(answer)
-        return answers
+    def python(self, *arguments: object, text: str = "", **variables: str) -> str:
+        with self.process(*arguments, **variables) as process:
+            output, _ = process.communicate(text)
+        assert process.returncode == 0, output
+        return output
+
+    @cached_property
+    def _shell(self) -> Any:
+        return self.enter_context(self.process(HARNESS / "launcher.py", "shell"))
+
+    def command(self, home: str, words: Sequence[str], cwd: str = ".") -> dict[str, Any]:
+        """Run a command with ``--json``; return its exit code, and its output or error."""
+        end = words.index("<<<") if "<<<" in words else len(words)
+        line = [f"LICHEN_HOME={self.folder / home}", *words[:end], "--json", *words[end:]]
+        print(json.dumps([cwd, line]), file=self._shell.stdin, flush=True)
+        result = json.loads(self._shell.stdout.readline())
+        if not result["exit"]:
+            return {"exit": 0, "output": without_progress(parse_lines(result["out"]))}
+        last = parse_lines((result["err"] or result["out"]).strip().rpartition("\n")[2])
+        return {"exit": result["exit"], **(last[0] if last and isinstance(last, list) else {})}
 
     def outputs(self, home: str, *lines: Sequence[str]) -> list[Any]:
         """Run commands that must succeed; return the output of each."""
-        answers = self.commands(home, lines)
+        answers = [self.command(home, words) for words in lines]
         for words, answer in zip(lines, answers, strict=True):
             assert answer["exit"] == 0, (words, answer)
         return [answer["output"] for answer in answers]
@@ -108,25 +130,17 @@ class Machine:
         """Run a peer, a room or a pub until the block ends."""
         routes, output = (self.folder / f"{home}.{end}" for end in ("routes", "output"))
         variables = {"LICHEN_HOME": str(self.folder / home), "RELEASED_ROUTES": str(routes)}
-        command = [sys.executable, HARNESS / "launcher.py", "run", *arguments, "--json"]
-        with (
-            output.open("w") as file,
-            subprocess.Popen(
-                command, stdout=file, cwd=self.folder, env=self.environment | variables
-            ) as process,
-        ):
-            try:
-                started: dict[str, Any] = {}
-                for _ in attempts():
-                    assert process.poll() is None, output.read_text()
-                    for event in parse_lines(output.read_text().rpartition("\n")[0]):
-                        started = event | started
-                    if origin := started.get("origin") or started.get("listening"):
-                        break
-                with httpx.Client(base_url=origin, trust_env=False, timeout=WAIT_S_MAX) as http:
-                    yield Server(self, home, started, http)
-            finally:
-                process.terminate()
+        command = [HARNESS / "launcher.py", "run", *arguments, "--json"]
+        with output.open("w") as file, self.process(*command, stdout=file, **variables) as process:
+            started: dict[str, Any] = {}
+            for _ in attempts():
+                assert process.poll() is None, output.read_text()
+                for event in parse_lines(output.read_text().rpartition("\n")[0]):
+                    started = event | started
+                if origin := started.get("origin") or started.get("listening"):
+                    break
+            with browser_at(origin) as http:
+                yield Server(self, home, started, http)
 
     @contextmanager
     def peer(self, home: str) -> Iterator["Peer"]:
@@ -140,6 +154,11 @@ class Machine:
             yield peer
 
 
+def browser_at(origin: str) -> httpx.Client:
+    """Return a client for a server on loopback. It accepts a peer's self-made certificate."""
+    return httpx.Client(base_url=origin, verify=False, trust_env=False, timeout=WAIT_S_MAX)
+
+
 def attempts() -> Iterator[None]:
     """Yield until the caller leaves the loop; fail if it never does."""
     end = time.monotonic() + WAIT_S_MAX
@@ -147,6 +166,11 @@ def attempts() -> Iterator[None]:
         yield
         time.sleep(0.02)
     raise TimeoutError
+
+
+def until(look: Callable[[], Any]) -> Any:
+    """Repeat a call until it returns something."""
+    return next(filter(None, (look() for _ in attempts())))
 
 
 class Server:
@@ -178,7 +202,8 @@ class Peer(Server):
 
     def call(self, name: str, *args: Any) -> Any:
         if self.kinds.get(name) == "source":
-            return list(self.client.source(name, *args))
+            items = without_progress(list(self.client.source(name, *args)))
+            return [each.hex() if isinstance(each, bytes) else each for each in items]
         return self.client.call(name, *args)
 
     def sign_in(self) -> None:
@@ -212,12 +237,13 @@ class Peer(Server):
             return {"status": response.status_code, **body}
         return {"status": response.status_code, "data": body}
 
-    def answers(self, group: str, questions: Sequence[Any]) -> list[dict[str, Any]]:
-        """Ask the questions of one group of ``answers.json.gz``."""
-        if group.endswith("commands"):
-            return self.machine.commands(self.home, questions)
+    def answer(self, group: str, question: Sequence[Any]) -> dict[str, Any]:
+        """Ask a question of ``answers.json.gz``. The last word of its group says how."""
+        kind = group.rpartition(" ")[2]
+        if kind == "commands":
+            return self.machine.command(self.home, question)
         ask = {"pages": self.answer_page, "reads": self.answer_call, "writes": self.answer_write}
-        return [ask[group](*question) for question in questions]
+        return ask[kind](*question)
 
     def probe(self, ids: dict[str, Any], **form: str) -> Any:
         """Ask the app in ``probe/``, after ``sign_in``."""
@@ -237,7 +263,7 @@ def register_app(folder: Path, package: str) -> None:
 def ask_server(machine: Machine, kind: str, questions: dict[str, Any]) -> dict[str, Any]:
     """Start the saved room or pub; return its id, its routes and its answers."""
     with machine.server(kind, kind, "start", *LOOPBACK) as server:
-        commands = machine.commands(kind, questions["commands"])
+        commands = [machine.command(kind, words) for words in questions["commands"]]
         responses = {path: server.http.get(path) for path in questions["pages"]}
         return {
             "started": server.started,

@@ -17,6 +17,8 @@ TYPES = {
     dict: "<object>",
 }
 ANY = "<any>"
+AT_LEAST = "<at least>"
+"""Begins a list whose other items must be found, in any order."""
 GROWING = frozenset({"left_s", "origin", "check"})
 """A key of each item marks the lists that a feature may extend: views, settings and findings."""
 
@@ -35,8 +37,8 @@ def differences(saved: Any, found: Any, path: str = "") -> Iterator[str]:
                 yield from differences(value, found[key], f"{path}.{key}")
             else:
                 yield f"{path}.{key}: is missing beside {_short(found)}"
-    elif saved and all(isinstance(item, dict) and item.keys() & GROWING for item in saved):
-        for item in saved:
+    elif (wanted := _items_in_any_order(saved)) is not None:
+        for item in wanted:
             if all(any(differences(item, each)) for each in found):
                 yield f"{path}: lacks {_short(item)}"
     elif len(saved) != len(found):
@@ -44,6 +46,13 @@ def differences(saved: Any, found: Any, path: str = "") -> Iterator[str]:
     else:
         for index, pair in enumerate(zip(saved, found, strict=True)):
             yield from differences(*pair, f"{path}[{index}]")
+
+
+def _items_in_any_order(saved: list[Any]) -> list[Any] | None:
+    if saved[:1] == [AT_LEAST]:
+        return saved[1:]
+    is_growing = saved and all(isinstance(item, dict) and item.keys() & GROWING for item in saved)
+    return saved if is_growing else None
 
 
 def _short(value: Any) -> str:

@@ -1,88 +1,109 @@
-"""Write the files in ``385b0c59/``. Run it with the Python of that release; see the README."""
+"""Write the files of the release that this Python has installed; see the README."""
 
 import gzip
 import json
 import pkgutil
+import shutil
 import subprocess
 import sys
 import tarfile
 import tempfile
-from collections.abc import Sequence
+import time
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).parents[1] / "harness"))
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "harness"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
 
-from questions import Lenient, WithRecipients, peer_questions, server_questions
-from replay import HARNESS, SAVED, WRITTEN_S, Machine, ask_server, load, register_app, unpack
-from saved_answers import ANY, TYPES
-from scenario import KEPT, write_data
+from notation import Lenient, WithRecipients, is_variant
+from releases import RELEASES, public_names, since
+from replay import HARNESS, READING, WRITTEN_S, Machine, ask_server, register_app
+from stability import stable
+from transcript import Transcript
 
 import lichen
 from lichen.moved import MOVED
 
 SOURCE = Path(lichen.__file__).parents[2]
-LATER_S = (3600, 3000.4, 4300.7)
-"""Each question is asked at these times, in a new folder: a value that differs is not stable."""
-MACHINE_KEYS = frozenset(
-    {"version", "freeBytes", "free_bytes", "used", "packs", "indexes", "zones"}
+COMMIT = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=SOURCE, text=True)[:8]
+RELEASE = since(COMMIT)[0]
+RUNS = ((3600, 0), (3000.4, 0), (3333.3, 0), (3900.9, 0), (4300.7, 0.2))
+"""The start of each run's clock, and its pause after an answer, as on a slow machine."""
+EXAMPLES = (
+    "examples",
+    *("docs/apps.md", "docs/library.md"),
+    *("docs/tutorials/first-app.md", "docs/reference/library.md"),
 )
-"""Values that are the same in each run here, but not on another machine or in the next version."""
-WORDING_KEYS = {"error": ("message", "hint"), "check": ("words", "remedy", "verdict")}
-"""Sentences for people in an error and in a finding of ``lichen doctor``."""
 
 
 def save(name: str, value: Any) -> None:
-    (SAVED / f"{name}.json.gz").write_bytes(gzip.compress(json.dumps(value).encode(), mtime=0))
+    data = gzip.compress(json.dumps(value).encode(), mtime=0)
+    (RELEASE.folder / f"{name}.json.gz").write_bytes(data)
 
 
-def stable(values: Sequence[Any], key: str = "") -> Any:
-    """Return what the answers of several runs have in common, with placeholders for the rest."""
-    first, kind = values[0], TYPES[type(values[0])]
-    if any(TYPES[type(each)] != kind for each in values):
-        return ANY
-    if key in MACHINE_KEYS:
-        return kind
-    if isinstance(first, dict):
-        names = [name for name in first if all(name in each for each in values)]
-        common = {name: stable([each[name] for each in values], name) for name in names}
-        for mark in first.keys() & WORDING_KEYS:
-            common |= {name: TYPES[type(first[name])] for name in first.keys() & WORDING_KEYS[mark]}
-        return common
-    if isinstance(first, list) and len(set(map(len, values))) == 1:
-        return [stable(items) for items in zip(*values, strict=True)]
-    return first if all(each == first for each in values) else kind
+def modules_of(kind: str) -> list[Any]:
+    """Return the scenarios or the questions up to this release, the oldest first."""
+    names = [f"{kind}_{each}" for each in RELEASES[: RELEASES.index(RELEASE) + 1]]
+    return [import_module(name) for name in names if find_spec(name)]
+
+
+@contextmanager
+def fresh_machine(later_s: float = 3600) -> Iterator[Machine]:
+    with tempfile.TemporaryDirectory() as folder, Machine(Path(folder), later_s) as machine:
+        machine.unpack(RELEASE)
+        yield machine
 
 
 def record_data() -> None:
-    folder = Path("/tmp/lichen")
-    save("ids", write_data(folder))
-
     def neutral(entry: tarfile.TarInfo) -> tarfile.TarInfo:
         entry.mtime, entry.uid, entry.gid, entry.uname, entry.gname = WRITTEN_S, 0, 0, "", ""
         return entry
 
-    with tarfile.open(SAVED / "data.tar.gz", "w:gz") as archive:
-        for name in KEPT:
-            archive.add(folder / name, name, filter=neutral)
+    folder = Path("/tmp/lichen")  # the data contains its path
+    folder.mkdir()
+    try:
+        with Machine(folder, later_s=0) as machine:
+            scenario = modules_of("scenario")[-1].Scenario(machine)
+            scenario.write()
+        save("ids", scenario.ids)
+        with tarfile.open(RELEASE.folder / "data.tar.gz", "w:gz") as archive:
+            for name in scenario.KEPT:
+                archive.add(folder / name, name, filter=neutral)
+    finally:
+        shutil.rmtree(folder)
 
 
-def ask(questions: dict[str, list[Any]], later_s: float) -> dict[str, list[Any]]:
+def ask(questions: dict[str, list[Any]], later_s: float, pause_s: float) -> dict[str, list[Any]]:
     """Ask as the tests do: each group that writes has a peer of its own."""
-    answers = {}
-    for groups in (("reads", "pages", "read commands"), ("write commands",), ("writes",)):
-        with (
-            tempfile.TemporaryDirectory() as folder,
-            Machine(unpack("data", Path(folder)), later_s).peer("anna") as peer,
-        ):
-            answers |= {group: peer.answers(group, questions[group]) for group in groups}
+    answers = defaultdict(list)
+    for groups in (READING, *([group] for group in questions if group not in READING)):
+        with fresh_machine(later_s) as machine, machine.peer("anna") as peer:
+            for group in groups:
+                for question in questions[group]:
+                    answers[group].append(peer.answer(group, question))
+                    time.sleep(0 if group in READING else pause_s)
     return answers
 
 
+def peer_questions() -> dict[str, list[Any]]:
+    """Return all questions, except the variants of calls that an earlier release has answered."""
+    questions = defaultdict(list)
+    for module in modules_of("questions"):
+        is_own = module.__name__.endswith(COMMIT)
+        for group, asked in module.peer_questions(RELEASE.ids).items():
+            questions[group] += [each for each in asked if is_own or not is_variant(each)]
+    return questions
+
+
 def record_answers() -> None:
-    questions = peer_questions(load("ids"))
+    questions = peer_questions()
     for _ in range(2):  # without a dropped call, a later one can have another outcome
-        trial = ask(questions, LATER_S[0])
+        trial = ask(questions, *RUNS[0])
         questions = {
             group: [
                 question
@@ -91,71 +112,105 @@ def record_answers() -> None:
             ]
             for group, asked in questions.items()
         }
-    runs = [ask(questions, later_s) for later_s in LATER_S]
-    save(
-        "answers",
-        {
-            group: [
-                [question, stable([run[group][index] for run in runs])]
-                for index, question in enumerate(asked)
-            ]
-            for group, asked in questions.items()
-        },
-    )
+    runs, saved = [ask(questions, *run) for run in RUNS], defaultdict(list)
+    for group, asked in questions.items():
+        for question, *answers in zip(asked, *(run[group] for run in runs), strict=True):
+            saved[group].append([question, stable(answers, f"{RELEASE.label(question)} -> ")])
+    save("answers", saved)
+
+
+def play(story: Any, later_s: float, pause_s: float) -> dict[str, Any]:
+    with fresh_machine(later_s) as machine:
+        transcript = Transcript(machine, RELEASE.ids, pause_s)
+        story(transcript)
+    return transcript.answers
+
+
+def record_stories() -> None:
+    if RELEASE not in since("d883760c"):
+        return
+    saved = {}
+    for name, story in import_module("stories").STORIES.items():
+        runs = [play(story, *run) for run in RUNS]
+        saved[name] = {each: stable([run[each] for run in runs], f"{each} -> ") for each in runs[0]}
+    save("stories", saved)
 
 
 def record_servers() -> None:
     saved = {}
     for kind in ("room", "pub"):
-        questions, runs = server_questions(kind, load("ids")), []
-        for later_s in LATER_S:
-            with tempfile.TemporaryDirectory() as folder:
-                machine = Machine(unpack("data", Path(folder)), later_s)
+        questions, runs = defaultdict(list), []
+        for module in modules_of("questions"):
+            for group, asked in module.server_questions(kind, RELEASE.ids).items():
+                questions[group] += asked
+        for later_s, _ in RUNS:
+            with fresh_machine(later_s) as machine:
                 runs.append(ask_server(machine, kind, questions))
-        saved[kind] = [questions, stable(runs)]
+        saved[kind] = [questions, stable(runs, f"{kind} -> ")]
     save("servers", saved)
 
 
+def describe_names(machine: Machine, objects: dict[str, Any]) -> dict[str, Any]:
+    """Describe what the release lists as public, or else the names in ``offered.txt``."""
+
+    def describe(names: Iterable[str]) -> dict[str, Any]:
+        return json.loads(machine.python(HARNESS / "surface.py", "describe", *names))
+
+    def only(members: dict[str, Any], wanted: set[str]) -> dict[str, Any]:
+        return {name: each for name, each in members.items() if name in wanted}
+
+    if not (file := SOURCE / "tests/sdk/public.txt").exists():
+        offered = (RELEASE.folder / "offered.txt").read_text().split()
+        return {"names": describe(offered), "objects": objects}
+    public = public_names(shutil.copyfile(file, RELEASE.folder / "public.txt"))
+    anywhere = set().union(*public.values())
+    return {
+        "names": {name: only(each, public[name]) for name, each in describe(public).items()},
+        "objects": {code: only(each, anywhere) for code, each in objects.items()},
+    }
+
+
 def record_interface() -> None:
-    offered = (SAVED / "offered.txt").read_text().split()
     files = sorted((SOURCE / "src").glob("lichen/**/*.py"))
     modules = [".".join(file.relative_to(SOURCE / "src").with_suffix("").parts) for file in files]
     modules = [name.removesuffix(".__init__") for name in modules if "__main__" not in name]
+    modules = [name for name in modules if name != "lichen.system.windows"]
     for old, new in MOVED.items():
         children = pkgutil.iter_modules(getattr(pkgutil.resolve_name(new), "__path__", []))
         modules += [old, *(f"{old}.{child.name}" for child in children)]
-    with tempfile.TemporaryDirectory() as name:
-        folder = unpack("data", Path(name))
-        machine, surface = Machine(folder), HARNESS / "surface.py"
-        assert machine.python(surface, "import", text=json.dumps(modules)) == "[]"
+    with fresh_machine() as machine:
+        surface = HARNESS / "surface.py"
+        failed = json.loads(machine.python(surface, "import", text=json.dumps(modules)))
+        assert not failed, failed
         saved = {
             "modules": modules,
-            "names": json.loads(machine.python(surface, "describe", *offered)),
             "commands": json.loads(machine.python(surface, "commands")),
         }
         with machine.peer("anna") as peer:
             saved |= {"methods": peer.kinds, "routes": peer.routes()}
-        register_app(folder / "installed", "probe")
-        with Machine(folder, path=[folder / "installed"]).peer("anna") as peer:
+        register_app(machine.installed, "probe")
+        with machine.peer("anna") as peer:
             peer.sign_in()
-            saved["objects"] = peer.probe(load("ids"))
+            saved |= describe_names(machine, peer.probe(RELEASE.ids))
     save("interface", saved)
 
 
 def record_examples() -> None:
-    paths = ("docs/apps.md", "docs/library.md", "examples")
-    command = ["git", "archive", "-o", SAVED.resolve() / "examples.tar.gz", SAVED.name, *paths]
+    paths = [path for path in EXAMPLES if (SOURCE / path).exists()]
+    command = ["git", "archive", "-o", RELEASE.folder / "examples.tar.gz", COMMIT, *paths]
     subprocess.run(command, cwd=SOURCE, check=True)
 
 
 STEPS = {
     "data": record_data,
     "answers": record_answers,
+    "stories": record_stories,
     "servers": record_servers,
     "interface": record_interface,
     "examples": record_examples,
 }
 
 if __name__ == "__main__":
+    RELEASE.folder.mkdir(exist_ok=True)
     for step in sys.argv[1:] or STEPS:
         STEPS[step]()

@@ -2,10 +2,8 @@
 
 import base64
 import shlex
-import shutil
 import subprocess
 from contextlib import ExitStack
-from pathlib import Path
 from typing import Any
 
 from replay import LOOPBACK, Machine, Peer, attempts
@@ -14,7 +12,6 @@ PEOPLE = ("anna", "ben", "cleo", "dan", "eve")
 PICTURE = base64.b64decode(
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYPhfDwAChwGA60e6kgAAAABJRU5ErkJggg=="
 )
-KEPT = ("anna", "room", "pub", "backup", "bundle", "newcomer", "picture.png")
 
 
 def key_of(answer: Any) -> str:
@@ -24,11 +21,42 @@ def key_of(answer: Any) -> str:
 class Scenario:
     """``ids`` names what was made, for the questions."""
 
-    def __init__(self, machine: Machine, peers: list[Peer]) -> None:
+    KEPT = ("anna", "room", "pub", "backup", "bundle", "newcomer", "picture.png")
+
+    def __init__(self, machine: Machine) -> None:
         self.machine = machine
-        self.peers = peers
-        self.anna, self.ben, self.cleo, self.dan, self.eve = peers
-        self.ids: dict[str, Any] = {peer.home: peer.id for peer in peers}
+        self.ids: dict[str, Any] = {}
+        self.peers: list[Peer] = []
+        self._running: dict[Peer, ExitStack] = {}
+        self.anna, self.ben, self.cleo, self.dan, self.eve = map(self.start, PEOPLE)
+
+    def write(self) -> None:
+        """Write the files and folders of ``KEPT``."""
+        (self.machine.folder / "picture.png").write_bytes(PICTURE)
+        self.meet()
+        self.use_apps()
+        self.moderation_and_mirror()
+        self.this_machine()
+        self.ids["clock"] = self.anna.call("getVectorClock")
+        self.stop(self.anna)
+        self.servers()
+        self.files()
+
+    def start(self, home: str) -> Peer:
+        stack = self.machine.enter_context(ExitStack())
+        peer = stack.enter_context(self.machine.peer(home))
+        self._running[peer], self.ids[home] = stack, peer.id
+        self.peers.append(peer)
+        return peer
+
+    def stop(self, peer: Peer) -> None:
+        """Stop a peer, and leave no address by which it would dial or be dialled."""
+        self.peers.remove(peer)
+        self._running.pop(peer).close()
+        for other in self.peers:
+            other.answer_call("conn.forget", peer.started["addresses"][0])
+        for each in self.machine.outputs(peer.home, ["addresses"])[0]:
+            self.machine.outputs(peer.home, ["forget", each["address"]])
 
     def do(self, peer: Peer, method: str, save: str = "", /, **options: Any) -> Any:
         """Call a method and let everybody receive the result. ``$name`` stands for an id."""
@@ -49,11 +77,12 @@ class Scenario:
 
     def settle(self) -> None:
         friends = [self.anna, self.ben, self.cleo]
-        pairs = [(reader, author) for reader in friends for author in friends]
-        for reader, author in [*pairs, *((self.anna, author) for author in self.peers)]:
-            newest = author.call("getVectorClock").get(author.id, 0)
+        newest = {peer: peer.call("getVectorClock").get(peer.id, 0) for peer in self.peers}
+        for reader in friends:
+            authors = self.peers if reader is self.anna else friends
             for _ in attempts():
-                if reader.call("getVectorClock").get(author.id, 0) >= newest:
+                clock = reader.call("getVectorClock")
+                if all(clock.get(author.id, 0) >= newest[author] for author in authors):
                     break
         for peer in friends:
             peer.wait_for_views()
@@ -68,6 +97,12 @@ class Scenario:
         for peer in self.peers[1:]:  # Anna dials nobody, so that her folder has no address to dial
             peer.client.dial(anna.started["addresses"][0])
         self.settle()
+
+    def use_apps(self) -> None:
+        self.social()
+        self.private()
+        self.git()
+        self.market()
 
     def social(self) -> None:
         anna, ben, cleo, dan, eve = self.peers
@@ -257,34 +292,10 @@ class Scenario:
                 join = ["join", server.started["address"]]
                 self.machine.outputs("ben", join, ["rooms", "alias", "ben"])
 
-
-def write_data(folder: Path) -> dict[str, Any]:
-    """Write the folders of ``KEPT``; return the ids."""
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir()
-    (folder / "picture.png").write_bytes(PICTURE)
-    machine = Machine(folder, later_s=0)
-    with ExitStack() as others:
-        with machine.peer("anna") as anna:
-            peers = [others.enter_context(machine.peer(name)) for name in PEOPLE[1:]]
-            scenario = Scenario(machine, [anna, *peers])
-            scenario.meet()
-            scenario.social()
-            scenario.private()
-            scenario.git()
-            scenario.market()
-            scenario.moderation_and_mirror()
-            scenario.this_machine()
-            scenario.ids["clock"] = anna.call("getVectorClock")
-        for peer in peers:
-            peer.call("conn.forget", anna.started["addresses"][0])
-        scenario.servers()
-    machine.outputs("newcomer", ["follow", anna.id], ["bundle", "clock", "clock"])
-    addresses, *_ = machine.outputs(
-        "anna",
-        ["addresses"],
-        ["backup", "backup", "--with-secret"],
-        ["bundle", "make", "bundle", "--clock", "clock"],
-    )
-    assert not addresses, "the tests would dial them"
-    return scenario.ids
+    def files(self) -> None:
+        self.machine.outputs("newcomer", ["follow", self.anna.id], ["bundle", "clock", "clock"])
+        self.machine.outputs(
+            "anna",
+            ["backup", "backup", "--with-secret"],
+            ["bundle", "make", "bundle", "--clock", "clock"],
+        )

@@ -1,0 +1,77 @@
+"""The recorded releases, and their files."""
+
+import gzip
+import json
+import tarfile
+from contextlib import closing
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+import apsw
+
+
+class Release:
+    def __init__(self, commit: str) -> None:
+        self.commit = commit
+        self.folder = Path(__file__).resolve().parents[1] / commit
+
+    def __str__(self) -> str:
+        return self.commit
+
+    @cached_property
+    def ids(self) -> dict[str, Any]:
+        return self.load("ids")
+
+    def load(self, name: str) -> Any:
+        return json.loads(gzip.decompress((self.folder / f"{name}.json.gz").read_bytes()))
+
+    def unpack(self, name: str, folder: Path) -> Path:
+        with tarfile.open(self.folder / f"{name}.tar.gz") as archive:
+            archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since 3.11.4
+            archive.extractall(folder)
+        return folder
+
+    def label(self, question: list[Any]) -> str:
+        """Return a question as it is written in the recorder, with ``$name`` for an id."""
+        label = " ".join(each if isinstance(each, str) else json.dumps(each) for each in question)
+        for name, key in self.ids.items():
+            if isinstance(key, str):
+                label = label.replace(key, f"${name}").replace(f"/{segment_of(key)}", f"/${name}")
+        return label
+
+
+RELEASES = (Release("385b0c59"), Release("d883760c"))
+"""The oldest is first."""
+
+
+def since(commit: str) -> tuple[Release, ...]:
+    """Return a release and all later ones."""
+    return RELEASES[[each.commit for each in RELEASES].index(commit) :]
+
+
+def mark_as_original(home: Path) -> None:
+    """Write the present inode into an unpacked data folder, which otherwise counts as a copy."""
+    with closing(apsw.Connection(str(home / "local.db"))) as db:
+        db.execute(
+            "UPDATE settings SET value = json_set(value, '$.inode', json(?), '$.generation', 0)"
+            " WHERE name = 'origin'",
+            (str((home / "origin").stat().st_ino),),
+        )
+
+
+def public_names(file: Path) -> dict[str, set[str]]:
+    """Return the members of each name in a ``public.txt``; the empty one stands for a call."""
+    names, members = {}, set()
+    for line in file.read_text("utf-8").splitlines():
+        name, bracket, _ = line.partition("(")
+        if name.startswith(" "):
+            members.add(name.strip())
+        else:
+            members = names[":".join(name.rsplit(".", 1))] = {""} if bracket else set()
+    return names
+
+
+def segment_of(key: str) -> str:
+    """Return an id as it stands in the path of a page."""
+    return key[1:44].replace("+", "-").replace("/", "_") if key[0] in "@%&" else key

@@ -1,0 +1,294 @@
+"""Stories: questions that need an earlier answer, a second peer, or another folder than Anna's.
+
+The recorder plays them with the release, and the tests with the current code. Steps can be added,
+but those that a release has answered must stay as they are.
+"""
+
+import socket
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import paired_phone
+from launcher import DEVICES_PORT
+from mock_air import Air
+from releases import segment_of
+from replay import LOOPBACK, Peer, Server, attempts, until
+from transcript import Transcript
+
+from lichen.library import Client
+from lichen.store.lock import DirectoryLock
+
+ONLY_HERE = "this key publishes only here and I have its newest message"
+STORIES: dict[str, Callable[[Transcript], None]] = {}
+
+
+def story(play: Callable[[Transcript], None]) -> Callable[[Transcript], None]:
+    STORIES[play.__name__] = play
+    return play
+
+
+@story
+def encrypted_backup(t: Transcript) -> None:
+    t.run("restored", "restore stick --words words.txt")
+    t.run("restored", "fsck --full --blobs")
+    assert t.run("restored", "status")["messages"] == sum(t.ids["clock"].values())
+    for line in ("private {ben}", "blob has {blob}", "circle list", "shares status", "token list"):
+        t.run("restored", line)
+    t.run("restored", "post Early", code=6)
+    t.run("restored", f"allow-publishing '{ONLY_HERE}'")
+    t.run("restored", "post Back")
+    for line in ("set stick", "now", "off"):
+        t.run("anna", f"identity backups {line}")
+
+
+@story
+def words_and_files(t: Transcript) -> None:
+    assert t.run("new", "identity import --words words.txt --yes")["id"] == t.ids["anna"]
+    t.run("new", "import export.jsonl.gz --wait-audit")
+    t.run("new", "identity status")
+    t.run("newcomer", "bundle read bundle")
+
+
+@story
+def shares(t: Transcript) -> None:
+    """The release has collected one answer. Fay opens her share with the key before her move."""
+    for owner, keeper in (("anna", "fay"), ("ben", "anna")):
+        t.run(f"{owner}-lost", "shares ask")
+        text = t.run(keeper, f"shares answer {{{owner}}} --yes <<< {{{owner}_request}}")["answer"]
+        t.run(f"{owner}-lost", "shares collect --yes <<< {text}", text=text)
+        assert t.run(f"{owner}-lost", "whoami")["id"] == t.ids[owner]
+
+
+@story
+def finished_and_interrupted_move(t: Transcript) -> None:
+    for home in ("fay", "fay-moving"):
+        assert t.run(home, "whoami")["id"] == t.ids["fay"]
+        for line in ("identity move", "log --author {fay}", "private {anna}", "bookmark list"):
+            t.run(home, line)
+        t.run(home, "post Moved")
+
+
+@story
+def new_move(t: Transcript) -> None:
+    new = t.run("anna", "identity move --yes")["new"]
+    t.run("anna", "log --author {new}", new=new)
+    fay = t.start("fay")
+    preview = t.call(fay, "lichen.previewMove", {})
+    t.call(fay, "lichen.move", {name: preview[name] for name in ("sequence", "digest")})
+
+
+@story
+def report_to_a_wider_circle(t: Transcript) -> None:
+    t.machine.set_clock(later_s=5.5 * 86_400)
+    anna = t.start("anna")
+    t.run("anna", "poll close {lane_bridge} --anyway")
+    until(lambda: anna.call("polls.get", t.ids["bridge"])["answers"])
+    t.call(anna, "polls.get", t.ids["bridge"])
+
+
+@story
+def copied_folder(t: Transcript) -> None:
+    Path(t.path("fay/origin")).unlink()  # this marks a copy on every kind of file system
+    fay = t.start("fay")
+    t.run("fay", "post Twice", code=6)
+    for method in ("health", "confirmOnlyCopy", "liftGuard", "lastMove", "claimMove"):
+        t.call(fay, f"lichen.{method}")
+    t.run("fay", "post Once")
+    t.call(fay, "lichen.stop")
+
+
+@story
+def devices(t: Transcript) -> None:
+    anna = t.start("anna")
+
+    def status_for(cookie: str) -> int:
+        return paired_phone.request(anna, "/guide", cookie).status_code
+
+    assert anna.http.get("/guide.json", headers={"cookie": t.ids["session"]}).status_code == 200
+    assert [status_for(t.ids[each]) for each in ("phone", "sold_phone")] == [200, 401]
+    t.call(anna, "lichen.revokeDevice", "phone")
+    assert [status_for(t.ids[each]) for each in ("phone", "tablet")] == [401, 200]
+    t.run("anna", "devices revoke tablet")
+    t.run("anna", "devices pair")
+    t.run("anna", "devices confirm {number}", number=paired_phone.enter_code(anna, "Second")[0])
+    t.call(anna, "web.pairDevice")
+    t.call(anna, "web.confirmDevice", paired_phone.enter_code(anna, "Third")[0])
+    proxied = {"url": paired_phone.HOST, "isProxied": True, "port": DEVICES_PORT}
+    t.call(anna, "web.deviceListener", proxied)
+
+
+@story
+def radio(t: Transcript) -> None:
+    """A listener gets a feed from the saved frames alone."""
+    t.run("anna", "radio status")
+    t.run("anna", "radio remove")
+    air, listener = t.machine.enter_context(closing(Air())), t.start("listener")
+    t.run("station", "radio add {device} --bitrate 1200 --duty 1", device=air.device)
+    t.run("station", "radio status")
+    t.call(listener, "lichen.addRadio", air.setup(duty=None, listenOnly=True))
+    until(
+        lambda: air.clients and listener.call("lichen.radio")["modems"][0]["state"] == "listening"
+    )
+    t.call(listener, "lichen.radio")
+    for _ in attempts():  # frames are lost until the modem knows which feeds are replicated
+        for frame in t.ids["frames"]:
+            air.say(bytes.fromhex(frame))
+        if [each.key for each in listener.client.feed(t.ids["station"])] == t.ids["on_air"]:
+            break
+    t.call(listener, "createUserStream", {"id": t.ids["station"], "private": True})
+    t.call(listener, "lichen.removeRadio")
+
+
+@story
+def methods_with_files(t: Transcript) -> None:
+    anna, new = t.start("anna"), t.start("new")
+    t.note("anna", "lichen start", anna.started)
+    t.call(anna, "lichen.makeClock", {"path": t.path("my-clock")})
+    t.call(anna, "lichen.makeBundle", {"path": t.path("mine"), "clock": t.path("clock")})
+    t.call(anna, "lichen.readBundle", {"path": t.path("bundle"), "force": True})
+    t.call(anna, "lichen.importFile", {"path": t.path("export.jsonl.gz")})
+    t.call(anna, "lichen.backup", {"path": t.path("plain")})
+    t.call(anna, "lichen.setBackups", {"folder": t.path("stick"), "every": "daily"})
+    t.call(anna, "lichen.backUpNow")
+    t.call(anna, "blobs.addFile", {"path": t.path("picture.png")})
+    t.call(anna, "blobs.attach", {"path": t.path("words.txt"), "description": "Words"})
+    t.call(anna, "private.unbox", anna.call("get", t.ids["letter"])["content"])
+    t.run("anna", "git clone {repo} notes")
+    t.run("anna", "git pr checkout {pull}", cwd="notes")
+    assert Path(t.path("notes/README.md")).read_text("utf-8").endswith("Beans\nPeas\n")
+
+    first, *more = anna.call("createHistoryStream", {"id": t.ids["ben"], "keys": False, "limit": 3})
+    t.call(new, "add", first)
+    t.note("new", "createWriteStream", {"result": new.client.sink("createWriteStream", items=more)})
+    t.call(new, "latestSequence", t.ids["ben"])
+    t.note("new", "blobs.add", {"result": new.client.sink("blobs.add", items=[b"a", b"b"])})
+    t.call(new, "blobs.ls")
+    t.call(new, "rebuild")
+    t.call(new, "lichen.importIdentity", {"secret": Path(t.path("fay/secret")).read_text("utf-8")})
+    with DirectoryLock(Path(t.path("anna")), "lock.healer"):
+        t.call(anna, "lichen.stepAside")
+
+
+def note_first_item(t: Transcript, peer: Peer, method: str, *cause: Any) -> None:
+    """Note the first item of an endless stream, after the call that causes one."""
+
+    async def read(client: Client) -> Any:
+        async with client.source(method, timeout_s=client.timeout_s) as items:
+            await client.call("status")  # by its answer, the peer has opened the stream
+            if cause:
+                await client.call(*cause)
+            return await anext(items)
+
+    t.note(peer.home, method, {"result": peer.client.run(read)})
+
+
+async def ping(client: Client) -> Any:
+    async with client.duplex("gossip.ping") as stream:
+        await stream.send(1)
+        return await anext(stream)
+
+
+@story
+def connections(t: Transcript) -> None:
+    one, other = t.start("listener"), t.start("station")
+    address = other.started["addresses"][0]
+
+    def wait_for_peers(count: int) -> None:
+        until(lambda: all(len(each.call("conn.peers")) == count for each in (one, other)))
+
+    for method in ("createSequenceStream", "friends.stream", "blobs.createWants"):
+        note_first_item(t, one, method)
+    note_first_item(t, one, "replicate.changes", "publish", {"type": "note"})
+    note_first_item(t, one, "lichen.hear", "publish", {"type": "note"})
+    note_first_item(t, one, "blobs.changes", "blobs.addFile", {"path": t.path("picture.png")})
+    t.note("listener", "gossip.ping", {"result": one.client.run(ping)})
+    other.client.follow(one.id)
+    note_first_item(t, one, "gossip.changes", "conn.connect", address)
+    for method in ("conn.connect", "gossip.add", "gossip.connect"):
+        t.call(one, method, address)
+    t.call(one, "lichen.sync", {"peers": [other.id]})
+    for method in ("conn.peers", "conn.addresses", "gossip.peers", "lichen.why"):
+        t.call(one, method)
+    t.call(one, "gossip.get", other.id)
+    for line in ("sync", "peers", "addresses", "disconnect {station}", "forget {address}"):
+        t.run("listener", line, address=address)
+    for methods in (("conn.disconnect", "conn.forget"), ("gossip.disconnect", "gossip.remove")):
+        wait_for_peers(0)
+        t.run("listener", "connect {address}", address=address)
+        wait_for_peers(1)
+        for method in methods:
+            t.call(one, method, address)
+    t.run("station", "stop")
+
+
+def start_room(t: Transcript) -> Server:
+    """Start a new room. Its links contain the port of its website, which is reserved until then."""
+    with socket.socket() as reserved:
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(("", 0))
+        port = str(reserved.getsockname()[1])
+        web = ("--url", f"http://127.0.0.1:{port}", "--web-port", port)
+        return t.machine.enter_context(t.machine.server("hall", "room", "start", *LOOPBACK, *web))
+
+
+@story
+def rooms_and_invites(t: Transcript) -> None:
+    t.machine.environment["LICHEN_ALLOW_LOOPBACK"] = "1"
+    room = start_room(t)
+    host, guest = t.start("station"), t.start("listener")
+    t.run("station", "join {url}", url=t.run("hall", "room invite")["url"])
+    t.call(host, "rooms.registerAlias", room.started["id"], "hill", True)
+    code = t.call(host, "invite.create", {"uses": 1})
+    t.call(guest, "invite.accept", code)
+    until(lambda: guest.call("rooms.find"))
+    t.call(guest, "rooms.find")
+    t.run("listener", "rooms find")
+
+    t.call(guest, "lichen.join", t.run("hall", "room invite")["url"])
+    until(lambda: host.call("rooms.attendants", room.started["id"]))
+    for method in ("list", "attendants", "signIn", "signOut"):
+        t.call(host, f"rooms.{method}", room.started["id"])
+    t.call(host, "rooms.revokeAlias", room.started["id"], "hill")
+    for line in ("list", "who", "sign-in", "sign-out", "alias top", "alias top --revoke"):
+        t.run("station", f"rooms {line}")
+    host.sign_in()
+    segment = segment_of(room.started["id"])
+    page = host.http.get(f"/network/room/{segment}.json").raise_for_status()
+    t.note("station", "/network/room/ROOM.json", {"data": page.json()})
+
+    def ask() -> str:
+        until(lambda: all(each["state"] != "waiting" for each in guest.call("invite.requests")))
+        return guest.call("lichen.join", host.call("invite.friend", {})["short_link"])["code"]
+
+    t.run("station", "invite friend --note Welcome")
+    link = t.call(host, "invite.friend", {"name": "Hill"})["short_link"]
+    t.call(guest, "invite.preview", link)
+    code = t.call(guest, "lichen.join", link)["code"]
+    t.call(host, "invite.requests")
+    t.run("station", "invite requests")
+    t.call(host, "invite.refuse", code)
+    t.run("station", "invite refuse {number}", number=ask())
+    t.call(host, "invite.confirm", ask())
+    t.run("station", "invite confirm {number}", number=ask())
+    t.call(guest, "rooms.leave", room.started["id"])
+    t.run("station", "rooms leave {hall}", hall=room.started["id"])
+
+
+@story
+def lab(t: Transcript) -> None:
+    few = "--peers 20 --degree 4"
+    sizes = dict.fromkeys(("broadcast", "election", "flood", "topology"), few) | {
+        "degree": "--peers 100",
+        "gossip": "--peers 4 --degree 2 --feeds 2 --minutes 1",
+        "joining": "--messages 100 --feeds 4 --near 2",
+    }
+    t.run("lab", "lab list")
+    t.run("lab", "lab corpus corpus --messages 20 --authors 2")
+    t.run("lab", "lab replay 1")
+    t.run("lab", "lab reproduce beeps/threshold --jobs 1")
+    t.run("lab", "lab failures names --small --seeds 1 --jobs 1")
+    for name, size in sizes.items():
+        t.run("lab", f"lab run {name} {size}")
+    t.run("lab", f"lab sweep broadcast {few} --seeds 1 --jobs 1")
