@@ -8,7 +8,9 @@ HOST = "anna.example"
 
 def request(peer: Peer, path: str, cookie: str = "", **form: str) -> httpx.Response:
     """Open a page, or send a form."""
-    port = peer.call("web.deviceStatus")["listener"]["port"]
+    status = peer.call("web.deviceStatus")
+    assert status["isOpen"], status
+    port = status["listener"]["port"]
     headers = {"host": HOST, "origin": f"https://{HOST}", "cookie": cookie}
     with browser_at(f"https://127.0.0.1:{port}") as browser:
         return browser.request("POST" if form else "GET", path, headers=headers, data=form)
