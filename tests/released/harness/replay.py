@@ -151,6 +151,8 @@ class Machine(ExitStack):
         ):
             peer = Peer(server, client)
             peer.wait_for_views()
+            peer.call("groups.list")  # waits for the keys of groups, with which views fold again
+            peer.wait_for_views()
             yield peer
 
 

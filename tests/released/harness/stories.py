@@ -32,8 +32,9 @@ def story(play: Callable[[Transcript], None]) -> Callable[[Transcript], None]:
 @story
 def encrypted_backup(t: Transcript) -> None:
     t.run("restored", "restore stick --words words.txt")
-    t.run("restored", "fsck --full --blobs")
-    assert t.run("restored", "status")["messages"] == sum(t.ids["clock"].values())
+    t.run("restored", "group list")
+    report = t.run("restored", "fsck --full --blobs")["report"]
+    assert report["messages"] == sum(t.ids["clock"].values())
     for line in ("private {ben}", "blob has {blob}", "circle list", "shares status", "token list"):
         t.run("restored", line)
     t.run("restored", "post Early", code=6)
@@ -47,6 +48,7 @@ def encrypted_backup(t: Transcript) -> None:
 def words_and_files(t: Transcript) -> None:
     assert t.run("new", "identity import --words words.txt --yes")["id"] == t.ids["anna"]
     t.run("new", "import export.jsonl.gz --wait-audit")
+    t.run("new", "group list")  # unlike the status, it waits until groups are decrypted
     t.run("new", "identity status")
     t.run("newcomer", "bundle read bundle")
 
