@@ -49,7 +49,7 @@ lint: setup ## style, types and the borders between packages
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
-	$(BIN)/lint-imports --no-cache
+	$(BIN)/lint-imports --no-cache --no-logo
 	$(BIN)/python tests/structure/cycles.py lichen
 
 # Uses the core that mypy leaves idle. The run of the tests reports any error.
@@ -88,10 +88,11 @@ interop: setup js ## tests against real JavaScript peers
 browser: setup js chromium ## tests of the web app in a real browser
 	$(BIN)/pytest $(PARALLEL) tests/browser
 
-lint-systems: setup ## types on Windows and macOS, and of the benchmarks
+lint-systems: types-win32 types-darwin ## types on Windows and macOS, and of the benchmarks
 	$(BIN)/mypy bench/*.py
-	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
-	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
+
+types-%: setup
+	$(BIN)/mypy --platform $* --cache-dir .mypy_cache/$*
 
 docs: setup ## build the manual into build/site; fails on a dead link or anchor
 	$(BIN)/python -m zensical build --clean --strict

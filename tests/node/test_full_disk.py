@@ -22,7 +22,7 @@ import asyncio, json, os, subprocess, sys
 from pathlib import Path
 
 disk = Path(sys.argv[1])
-sys.path.insert(0, sys.argv[2])
+sys.path[:0] = [sys.argv[2], sys.argv[2] + "/support"]
 from conftest import Writer, open_site
 from lichen.node import service as peers
 from lichen.node.errors import ApiError

@@ -8,8 +8,8 @@ import pytest
 from corrections import unexplained
 from releases import RELEASES, Release, since
 from replay import READING, Machine, Peer, ask_server
+from replayed_stories import STORIES
 from saved_answers import differences
-from stories import STORIES
 from transcript import Transcript
 
 LINES_MAX = 4

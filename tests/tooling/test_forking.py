@@ -75,6 +75,11 @@ def test_children_have_the_raised_timeouts(run: Any) -> None:
     assert [*map(float, said.split())] == [timeouts.ANSWER_S, timeouts.STALL_S]
 
 
+def test_every_raised_timeout_exists(real_timeouts: None) -> None:
+    assert len(timeouts.REAL) == sum(map(len, timeouts.RAISED.values()))
+    assert None not in timeouts.REAL.values()
+
+
 def test_a_test_can_ask_for_real_timeouts(real_timeouts: None) -> None:
     said = forking.run([sys.executable, "-c", LIMITS], capture_output=True, check=True).stdout
     assert max(map(float, said.split())) < timeouts.ANSWER_S

@@ -130,7 +130,7 @@ def record_stories() -> None:
     if RELEASE not in since("d883760c"):
         return
     saved = {}
-    for name, story in import_module("stories").STORIES.items():
+    for name, story in import_module("replayed_stories").STORIES.items():
         runs = [play(story, *run) for run in RUNS]
         saved[name] = {each: stable([run[each] for run in runs], f"{each} -> ") for each in runs[0]}
     save("stories", saved)

@@ -55,7 +55,8 @@ def prepare() -> None:
         package = import_module(f"lichen.{name}")
         for module in pkgutil.walk_packages(package.__path__, f"lichen.{name}."):
             if module.name.rpartition(".")[2] not in PROGRAMS:
-                import_module(module.name)
+                with suppress(Exception):  # the program that needs it reports the error
+                    import_module(module.name)
     for name in OTHERS:
         import_module(name)
     reuse = import_module("reuse")

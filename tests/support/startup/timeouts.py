@@ -45,7 +45,7 @@ class Finder:
             def execute_and_raise(module: object) -> None:
                 execute(module)
                 for limit, value in RAISED[name].items():
-                    REAL[f"{name}.{limit}"] = getattr(module, limit)
+                    REAL[f"{name}.{limit}"] = getattr(module, limit, None)  # a release may lack it
                     setattr(module, limit, value)
 
             spec.loader.exec_module = execute_and_raise
