@@ -75,7 +75,11 @@ NAMES_OF_SSB = {
 }
 
 
-def test_every_method_of_the_manifest_answers_or_fails_with_a_reason(both: Any) -> None:
+def test_every_method_of_the_manifest_answers_or_fails_with_a_reason(
+    both: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("lichen.node.offline.sync.QUIET_S", 0.0)  # no other peer is there
+
     async def run() -> None:
         async with both() as calls:
             manifest = flat(await calls.call("manifest"))

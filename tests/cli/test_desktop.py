@@ -141,6 +141,7 @@ def test_the_browser_shows_why_the_peer_did_not_start(lichen: Any, desktop: Desk
     assert "Lichen could not start." in page
     assert f"cannot listen on 127.0.0.1, port {port}" in page
 
+    (desktop.data / "secret").chmod(0o600)
     (desktop.data / "secret").write_text("<b>")
     assert desktop.click() == 12
     (page,) = desktop.shown()
@@ -166,6 +167,7 @@ def test_launchd_is_told_of_no_failure_that_would_last(lichen: Any, desktop: Des
     with socket.create_server(("127.0.0.1", 0)) as other:
         lichen("config", "set", "port", str(other.getsockname()[1]), *desktop.home)
         assert run() != 0, "the port may become free"
+    (desktop.data / "secret").chmod(0o600)
     (desktop.data / "secret").write_text("no key")
     assert run() == 0
     assert "secret" in Path(job.logging_command[4]).read_text()
