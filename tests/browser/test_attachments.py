@@ -188,9 +188,13 @@ def test_a_phone_retries_an_upload_swipes_through_pictures_and_uses_the_menu(
     expect(page.get_by_role("progressbar", name="Upload")).to_be_visible()
     expect(page.get_by_role("button", name="Publish")).to_be_disabled()
     held[0].continue_()
+    descriptions = page.get_by_label("What does this picture show?")
+    descriptions.fill("R")
     choose(page, chosen("b.png", picture("blue")))
-    for number, words in enumerate(("Red", "Blue")):
-        page.get_by_label("What does this picture show?").nth(number).fill(words)
+    expect(descriptions).to_have_count(2)
+    expect(descriptions.first, "a finished upload does not interrupt typing").to_be_focused()
+    page.keyboard.type("ed")
+    descriptions.last.fill("Blue")
     page.keyboard.press("Meta+Enter")
 
     page.locator(".photos").get_by_role("link", name="Red").click()

@@ -84,10 +84,17 @@ function list(box) {
     item.querySelector("[data-place]")?.toggleAttribute("hidden", text.includes(link));
     return item;
   });
-  const isSame = items.length === shown.children.length && items.every((item, place) => item === shown.children[place]);
-  if (!isSame) shown.replaceChildren(...items);
+  arrange(shown, items);
   const warning = box.querySelector("[data-located]");
   if (warning) warning.hidden = !warning.dataset.located.split(" ").some((link) => files.has(link));
+}
+
+// Makes `items` the children of `parent`. One that is in place is not moved, or it would lose the focus.
+function arrange(parent, items) {
+  for (const child of [...parent.children]) if (!items.includes(child)) child.remove();
+  for (const [place, item] of items.entries()) {
+    if (parent.children[place] !== item) parent.insertBefore(item, parent.children[place] ?? null);
+  }
 }
 
 function itemOf(box, file) {
