@@ -28,9 +28,9 @@ def fork(mia: WebPeer, friend: WebPeer) -> None:
 
 
 def follows(peer: WebPeer) -> set[str]:
-    """Return whom a peer follows."""
-    hops = peer.call("friends.hops")
-    return {feed for feed, distance in hops.items() if distance == 1}
+    """Return whom a peer follows. Its edges change at once, its hops a moment later."""
+    edges = peer.call("friends.get", {"source": peer.feed})
+    return {feed for feed, is_followed in edges.items() if is_followed}
 
 
 def test_after_a_fork_friends_accept_the_new_identity(

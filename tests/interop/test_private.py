@@ -105,6 +105,8 @@ def test_programs_are_answered_as_by_ssb_private(make_peer: MakePeer) -> None:
     other.wait_for({lichen.feed: 5}, SYNC_S_MAX)
     ours = lichen.call("private.publish", {"type": "post", "text": TEXT}, recps)
     theirs = other.call("publishFor", {"type": "post", "text": TEXT}, recps)
+    lichen.wait_for({other.feed: 10}, SYNC_S_MAX)
+    other.wait_for({lichen.feed: 6}, SYNC_S_MAX)
     assert list(ours) == list(theirs)
     assert list(ours["value"]) == list(theirs["value"])
     for asked in (ours, theirs, ours["value"]["content"], {"key": "%", "value": {"content": {}}}):
