@@ -1,14 +1,15 @@
 """What pages, watches and commands say about the delivery of own messages."""
 
 import time
+from contextvars import ContextVar
 from typing import Any
 
 import pytest
 from running_peers import WAIT_S_MAX
 
 from lichen.apps.private.pages.paths import path_of
-from lichen.gossip import effects, events
-from lichen.node.page import Visit
+from lichen.gossip import events
+from lichen.node.page import OwnVisit, Visit
 from lichen.node.shell import Shell
 from lichen.sdk import ApiError
 from lichen.sdk.testing import peers
@@ -78,19 +79,37 @@ def test_a_group_is_warned_only_if_nobody_is_reached(visit: Any, writer: Any) ->
     visit(scene)
 
 
+def events_caused_by_pages(monkeypatch: pytest.MonkeyPatch) -> list[events.Event]:
+    """Record what requests tell the core, but not the timers and receipts that run meanwhile."""
+    caused: list[events.Event] = []
+    is_page = ContextVar("is_page", default=False)
+    for_app, deliver = OwnVisit.for_app, Shell.deliver
+
+    def begin_page(visit: OwnVisit, app: str) -> Visit:
+        is_page.set(True)
+        return for_app(visit, app)
+
+    def record(shell: Shell, event: events.Event) -> None:
+        if is_page.get():
+            caused.append(event)
+        deliver(shell, event)
+
+    monkeypatch.setattr(OwnVisit, "for_app", begin_page)
+    monkeypatch.setattr(Shell, "deliver", record)
+    return caused
+
+
 def test_opening_a_chat_reaches_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
-    with peers(3) as (anna, _bert, cleo), cleo.offline():
+    with peers(3) as (anna, bert, cleo), cleo.offline():
         anna.call("private.write", {"people": [cleo.id], "text": "The ferry is late."})
         deadline = time.monotonic() + WAIT_S_MAX
         while "On its way" not in anna.get(path_of([cleo.id])).text:
             assert time.monotonic() < deadline, "no receipt"
-        seen: list[object] = []
-        deliver, perform = Shell.deliver, Shell._perform
-        with monkeypatch.context() as patch:
-            patch.setattr(Shell, "deliver", lambda *args: (seen.append(args[1]), deliver(*args)))
-            patch.setattr(Shell, "_perform", lambda *args: (seen.append(args[1]), perform(*args)))
-            assert "may already have it" in anna.get(path_of([cleo.id])).text
-        assert {*map(type, seen)} <= {events.HopsChanged, events.Woke, effects.WakeAt}
+        caused = events_caused_by_pages(monkeypatch)
+        assert "may already have it" in anna.get(path_of([cleo.id])).text
+        assert caused == []
+        anna.post("/network/disconnect", {"peer": bert.id})
+        assert events.PeerDismissed(bert.id) in caused, "a page that acts is noticed"
 
 
 def test_commands_show_the_state_and_warn(writer: Any) -> None:
