@@ -117,11 +117,11 @@ NEAREST += text apps/social/test_pages_files.py \
 # babel, click
 NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
 # h11, socksio, wsproto; pillow; segno
-NEAREST += node/net/transports node/attachments node/invites/test_qr.py
+NEAREST += node/net/transports node/attachments features/invites/test_qr.py
 # mnemonic, shamir-mnemonic
-NEAREST += node/recovery/test_words.py node/recovery/test_slip39.py
+NEAREST += features/recovery/test_words.py features/recovery/test_slip39.py
 # pyserial
-NEAREST += node/radio/test_modem.py
+NEAREST += features/radio/test_modem.py
 # platformdirs, psutil, structlog
 NEAREST += api/test_calls.py node/test_home.py node/net/test_lan.py
 # distributed, matplotlib, numba, numpy, scipy

@@ -7,7 +7,7 @@ import time
 import orjson
 
 from lichen.feed.identity import Identity
-from lichen.node.home import network_key_default
+from lichen.node.runtime.home import network_key_default
 from lichen.wire.connection import Connection
 from lichen.wire.events import CallEnded, CallKind, ItemsReceived, OpenCall
 

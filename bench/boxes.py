@@ -42,8 +42,8 @@ from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed, parse_boxed
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedState
-from lichen.node.home import Home, Settings
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.private import PRIVATE_FILE, PrivateView
 

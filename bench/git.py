@@ -26,7 +26,7 @@ from program import PYTHON
 from visitor import Visitor
 from working import Work, lichen_environment
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 COMMITS = 960
 FILES = 1_000

@@ -5,7 +5,7 @@ import socket
 
 from lichen.feed.addresses import NetAddress, parse_addresses
 from lichen.feed.identity import generate_identity
-from lichen.node.home import network_key_default
+from lichen.node.runtime.home import network_key_default
 from lichen.wire.connection import Connection
 
 HANDSHAKE_S_MAX = 30

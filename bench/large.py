@@ -38,7 +38,7 @@ from sync import make_peer
 from visitor import Visitor
 
 import install
-from lichen.cli.commands.identity import OVERRIDE_WORDS
+from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.feed.identity import encode_secret_file
 from lichen.feed.message import FeedId
 from lichen.people.abouts import encode_follow

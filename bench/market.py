@@ -30,8 +30,8 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.node.app import private_views_of
-from lichen.node.paths import segment_of
+from lichen.node.interface.app import private_views_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.views import FoldRow
 from lichen.store.views.engine import CACHE_KIB, COMMIT_ROWS
 from lichen.store.views.order import SLICE_ROWS

@@ -19,8 +19,8 @@ from figures import Row, medians, print_table
 
 import install
 from lichen.feed.identity import generate_identity
-from lichen.node.home import Home, write_secret
 from lichen.node.migration.folder import LOGS
+from lichen.node.runtime.home import Home, write_secret
 
 RUNS = 9
 SCRIPT = Path(__file__).with_suffix(".js")

@@ -51,7 +51,7 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus import generate_corpus
-from lichen.node.app import views_of
+from lichen.node.interface.app import views_of
 from lichen.people.network import network_of, read_network
 from lichen.sdk.entries import read_entry
 from lichen.store.binding import read_binding

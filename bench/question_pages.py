@@ -32,7 +32,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement, addressed
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 SERVING = ("--host", "127.0.0.1", "--no-lan", "--no-pubs", "--web-port", "0")
 P99_MS_MAX = 100

@@ -22,9 +22,10 @@ from msgspec.structs import FieldInfo
 from lichen.api.methods import methods_of
 from lichen.api.ssb_server.methods import METHODS as SSB_SERVER
 from lichen.apps import load_apps
+from lichen.features import load_features
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.node.app import Method
-from lichen.sdk.requests import BaseRequest, result_type
+from lichen.node.interface.app import Method
+from lichen.node.interface.requests import BaseRequest, result_type
 
 INTRO = """\
 These are the methods that programs can call on a Lichen peer:
@@ -71,20 +72,8 @@ OWN_GROUPS = {
     "Allowing publishing": "pause",
     "Blobs": "blobs",
     "Connections": "connections",
-    "Invites and rooms": "invites",
-    "Being reached": "reach",
-    "Radio": "radio",
-    "Sync and bundles": "offline",
-    "Maintenance": "maintenance",
-    "Recovery words": "recovery.words",
-    "Coming back": "recovery.comeback",
-    "Automatic backups": "recovery.backups",
-    "Shares": "recovery.shares",
-    "Moving to a new identity": "recovery.move",
-    "Tokens": "tokens",
-    "Paired devices": "devices",
 }
-"""The title of each group of the peer's own methods, and the module of ``lichen.api`` with them."""
+"""The title of each group of the core's methods, and the module of ``lichen.api`` with them."""
 
 _READS = {
     "never": "",
@@ -114,6 +103,7 @@ def api_page() -> Iterator[str]:
     methods = dict(methods_of(apps))
     groups = {
         **{title: import_module(f"lichen.api.{at}").METHODS for title, at in OWN_GROUPS.items()},
+        **{feature.title: feature.methods for feature in load_features()},
         **{f"App: {app.name}": app.methods for app in apps if app.methods},
     }
     types = Types()
@@ -210,7 +200,12 @@ class Types:
 
     def _title(self, struct: type[msgspec.Struct]) -> str:
         """Return a unique heading: the name, and as much of the module's path as that takes."""
-        path = struct.__module__.removeprefix("lichen.").removeprefix("apps.").split(".")
+        path = (
+            struct.__module__.removeprefix("lichen.")
+            .removeprefix("apps.")
+            .removeprefix("features.")
+            .split(".")
+        )
         if struct not in self._titles:
             places = accumulate(path, "{}.{}".format)
             titles = (f"{struct.__name__} ({place})" for place in places)

@@ -24,10 +24,10 @@ from lichen.apps import all_apps
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.node.home import Home, Settings
-from lichen.node.hub import content_of
 from lichen.node.logs import log
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.hub import content_of
+from lichen.node.runtime.service import Service
 from lichen.store import auditor
 from lichen.system.locks import take_turn
 from lichen.web import server as web

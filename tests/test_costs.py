@@ -23,8 +23,8 @@ from lichen.apps import all_apps
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus import generate_corpus
-from lichen.node.app import views_of
-from lichen.node.paths import segment_of
+from lichen.node.interface.app import views_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.schema import Readers, connect
 from lichen.store.store import Binding, Store
 from lichen.store.views.engine import FoldEngine

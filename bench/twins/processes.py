@@ -20,8 +20,8 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.canonical import JsonValue
 from lichen.lab.world.formats import lab_identity
-from lichen.node.home import Home, Settings, make_private_directory, write_secret
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings, make_private_directory, write_secret
+from lichen.node.runtime.service import Service
 from twins import records, scenario
 from twins.records import Record
 from twins.relays import HOST, Relay, Uplink

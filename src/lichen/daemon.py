@@ -16,13 +16,13 @@ import msgspec
 from lichen.api.client import HOLDER_S_MAX, when_free
 from lichen.api.sessions import LOCAL_API
 from lichen.api.socket_client import is_running
-from lichen.node.app import App
-from lichen.node.apps import run_app_work
-from lichen.node.home import Home, Settings
-from lichen.node.hub import Notice
+from lichen.node.interface.app import App
 from lichen.node.logs import log
 from lichen.node.migration.folder import is_ssb_folder
-from lichen.node.service import Service
+from lichen.node.runtime.apps import run_app_work
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.hub import Notice
+from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, is_locked
 from lichen.system.signals import on_stop_request

@@ -12,9 +12,9 @@ from programs import Program
 
 from lichen.api import sessions
 from lichen.api.sessions import LocalSession
-from lichen.node import limits
-from lichen.node.app import answer
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import answer
+from lichen.node.runtime import limits
 from lichen.wire.events import CallKind, EndCall, OpenCall
 from lichen.words import words_for
 

@@ -78,7 +78,7 @@ NAMES_OF_SSB = {
 def test_every_method_of_the_manifest_answers_or_fails_with_a_reason(
     both: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("lichen.node.offline.sync.QUIET_S", 0.0)  # no other peer is there
+    monkeypatch.setattr("lichen.features.offline.sync.QUIET_S", 0.0)  # no other peer is there
 
     async def run() -> None:
         async with both() as calls:

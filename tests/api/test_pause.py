@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.features.offline import sync as once
 from lichen.gossip import events
-from lichen.node import receipts
 from lichen.node.errors import ApiError
-from lichen.node.offline import sync as once
-from lichen.node.service import Service
+from lichen.node.runtime import receipts
+from lichen.node.runtime.service import Service
 
 
 @pytest.fixture(autouse=True)

@@ -15,7 +15,7 @@ from lichen.api import client as readonly_client
 from lichen.api.client import open_client
 from lichen.apps import all_apps
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, Settings
+from lichen.node.runtime.home import Home, Settings
 from lichen.store.lock import DirectoryLock
 
 OpenPeer = Callable[..., Any]

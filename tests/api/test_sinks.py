@@ -8,7 +8,7 @@ import pytest
 from programs import Program
 
 from lichen.api.sessions import INBOUND_BYTES_HIGH
-from lichen.node.app import Binary, Call, Item, answer, duplex, sink
+from lichen.node.interface.app import Binary, Call, Item, answer, duplex, sink
 from lichen.wire.events import BodyType, CallEnded, CallKind, EndCall, OpenCall, SendItems
 
 OpenPeer = Callable[..., Any]

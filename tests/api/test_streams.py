@@ -9,8 +9,8 @@ import pytest
 from programs import Program
 
 from lichen.api.sessions import OUTBOUND_BYTES
-from lichen.node import limits
 from lichen.node.errors import ApiError
+from lichen.node.runtime import limits
 from lichen.wire.events import CallKind, EndCall, ItemsReceived, OpenCall
 
 OpenPeer = Callable[..., Any]

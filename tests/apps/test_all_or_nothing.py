@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from lichen.node.errors import ApiError
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 
 
 @pytest.mark.parametrize(("what", "count"), [("group", 4), ("gathering", 3), ("tag", 3)])

@@ -194,8 +194,8 @@ def test_a_command_that_cannot_be_imported_names_its_app(installed: Path, lichen
     ("arguments", "unloaded"),
     [
         (["--version"], ["click", "lichen.apps", "lichen.cli.tree"]),
-        (["--help"], ["lichen.node.service", "lichen.apps.social.app"]),
-        (["follow", "--help"], ["importlib.metadata", "lichen.node.service"]),
+        (["--help"], ["lichen.node.runtime.service", "lichen.apps.social.app"]),
+        (["follow", "--help"], ["importlib.metadata", "lichen.node.runtime.service"]),
     ],
     ids=" ".join,
 )

@@ -10,9 +10,9 @@ import pytest
 
 from lichen.apps import PACKAGES, all_apps, app_packages
 from lichen.apps.installed import app_in_traceback
-from lichen.node.apps import left_out_of, run_app_work
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.apps import left_out_of, run_app_work
 
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 GERMAN = {"accept-language": "de"}

@@ -13,13 +13,14 @@ import pytest
 
 import lichen
 from lichen.apps import all_apps
-from lichen.node.app import private_views_of, views_of
+from lichen.node.interface.app import private_views_of, views_of
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.log.reader import _BY_KEY, _COLUMNS
 
 SOURCE = Path(lichen.__file__).parent
 VIEW_PATHS: tuple[str, ...] = (
     "apps",
+    "appkit",
     "sdk",
     "store/views/queries.py",
     "store/views/order.py",
@@ -27,7 +28,7 @@ VIEW_PATHS: tuple[str, ...] = (
     "store/views/statements.py",
 )
 VIEW_PATHS += ("store/views/base.py", "store/current_log.py", "node/private/messages.py")
-VIEW_PATHS += ("node/recovery/shares.py",)
+VIEW_PATHS += ("features/recovery/shares.py",)
 LOG_PATHS = ("store/log/reader.py",)
 FILLINGS = {
     "_direction(page)": "DESC",

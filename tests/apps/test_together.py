@@ -9,11 +9,11 @@ import pytest
 
 from lichen.api.methods import methods_of
 from lichen.apps import all_apps
-from lichen.node.app import App, Call, Item, Kind, NavItem, answer
-from lichen.node.apps import check_names, run_app_work
 from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Watch
-from lichen.node.page import Visit as Asked
+from lichen.node.interface.app import App, Call, Item, Kind, NavItem, answer
+from lichen.node.interface.page import Answer, Moved, Page, Watch
+from lichen.node.interface.page import Visit as Asked
+from lichen.node.runtime.apps import check_names, run_app_work
 from lichen.web.app import TAKEN, WEB_APP
 from lichen.words import N_
 

@@ -2,7 +2,7 @@
 
 from village import Village
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 MISSING = "%" + "M" * 42 + "A=.sha256"
 """A message that nobody has."""

@@ -12,8 +12,8 @@ from peers import JsPeer, wait_until
 from playwright.sync_api import expect
 from scenes import befriend
 
-from lichen.node.home import Home, load_identity
-from lichen.node.recovery.words import words_of
+from lichen.features.recovery.words import words_of
+from lichen.node.runtime.home import Home, load_identity
 from windows import OpenWindow, WebPeer, Window
 
 LAST_POST = "The bees have swarmed."

@@ -8,7 +8,7 @@ from peers import wait_until
 from playwright.sync_api import expect
 from village import Person, bring
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
 HOSTILE = "<img src=x onerror=alert(1)>{detail}" + "W" * 20

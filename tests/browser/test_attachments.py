@@ -11,7 +11,7 @@ from PIL import Image
 from playwright.sync_api import FilePayload, Page, Route, expect
 from recordings import PLACE, mp4
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 TO_DROP = """([name, type, data]) => {

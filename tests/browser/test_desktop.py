@@ -7,8 +7,8 @@ from audit import audit_page
 from playwright.sync_api import expect
 
 from lichen.feed.uris import to_uri
-from lichen.node.autostart import entry_for
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.autostart import entry_for
 from windows import MakeWebPeer, OpenWindow
 
 

@@ -7,7 +7,7 @@ from audit import audit_page
 from playwright.sync_api import Page, expect
 from village import Person, bring
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 STRIP = "[data-peer]"

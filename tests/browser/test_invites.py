@@ -9,7 +9,7 @@ from lichen_room import LichenRoom
 from peers import wait_until
 from playwright.sync_api import expect
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
 NOTE = "<script>alert(1)</script> {name} see you"

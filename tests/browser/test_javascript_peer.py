@@ -9,7 +9,7 @@ from peers import JsPeer, wait_until
 from playwright.sync_api import Page, expect
 from scenes import befriend
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
 pytestmark = pytest.mark.needs("js")

@@ -4,7 +4,7 @@ from audit import audit_page
 from playwright.sync_api import expect
 
 from lichen.lab.world.peers import lab_feed_id
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>{people}' + "W" * 24

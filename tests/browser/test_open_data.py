@@ -8,7 +8,7 @@ from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = "<img src=x onerror=alert(1)>" + "W" * 30

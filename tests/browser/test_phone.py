@@ -20,7 +20,7 @@ from PIL import Image
 from playwright.sync_api import Browser, Page, expect
 from playwright.sync_api import Error as BrowserError
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import FLAGS, NARROW, PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer
 
 sys.path.append(str(Path(__file__).parent.parent / "namespaces"))

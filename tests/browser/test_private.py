@@ -8,8 +8,8 @@ from peers import wait_until
 from playwright.sync_api import Locator, Page, Route, expect
 from village import Person, bring
 
-from lichen.node.paths import segment_of
-from lichen.sdk.chat import PAGE_SIZE
+from lichen.appkit.chat import PAGE_SIZE
+from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"

@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from recovery import LAST_POST, allow_publishing, confirm, living, lose, reach, write_again
 from scenes import befriend
 
-from lichen.node.recovery.words import read_words
+from lichen.features.recovery.words import read_words
 from lichen.store.maintenance.encrypted import EncryptedBackup
 from windows import MakeWebPeer, OpenWindow
 

@@ -7,7 +7,7 @@ from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
 

@@ -5,7 +5,7 @@ import re
 from audit import audit_page
 from playwright.sync_api import expect
 
-from lichen.node.recovery.words import read_words
+from lichen.features.recovery.words import read_words
 from windows import MakeWebPeer, OpenWindow
 
 

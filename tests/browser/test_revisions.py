@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from scenes import befriend
 
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60

@@ -18,7 +18,7 @@ from playwright.sync_api import Browser, Page
 from sizes import sliced
 from village import Person, bring
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, Window
 
 ALL_PAYLOADS = [

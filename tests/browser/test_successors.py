@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
 from lichen.feed.moves import encode_move
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
 OLD = generate_identity(bytes(32))

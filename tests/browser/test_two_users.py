@@ -9,7 +9,7 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, Window
 
 

@@ -7,7 +7,7 @@ import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
-from lichen.node.autostart import unit_for
+from lichen.node.runtime.autostart import unit_for
 from windows import MakeWebPeer, OpenWindow
 
 SYSTEMCTL = """#!/bin/sh

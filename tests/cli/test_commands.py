@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from lichen.cli.commands.identity import OVERRIDE_WORDS
+from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.cli.exits import Exit
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError

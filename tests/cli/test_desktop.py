@@ -18,8 +18,8 @@ import psutil
 import pytest
 
 from lichen.cli import background
-from lichen.node import autostart
 from lichen.node.errors import ApiError
+from lichen.node.runtime import autostart
 from lichen.system.desktop import services
 
 pytestmark = pytest.mark.unix("a desktop file and shell scripts")

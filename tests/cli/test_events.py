@@ -15,7 +15,7 @@ from lichen.cli.commands.peer import events as hearing_module
 from lichen.cli.commands.peer.events import EventPrinter
 from lichen.cli.output import Output
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
-from lichen.node.hub import Hub, Notice
+from lichen.node.runtime.hub import Hub, Notice
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.words import N_, words_for
 

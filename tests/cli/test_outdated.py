@@ -13,8 +13,8 @@ from running_peers import OpenPeer, open_peer, umask  # noqa: F401 (fixtures)
 from lichen import __version__
 from lichen.api import status
 from lichen.api.sessions import LocalSession
-from lichen.node import installation
-from lichen.node.app import answer
+from lichen.node.interface.app import answer
+from lichen.node.runtime import installation
 
 
 @pytest.fixture
@@ -94,7 +94,7 @@ def test_the_remedy_for_a_missing_method_is_the_restart(
 def test_a_replaced_peer_that_cannot_import_says_why(
     beside: Any, replaced: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setitem(sys.modules, "lichen.api.recovery.backups", None)
+    monkeypatch.setitem(sys.modules, "lichen.features.recovery.service.backups", None)
     warning, error = map(json.loads, beside("identity", "backups", "--json").stderr.splitlines())
     assert error["message"] == "Lichen was updated while it was running."
     assert warning["warning"] == f"{error['message']} {error['hint']}"

@@ -31,7 +31,7 @@ def test_version_says_nothing_else(lichen: Callable[..., Any]) -> None:
 def test_version_imports_no_peer() -> None:
     code = (
         "import sys; from lichen.cli.main import run; run(['--version']);"
-        "heavy = {'apsw', 'nacl', 'asyncio', 'structlog', 'msgspec', 'lichen.node.service'};"
+        "heavy = {'apsw', 'nacl', 'asyncio', 'structlog', 'msgspec', 'lichen.node.runtime'};"
         "sys.exit(' '.join(heavy & set(sys.modules)) or 0)"
     )
     ended = subprocess.run([sys.executable, "-c", code], capture_output=True, check=False)
@@ -50,7 +50,8 @@ gc.disable()
 for name in built_in_tree().commands:
     if os.fork() == 0:
         code = run([name, "--help"])
-        print(name, code, *{"lichen.node.peer", "segno"} & set(sys.modules), file=sys.stderr)
+        heavy = {"lichen.node.interface.peer", "segno"}
+        print(name, code, *heavy & set(sys.modules), file=sys.stderr)
         os._exit(0)
     os.wait()
 """

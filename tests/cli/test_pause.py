@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from lichen.cli.commands.identity import OVERRIDE_WORDS
+from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.cli.exits import Exit
 from lichen.store.maintenance.restore import Restore
 

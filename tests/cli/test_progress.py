@@ -4,7 +4,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from lichen.cli.commands.peer.progress import describe_progress
-from lichen.node.progress import Backlog, RateMeter
+from lichen.node.runtime.progress import Backlog, RateMeter
 from lichen.store.views.queries import Behind
 
 RECEIVING = Backlog(200_000, 800_000, 20_000.0, 40.0)

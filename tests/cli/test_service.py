@@ -13,7 +13,7 @@ import pytest
 
 from lichen.cli.output import Output
 from lichen.cli.session import Session
-from lichen.node import autostart
+from lichen.node.runtime import autostart
 from lichen.system.desktop import services
 
 SYSTEMCTL = """#!/bin/sh

@@ -19,8 +19,8 @@ from lichen.cli.main import run
 from lichen.demo import script
 from lichen.demo.neighbourhood import Peers, open_neighbourhood
 from lichen.demo.player import ScriptPlayer
-from lichen.node.home import network_key_default
-from lichen.node.service import Service
+from lichen.node.runtime.home import network_key_default
+from lichen.node.runtime.service import Service
 from lichen.store.binding import read_binding
 
 

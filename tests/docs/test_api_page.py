@@ -13,10 +13,10 @@ from lichen.api.methods import methods_of
 from lichen.api.ssb_server.methods import METHODS as IMITATED
 from lichen.apps import load_apps
 from lichen.feed.message import FeedId
-from lichen.node.app import Method
-from lichen.node.peer import Peer
-from lichen.sdk.methods import method_table
-from lichen.sdk.requests import Request
+from lichen.node.interface.app import Method
+from lichen.node.interface.methods import method_table
+from lichen.node.interface.peer import Peer
+from lichen.node.interface.requests import Request
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 

@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sizes import sized
 
-from lichen.node.reach.tor_control import Control, TorError
+from lichen.features.reach.tor_control import Control, TorError
 
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("100", "1000")))
 NOISE = st.binary(max_size=6)

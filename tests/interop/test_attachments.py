@@ -16,7 +16,7 @@ from PIL import Image
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 METHODS = Path(__file__).with_name("private.js")
 WITH_WEB = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")

@@ -19,9 +19,9 @@ from scenes import MakePeer
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.identity import generate_identity
-from lichen.node.home import Home, Settings, make_private_directory, write_secret
-from lichen.node.peer import Peer
-from lichen.node.service import Service
+from lichen.node.interface.peer import Peer
+from lichen.node.runtime.home import Home, Settings, make_private_directory, write_secret
+from lichen.node.runtime.service import Service
 from lichen.sdk import delete_private, edit_private, react_privately
 
 WAIT_S_MAX = 60

@@ -18,9 +18,9 @@ import install
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.feed.message import FeedState
-from lichen.node.home import Home, write_secret
 from lichen.node.migration.folder import LOGS
 from lichen.node.migration.logs import LogReader
+from lichen.node.runtime.home import Home, write_secret
 from lichen.store.verification.bipf import message_text
 
 SURE = "this key publishes only here and I have its newest message"

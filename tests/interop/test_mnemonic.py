@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from install import modules
+from lichen.features.recovery.words import read_words, words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
-from lichen.node.recovery.words import read_words, words_of
 
 pytestmark = pytest.mark.needs("js-programs")
 

@@ -14,7 +14,7 @@ from statement_log import ANA, DATES, DEADLINE_MS, START_MS, StatementLog, crowd
 import install
 from lichen.apps.circles import content
 from lichen.apps.circles.content import Question, Vote
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 pytestmark = pytest.mark.needs("js-programs")
 

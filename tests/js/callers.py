@@ -13,9 +13,9 @@ from lichen.feed.addresses import parse_net_address
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import encode_signature
-from lichen.node.home import network_key_default
-from lichen.node.keyring import Keyring
 from lichen.node.net.links import Link
+from lichen.node.runtime.home import network_key_default
+from lichen.node.runtime.keyring import Keyring
 from lichen.wire.events import (
     AnswerReceived,
     BodyType,

@@ -14,7 +14,7 @@ from typing import IO, Any, Self
 import orjson
 from peers import CALL_S_MAX, START_S_MAX, PeerError, Process, wait_until
 
-from lichen.node.home import Home
+from lichen.node.runtime.home import Home
 from lichen.wire.connection import Connection
 from lichen.wire.events import (
     AnswerReceived,

@@ -10,8 +10,8 @@ import pytest
 
 from lichen import Peer, connect, library
 from lichen.library import blocking
-from lichen.node.home import Home
 from lichen.node.logs import log
+from lichen.node.runtime.home import Home
 from lichen.system.permissions import is_exposed
 
 pytestmark = pytest.mark.anyio

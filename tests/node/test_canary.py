@@ -23,20 +23,20 @@ from structlog.testing import capture_logs
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
-from lichen.api.tokens import create_token
 from lichen.apps import all_apps
 from lichen.cli.group import build_group
 from lichen.cli.main import run
+from lichen.features.tokens.tokens import create_token
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import MsgId, RawMessage
-from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, Settings, network_key_default
-from lichen.node.paths import segment_of
-from lichen.node.readonly import ReadOnlyService
-from lichen.node.service import Service
+from lichen.node.interface.app import App
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.home import Home, Settings, network_key_default
+from lichen.node.runtime.readonly import ReadOnlyService
+from lichen.node.runtime.service import Service
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system import features
@@ -90,7 +90,7 @@ APPS = (*all_apps(), App("mail", "lichen.apps.social", private_views=(Texts(),))
 @pytest.fixture(autouse=True)
 def _short_syncs(monkeypatch: pytest.MonkeyPatch) -> None:
     """No other peer is there to wait for."""
-    monkeypatch.setattr("lichen.node.offline.sync.QUIET_S", 0.0)
+    monkeypatch.setattr("lichen.features.offline.sync.QUIET_S", 0.0)
 
 
 def holding(folder: Path) -> set[str]:

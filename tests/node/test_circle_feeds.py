@@ -9,14 +9,14 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.features.offline import sync
 from lichen.feed.circles import encode_request
 from lichen.gossip import events
 from lichen.lab.world.peers import lab_feed_id
-from lichen.node import circle_feeds, feed_limit
-from lichen.node.app import App
-from lichen.node.offline import sync
-from lichen.node.peer import Peer
-from lichen.node.service import Service
+from lichen.node.interface.app import App
+from lichen.node.interface.peer import Peer
+from lichen.node.runtime import circle_feeds, feed_limit
+from lichen.node.runtime.service import Service
 
 POST: Any = {"type": "post", "text": "hello"}
 

@@ -21,8 +21,8 @@ from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.lab.conformance.recording import Recorder, Recording, decode, encode
 from lichen.lab.conformance.replay import Compared, DeviationError, replay, replay_in_lab
-from lichen.node import service as service_module
-from lichen.node.home import network_key_default
+from lichen.node.runtime import service as service_module
+from lichen.node.runtime.home import network_key_default
 from lichen.store.store import Store
 from lichen.wire.connection import Connection
 from lichen.wire.events import (

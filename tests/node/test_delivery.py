@@ -12,10 +12,10 @@ from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.gossip import effects, events
-from lichen.node import receipts
-from lichen.node.references import BATCH
-from lichen.node.service import Service
-from lichen.node.shell import Shell
+from lichen.node.runtime import receipts
+from lichen.node.runtime.references import BATCH
+from lichen.node.runtime.service import Service
+from lichen.node.runtime.shell import Shell
 from lichen.store.log import Log, Stored
 from lichen.wire.events import OpenCall
 

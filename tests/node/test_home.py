@@ -14,9 +14,9 @@ import pytest
 from access import expose, has_mode
 
 from lichen.feed.identity import encode_secret_file, generate_identity
-from lichen.node import home as home_module
 from lichen.node.errors import ApiError
-from lichen.node.home import (
+from lichen.node.runtime import home as home_module
+from lichen.node.runtime.home import (
     SOCKET_PATH_BYTES_MAX,
     Home,
     find_home,

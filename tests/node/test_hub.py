@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from lichen.node import limits
-from lichen.node.hub import Hub
+from lichen.node.runtime import limits
+from lichen.node.runtime.hub import Hub
 from lichen.store.errors import StoreReadFailed
 
 OpenPeer = Callable[..., Any]

@@ -23,8 +23,8 @@ def test_a_peer_starts_without_pages_and_methods() -> None:
 
 
 def test_a_client_of_a_running_peer_imports_no_peer() -> None:
-    modules = imported_by("import lichen.api.socket_client, lichen.node.home")
-    assert not modules & {"lichen.store.log", "lichen.gossip", "lichen.node.app"}
+    modules = imported_by("import lichen.api.socket_client, lichen.node.runtime.home")
+    assert not modules & {"lichen.store.log", "lichen.gossip", "lichen.node.interface.app"}
 
 
 def test_every_function_that_an_app_names_exists() -> None:

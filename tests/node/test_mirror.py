@@ -7,8 +7,8 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.apps.mirror import app, replicator
-from lichen.node.apps import run_app_work
-from lichen.node.offline import sync
+from lichen.features.offline import sync
+from lichen.node.runtime.apps import run_app_work
 
 
 @pytest.fixture(autouse=True)

@@ -15,9 +15,9 @@ from lichen.feed.message import FeedId
 from lichen.gossip import events
 from lichen.gossip.status import Choice, Choices, Why
 from lichen.node.errors import ApiError
-from lichen.node.home import Settings
 from lichen.node.neighbours.reasons import REASONS, advice
-from lichen.node.service import Service
+from lichen.node.runtime.home import Settings
+from lichen.node.runtime.service import Service
 from lichen.people.abouts import encode_follow
 from lichen.store.local import SavedAddress
 

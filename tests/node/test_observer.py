@@ -12,7 +12,7 @@ from lichen.feed.identity import generate_identity
 from lichen.gossip import events
 from lichen.gossip.effects import Send
 from lichen.lab.failures.observers import Observer, Order
-from lichen.node.home import network_key_default
+from lichen.node.runtime.home import network_key_default
 from lichen.wire.connection import Connection
 from lichen.wire.events import CallEnded, Command, Identified, Ready
 

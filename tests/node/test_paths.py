@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
-from lichen.node.paths import blob_of, feed_of, message_of, segment_of
+from lichen.node.interface.paths import blob_of, feed_of, message_of, segment_of
 
 
 @given(st.binary(min_size=32, max_size=32))

@@ -10,7 +10,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from lichen.node.processes import run_limited
+from lichen.node.interface.processes import run_limited
 
 NEWLINE = os.linesep.encode()
 
@@ -52,7 +52,7 @@ def test_an_endless_program_is_killed(
     program: str, limits: dict[str, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if "sleep" in program:
-        monkeypatch.setattr("lichen.node.processes.WAITS_PER_CPU_S", 0.1)
+        monkeypatch.setattr("lichen.node.interface.processes.WAITS_PER_CPU_S", 0.1)
     assert asyncio.run(run_limited(python(program), **limits)).code is None  # type: ignore[arg-type]
 
 

@@ -1,6 +1,6 @@
 """The rate of catching up, with a fake clock."""
 
-from lichen.node.progress import BEHIND_MIN, RATE_S_MIN, SAMPLE_S, SAMPLES_MAX, RateMeter
+from lichen.node.runtime.progress import BEHIND_MIN, RATE_S_MIN, SAMPLE_S, SAMPLES_MAX, RateMeter
 
 
 class Clock:

@@ -18,7 +18,7 @@ from structlog.testing import capture_logs
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.node.errors import ApiError
-from lichen.node.home import (
+from lichen.node.runtime.home import (
     NEW_IDENTITY,
     Home,
     make_private_directory,
@@ -42,8 +42,8 @@ from pathlib import Path
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, Settings
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 
 def tell(*words: str) -> None:
     os.write(1, f"{os.getpid()} {' '.join(words)}\\n".encode())

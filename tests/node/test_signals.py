@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.home import Home
+from lichen.node.runtime.home import Home
 
 Start = Callable[..., Any]
 

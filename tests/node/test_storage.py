@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
-from lichen.node import feed_limit
-from lichen.node.offline import sync
+from lichen.features.offline import sync
+from lichen.node.runtime import feed_limit
 
 LONG = {"type": "post", "text": "x" * 7000}
 

@@ -10,9 +10,10 @@ from typing import Any
 import apsw
 import pytest
 
-from lichen.api.maintenance import back_up, restore
+from lichen.features.invites.friend_links import FriendLinks
+from lichen.features.maintenance.service import back_up, restore
 from lichen.node.errors import ApiError
-from lichen.node.home import Home
+from lichen.node.runtime.home import Home
 from lichen.store import local
 
 NOT_SAVED = "in effect, but not saved: disk full"
@@ -106,7 +107,7 @@ def test_what_was_published_is_no_failure(visit: Any) -> None:
 
 def test_a_secret_that_nobody_got_does_not_appear_later(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        links = site.service.friend_links
+        links = FriendLinks.of(site.service)
         with full_disk():
             with pytest.raises(ApiError, match="Nothing was written") as caught:
                 await site.call("lichen.createToken", {"name": "reader"})

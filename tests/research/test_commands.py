@@ -134,7 +134,7 @@ def test_a_peer_and_every_help_need_no_library_of_the_lab() -> None:
         "import sys\n"
         "for name in ('numpy', 'scipy', 'matplotlib', 'numba', 'distributed', 'networkx'):\n"
         "    sys.modules[name] = None\n"
-        "import lichen.node.shell, lichen.apps, lichen.web\n"
+        "import lichen.node.runtime.shell, lichen.apps, lichen.web\n"
         "from lichen.cli.main import run\n"
         "assert run(['start', '--help']) == 0\n"
         "assert run(['lab', 'list']) == 0\n"

@@ -14,8 +14,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "js"))
 
 from callers import Caller
 
-from lichen.node.home import network_key_default
-from lichen.node.keyring import Keyring
+from lichen.node.runtime.home import network_key_default
+from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.policy import Role

@@ -9,12 +9,14 @@ from peers import PeerError
 from running_peers import open_peer, umask, until
 
 from lichen.api.client import OfflineClient
+from lichen.features.invites import approvals, circle_links, friend_links, join
+from lichen.features.invites.friend_links import FriendLinks
+from lichen.features.reach.reach import Reach
 from lichen.feed import short_links
 from lichen.feed.invites import parse_invite
 from lichen.lab.world.peers import lab_feed_id
 from lichen.node.errors import ApiError
-from lichen.node.invites import approvals, circle_links, friend_links, join
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.rooms import limits
 from lichen.rooms.policy import Role
 from lichen.rooms.relay import calls
@@ -92,7 +94,7 @@ async def test_both_sides_restart_and_answer_while_apart(at: Any, peer: Any, unt
 
 async def test_requests_are_bounded_and_end_with_the_link(at: Any, peer: Any) -> None:
     async with peer("ana") as ana, peer("ben") as ben:
-        made, links = await invite(at, ana), ana.friend_links
+        made, links = await invite(at, ana), FriendLinks.of(ana)
         key = links.given[made["id"]].short.id
 
         async def ask(number: int) -> None:
@@ -175,7 +177,7 @@ async def test_the_room_does_not_learn_the_other_addresses(at: Any, peer: Any) -
         return [each.partition(":")[0] for each in link.friend.address.split(";")]
 
     async with peer("ana") as ana:
-        ana.reach.addresses.offer(ana.addresses())
+        Reach.of(ana).addresses.offer(ana.addresses())
         made = await invite(at, ana)
         assert await addresses_in(made["link"]) == ["net", "tunnel"]
         assert await addresses_in(made["short_link"]) == ["tunnel"]

@@ -3,9 +3,9 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from lichen.appkit.private_posts import causal_order
 from lichen.feed.message import MsgId
 from lichen.feed.refs import msg_id_from_bytes
-from lichen.sdk.private_posts import causal_order
 
 KEYS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(8)]
 keys = st.sampled_from(KEYS)

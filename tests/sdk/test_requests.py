@@ -6,11 +6,11 @@ import msgspec
 import pytest
 from msgspec import UNSET, UnsetType
 
-from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
-from lichen.sdk.methods import method_table
-from lichen.sdk.requests import Json, Request, StreamRequest
+from lichen.node.interface.app import App
+from lichen.node.interface.methods import method_table
+from lichen.node.interface.peer import Peer
+from lichen.node.interface.requests import Json, Request, StreamRequest
 from lichen.sdk.testing import peers
 
 

@@ -12,7 +12,7 @@ import pytest
 from lichen.apps import all_apps
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.lab.corpus import generate_corpus
-from lichen.node.app import views_of
+from lichen.node.interface.app import views_of
 from lichen.store.store import Store
 from lichen.store.views import engine, preparation
 from lichen.store.views.base import IndexView

@@ -5,12 +5,12 @@ from typing import Any
 
 from lichen.api.client import OfflineClient
 from lichen.api.pause import SENTENCES
+from lichen.features.recovery.share_messages import make_shares
+from lichen.features.recovery.share_requests import Request
+from lichen.features.recovery.shares import Kept
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import RawMessage
-from lichen.node.keyring import Keyring
-from lichen.node.recovery.share_messages import make_shares
-from lichen.node.recovery.share_requests import Request
-from lichen.node.recovery.shares import Kept
+from lichen.node.runtime.keyring import Keyring
 
 OWNER, *FRIENDS = (generate_identity(bytes([number]) * 32) for number in range(40, 46))
 

@@ -4,8 +4,8 @@ import asyncio
 import socket
 from typing import Any
 
-from lichen.node.home import Home
 from lichen.node.net.local import LOOPBACK, find_dial
+from lichen.node.runtime.home import Home
 from lichen.system import sockets
 from lichen.wire.events import Ready
 

@@ -20,8 +20,8 @@ from lichen.apps import all_apps
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.node.home import Home, Settings, make_private_directory, write_secret
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings, make_private_directory, write_secret
+from lichen.node.runtime.service import Service
 
 WAIT_S_MAX = 30.0
 """The timeout of every wait; nothing here should take nearly as long."""

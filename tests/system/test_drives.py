@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from commanding import run_command
 
-from lichen.node.home import Home, sharing_warning
+from lichen.node.runtime.home import Home, sharing_warning
 from lichen.system import drives
 
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from lichen.feed.identity import generate_identity
-from lichen.node.home import Home, load_identity, write_secret
+from lichen.node.runtime.home import Home, load_identity, write_secret
 from lichen.system import files
 
 

@@ -10,8 +10,8 @@ import lichen
 from lichen.api.socket_client import SocketClient, is_running, running_peer
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, load_identity
 from lichen.node.net import local
+from lichen.node.runtime.home import Home, load_identity
 from lichen.system import sockets
 
 

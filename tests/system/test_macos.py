@@ -9,7 +9,7 @@ import pytest
 import trustme
 import truststore
 
-from lichen.node.processes import run_limited
+from lichen.node.interface.processes import run_limited
 from lichen.system import processes, sockets
 
 HOG = "import time; kept = b'x' * (200 << 20); print('fits', flush=True); time.sleep({})"

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from lichen.node.autostart import LOGO
+from lichen.node.runtime.autostart import LOGO
 from lichen.system import files
 from lichen.system.desktop import macos, windows, xdg
 

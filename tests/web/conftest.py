@@ -11,8 +11,8 @@ import pytest
 
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
-from lichen.node.home import Home, Settings
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.web.server import open_web
 
 

@@ -9,7 +9,7 @@ import pytest
 from access import has_mode
 
 from lichen.feed.identity import generate_identity
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.web import limits
 from lichen.web.access import DAY_S, SESSIONS_SETTING, Access, folder_for_browsers
 

@@ -9,8 +9,8 @@ from running_peers import WAIT_S_MAX
 
 from lichen.apps.private.pages.paths import path_of
 from lichen.gossip import events
-from lichen.node.page import OwnVisit, Visit
-from lichen.node.shell import Shell
+from lichen.node.interface.page import OwnVisit, Visit
+from lichen.node.runtime.shell import Shell
 from lichen.sdk import ApiError
 from lichen.sdk.testing import peers
 from lichen.web import delivery

@@ -9,10 +9,10 @@ import pytest
 
 from lichen.feed import invites
 from lichen.feed.uris import to_uri
-from lichen.node.autostart import Autostart
 from lichen.node.errors import ApiError
-from lichen.node.home import SESSIONS_SETTING
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.autostart import Autostart
+from lichen.node.runtime.home import SESSIONS_SETTING
 
 Play = Callable[[Any], None]
 FROM_FILE = {

@@ -13,7 +13,7 @@ from PIL import Image
 from starlette.datastructures import UploadFile
 
 from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Shown, Upload
+from lichen.node.interface.page import Answer, Moved, Shown, Upload
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.web import limits
 from lichen.web.forms import FormDeduplicator

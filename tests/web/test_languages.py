@@ -16,7 +16,7 @@ from access import expose
 from starlette.routing import compile_path
 
 from lichen.feed.refs import msg_id_from_bytes
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.system import features
 from lichen.web.app import WEB_APP
 from lichen.web.frame import FrameBuilder

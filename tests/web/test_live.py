@@ -9,9 +9,9 @@ from urllib.parse import quote
 import msgspec
 import pytest
 
-from lichen.node.app import App, NavItem
 from lichen.node.errors import ApiError
-from lichen.node.page import OwnVisit, Visit, Watch
+from lichen.node.interface.app import App, NavItem
+from lichen.node.interface.page import OwnVisit, Visit, Watch
 from lichen.web import limits, live
 from lichen.web.live import PING, Live
 from lichen.web.navigation import Places

@@ -9,8 +9,8 @@ from urllib.parse import quote
 import pytest
 
 from lichen.feed.boxes.links import reveals_key
-from lichen.node import key_guard
-from lichen.node.key_guard import KeyRefused
+from lichen.node.runtime import key_guard
+from lichen.node.runtime.key_guard import KeyRefused
 
 Visit = Callable[[Any], None]
 BLOB, KEY = f"&{'A' * 43}=.sha256", f"ab+/{'c' * 38}A="

@@ -11,12 +11,12 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api as circles
 from lichen.apps.circles import questions
-from lichen.cli.commands import identity
+from lichen.cli.commands import allow_publishing as identity
 from lichen.feed.message import FeedState
 from lichen.gossip.effects import SaveGuard
 from lichen.gossip.limits import GUARD_PEERS_MIN
-from lichen.node.paths import segment_of
-from lichen.node.publishing import DUTIES_WAIT, GUARD_WAITS
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.publishing import DUTIES_WAIT, GUARD_WAITS
 from lichen.web.frame import PEERS_ASKED_MIN
 from lichen.web.pages.status import OVERRIDE_WORDS
 

@@ -22,8 +22,8 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, Settings
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.web import server as web
 
 WAIT_S_MAX = 60.0

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any
 
 from lichen.gossip import events
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.errors import DAMAGED, StoreReadFailed
 
 Play = Callable[[Any], None]

@@ -13,9 +13,9 @@ from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
 from lichen.gossip.exchange.blob_requests import BlobRequest, parse_ids, parse_request
 from lichen.gossip.limits import BLOB_FRAME_BYTES
-from lichen.node.app import Binary, Item, Method, answer, source
 from lichen.node.attachments.files import attach_path
 from lichen.node.errors import ApiError, ServerError
+from lichen.node.interface.app import Binary, Item, Method, answer, source
 from lichen.node.net.blob_quota import KINDS, QUOTA_BYTES_MAX, QUOTA_BYTES_MIN, quota_of, survey
 from lichen.node.net.blobs import ADDED, PINNED
 from lichen.node.values import to_json

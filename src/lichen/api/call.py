@@ -1,14 +1,15 @@
 """The call object of the peer's own methods, with the parsing of its arguments."""
 
-from collections.abc import AsyncIterator, Callable, Sequence
-from typing import TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from typing import Any, TypeVar
 
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, Item
 from lichen.node.errors import ApiError
-from lichen.node.service import Service
+from lichen.node.interface.app import Call, Item, Method
+from lichen.node.interface.methods import typed_methods
+from lichen.node.runtime.service import Service
 from lichen.words import N_
 
 Options = TypeVar("Options")
@@ -53,3 +54,11 @@ class OwnCall(Call):
             change(chosen)
         elif chosen is not None:
             raise ApiError("usage", N_("{method} takes true or false.", method=method))
+
+
+OwnHandler = Callable[[Service, Any], Awaitable[object] | AsyncIterator[object]]
+
+
+def own_methods(*handlers: OwnHandler) -> dict[str, Method]:
+    """Return a method for each ``async def name(service, request)``; see ``method_table``."""
+    return typed_methods(handlers, lambda call: call.service)

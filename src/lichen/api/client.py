@@ -18,11 +18,11 @@ from lichen.api.call import OwnCall
 from lichen.api.sessions import LOCAL_API
 from lichen.api.socket_client import connect_socket, decode_item
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import App, Binary, Encoded
-from lichen.node.apps import left_out_of
 from lichen.node.errors import ApiError, from_store_error, store_errors
-from lichen.node.home import Home, Settings
-from lichen.node.service import Service
+from lichen.node.interface.app import App, Binary, Encoded
+from lichen.node.runtime.apps import left_out_of
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.store.errors import DataDirLocked, NotSaved, NotWritable
 from lichen.wire.events import BodyType
 from lichen.words import N_
@@ -141,7 +141,7 @@ class Opener:
 
     async def open_read_only(self, *, is_writable: bool) -> Client:
         """Open the directory for read-only methods. Raises ApiError."""
-        from lichen.node.readonly import ReadOnlyService  # noqa: PLC0415 (rarely needed)
+        from lichen.node.runtime.readonly import ReadOnlyService  # noqa: PLC0415 (rarely needed)
 
         return await self._open(
             ReadOnlyService(

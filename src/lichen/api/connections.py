@@ -15,9 +15,8 @@ from lichen.gossip import events
 from lichen.gossip.connections.schedule import AddressStatus
 from lichen.gossip.connections.session import PeerStatus
 from lichen.gossip.status import Choice
-from lichen.node.app import Method, answer
 from lichen.node.errors import ApiError
-from lichen.node.home import HOPS_MAX
+from lichen.node.interface.app import Method, answer
 from lichen.node.neighbours.reasons import (
     REASONS,
     advice_for,
@@ -29,6 +28,7 @@ from lichen.node.net.connect import parse_peer_address, reach
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, MODES
 from lichen.node.net.transports.proxy import find_problem, set_proxy
+from lichen.node.runtime.home import HOPS_MAX
 from lichen.node.values import phrase_json, to_json
 from lichen.words import N_
 

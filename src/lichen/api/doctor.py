@@ -12,14 +12,14 @@ from contextlib import suppress
 import apsw
 import msgspec
 
+from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.feed.message import FeedId
-from lichen.node.apps import failed_folds, left_out_of
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
-from lichen.node.publishing import publishing_of
-from lichen.node.recovery.backups import OVERDUE
-from lichen.node.service import Service
+from lichen.node.runtime.apps import failed_folds, left_out_of
+from lichen.node.runtime.publishing import publishing_of
+from lichen.node.runtime.service import Service
 from lichen.store.errors import (
     DAMAGED,
     DAMAGES,
@@ -286,7 +286,7 @@ def _blobs(service: Service) -> Iterator[Finding]:
 
 
 def _backups(service: Service) -> Iterator[Finding]:
-    status = service.backups.status()
+    status = Backups.of(service).status()
     if not status.folder:
         return
     words = status.describe(lambda at: moment_at(at).strftime("%Y-%m-%d %H:%M"))

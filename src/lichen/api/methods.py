@@ -6,21 +6,22 @@ The docstrings of handlers in this package are the text of docs/reference/api.md
 
 import asyncio
 from collections import ChainMap
-from collections.abc import AsyncGenerator, AsyncIterator, MutableMapping, Sequence
+from collections.abc import AsyncGenerator, MutableMapping, Sequence
 from functools import partial
 
 import msgspec
 
 from lichen.api import stop
 from lichen.api.call import OwnCall
+from lichen.features import load_features
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_msg_id
 from lichen.feed.uris import from_uri
-from lichen.node.app import App, Call, Encoded, Item, Method, answer, source
 from lichen.node.errors import ApiError, ServerError
+from lichen.node.interface.app import App, Call, Encoded, Item, Method, answer
 from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored, open_with
@@ -172,18 +173,6 @@ async def graph(call: OwnCall) -> JsonValue:
     return found  # type: ignore[return-value]
 
 
-def import_file(call: OwnCall) -> AsyncIterator[Item]:
-    """Import a file of JSON messages, also gzipped, or the folder or log of a JavaScript peer.
-
-    Takes ``{path, noViews, waitAudit}`` as ``lichen import`` does. ``verify: "all"`` checks every
-    signature at once, and ``onlyNew`` reads only what a folder has gained since its import. Streams
-    ``{read, accepted, duplicates, forks, refused, rejected, unaudited, cut, paused, done}``.
-    """
-    from lichen.api.file_import import run_import  # noqa: PLC0415 (rarely needed)
-
-    return run_import(call)
-
-
 METHODS: dict[str, Method] = {
     "whoami": answer(whoami, reads="always"),
     "manifest": answer(manifest, reads="always"),
@@ -195,11 +184,9 @@ METHODS: dict[str, Method] = {
     "lichen.hops": answer(hops, reads="always"),
     "lichen.publishMany": answer(publish_many),
     "lichen.resolve": answer(resolve, reads="always"),
-    "lichen.importFile": source(import_file),
 }
-
-
-RECOVERY = [f"recovery.{part}" for part in ("words", "comeback", "backups", "shares", "move")]
+MODULES = ("status", "connections", "ssb_server.methods", "blobs", "pause")
+"""The other modules of this package that have methods."""
 
 
 def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
@@ -207,13 +194,11 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
 
     A table is imported when a name is looked up that no earlier table has.
     """
-    before_apps = ("status", "connections", "ssb_server.methods", "blobs", "maintenance", "pause")
-    after_apps = ("invites", "offline", "tokens", "devices", "reach", "radio", *RECOVERY)
     return ChainMap(
         METHODS | stop.METHODS,  # stopping imports nothing, so it works after an update
-        *(later(f"lichen.api.{module}:METHODS") for module in before_apps),
+        *(later(f"lichen.api.{module}:METHODS") for module in MODULES),
         *(later(partial(_methods_for, app)) for app in apps),
-        *(later(f"lichen.api.{module}:METHODS") for module in after_apps),
+        *(later(partial(dict, feature.methods)) for feature in load_features()),
     )
 
 

@@ -7,9 +7,9 @@ import asyncio
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Method, answer
 from lichen.node.errors import store_errors
-from lichen.node.service import Service
+from lichen.node.interface.app import Method, answer
+from lichen.node.runtime.service import Service
 from lichen.node.values import pause_json
 from lichen.store.errors import ONLY_COPY, THIS_BRANCH
 from lichen.words import N_, Words

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.node.errors import ApiError
-from lichen.node.home import HOPS_DEFAULT
+from lichen.node.runtime.home import HOPS_DEFAULT
 from lichen.store.errors import opening
 from lichen.store.maintenance.files import LOCAL_FILE
 from lichen.store.schema import is_absent, open_to_read

@@ -13,14 +13,15 @@ from contextlib import aclosing, suppress
 import orjson
 
 from lichen.api.call import OwnCall
+from lichen.features import load_features
 from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_json
-from lichen.node.app import Binary, Encoded, Item, Method
 from lichen.node.errors import ApiError, ServerError, from_store_error
-from lichen.node.installation import is_replaced, replaced_error
+from lichen.node.interface.app import Binary, Encoded, Item, Method
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.net.links import Link, LinkOwner
-from lichen.node.service import LocalApi, Service
+from lichen.node.runtime.installation import is_replaced, replaced_error
+from lichen.node.runtime.service import LocalApi, Service
 from lichen.store.errors import StoreError
 from lichen.wire.events import (
     Answer,
@@ -282,5 +283,5 @@ def _encode(value: Item) -> tuple[bytes, BodyType]:
         return encode_compact(value).encode("utf-8", "replace"), BodyType.JSON
 
 
-LOCAL_API = LocalApi(later("lichen.api.methods:methods_of"), LocalSession)
+LOCAL_API = LocalApi(later("lichen.api.methods:methods_of"), LocalSession, load_features())
 """The API that every ``Service`` is created with."""

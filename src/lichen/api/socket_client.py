@@ -9,11 +9,11 @@ import orjson
 
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.feed.message import FeedId
-from lichen.node import limits
 from lichen.node.errors import parse_error, stopped_error
-from lichen.node.home import Home
 from lichen.node.net.links import Link, LinkOwner
 from lichen.node.net.local import find_dial
+from lichen.node.runtime import limits
+from lichen.node.runtime.home import Home
 from lichen.system.permissions import is_own
 from lichen.wire.connection import Connection
 from lichen.wire.events import (

@@ -8,13 +8,13 @@ import msgspec
 from lichen.api.call import OwnCall
 from lichen.api.connections import with_dates
 from lichen.api.doctor import distrusted_peers, examine, free_bytes
-from lichen.api.reach import reach_json
-from lichen.api.recovery.backups import backups_json
 from lichen.api.ssb_server.server import status_members
+from lichen.features.reach.service import reach_json
+from lichen.features.recovery.service.backups import backups_json
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Item, Method, answer, source
-from lichen.node.installation import is_replaced
-from lichen.node.publishing import publishing_json
+from lichen.node.interface.app import Item, Method, answer, source
+from lichen.node.runtime.installation import is_replaced
+from lichen.node.runtime.publishing import publishing_json
 from lichen.node.values import pause_json, phrase_json, to_json
 from lichen.store.store import Store
 from lichen.version import __version__

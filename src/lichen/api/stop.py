@@ -5,8 +5,8 @@ import os
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Method, answer
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Method, answer
 from lichen.words import N_
 
 DELAY_S = 0.5

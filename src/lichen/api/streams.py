@@ -18,11 +18,11 @@ from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node import limits
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored
+from lichen.node.runtime import limits
 from lichen.store.log import Log, Stored
 from lichen.store.views.base import IndexView
 from lichen.store.views.queries import EVERYTHING, Found, LogPage

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from lichen.node.apps import Apps
+    from lichen.node.runtime.apps import Apps
 
 PACKAGES: Sequence[str] = (
     "lichen.apps.social",

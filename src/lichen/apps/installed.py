@@ -14,8 +14,8 @@ from lichen.node.logs import log
 from lichen.words import N_, add_locale
 
 if TYPE_CHECKING:
-    from lichen.node.app import App
-    from lichen.node.apps import Apps
+    from lichen.node.interface.app import App
+    from lichen.node.runtime.apps import Apps
 
 GROUP = "lichen.apps"
 
@@ -46,7 +46,7 @@ def folder_of(package: str) -> Path:
 
 def load(packages: Sequence[str]) -> "Apps":
     """Import the apps of these packages and the installed ones. Raises ApiError."""
-    from lichen.node.apps import Apps, LeftOut, check_app, check_names  # noqa: PLC0415
+    from lichen.node.runtime.apps import Apps, LeftOut, are_built_in, check_app, check_names  # noqa: PLC0415
 
     apps, left_out = [_import_app(package) for package in packages], []
     for package, distribution in installed_packages().items():
@@ -60,8 +60,7 @@ def load(packages: Sequence[str]) -> "Apps":
             left_out.append(LeftOut(package, *_describe_failure(package, distribution, reason)))
         else:
             apps.append(app)
-    # The check imports every page and method. A test checks Lichen's own apps among themselves.
-    if not all(app.package.startswith("lichen.apps.") for app in apps):
+    if not are_built_in(apps):
         from lichen.api.methods import methods_of  # noqa: PLC0415
 
         check_names(apps, methods_of(()))
@@ -85,11 +84,11 @@ def can_load(package: str) -> bool:
 
 
 def _import_app(package: str) -> "App":
-    from lichen.node.app import App  # noqa: PLC0415 (slow, and only for a peer)
+    from lichen.node.interface.app import App  # noqa: PLC0415 (slow, and only for a peer)
 
     app = import_module(f"{package}.app").APP
     if not isinstance(app, App):
-        raise TypeError("APP is no lichen.node.app.App")
+        raise TypeError("APP is no lichen.node.interface.app.App")
     return app
 
 

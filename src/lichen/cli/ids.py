@@ -9,8 +9,8 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from lichen.cli.exits import Exit
+from lichen.cli.members import list_member, member, text_member
 from lichen.cli.output import AmbiguousId
-from lichen.cli.session import list_member, member, text_member
 from lichen.cli.terminal import safe_line, short_id, short_name
 from lichen.cli.words import WORDS, _
 from lichen.feed.pasted import ELLIPSIS, clean_pasted, feed_in

@@ -15,10 +15,11 @@ from msgspec.structs import replace
 
 from lichen.cli.command import usage_error
 from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.members import list_member, member, text_member
 from lichen.cli.output import AmbiguousId, Output
 from lichen.cli.publishing import attach_files, check_files, read_stdin
 from lichen.cli.retry import offer_retry
-from lichen.cli.session import Session, list_member, member, text_member
+from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
@@ -26,7 +27,7 @@ from lichen.system import shell
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.sdk.requests import Request
+    from lichen.node.interface.requests import Request
 
 Result = TypeVar("Result")
 

@@ -2,8 +2,8 @@
 
 from typing import TYPE_CHECKING
 
+from lichen.cli.members import member, number_member, text_member
 from lichen.cli.output import Output
-from lichen.cli.session import member, number_member, text_member
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue

@@ -2,8 +2,8 @@
 
 from lichen.api.socket_client import SocketClient, is_running
 from lichen.node.errors import ApiError
-from lichen.node.home import Home
-from lichen.node.installation import RESTART, replaced_error
+from lichen.node.runtime.home import Home
+from lichen.node.runtime.installation import RESTART, replaced_error
 from lichen.version import __version__
 from lichen.words import N_
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
+from lichen.cli.members import list_member, member, text_member
 from lichen.cli.output import AmbiguousId, Output
-from lichen.cli.session import list_member, member, text_member
 from lichen.cli.terminal import safe_line, short_id, short_name
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue

@@ -4,17 +4,18 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
+from lichen.appkit.private_requests import PublishedPrivately
 from lichen.apps.groups.api import WriteToGroup
 from lichen.apps.private.api import WritePrivately
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
+from lichen.cli.members import list_member, number_member, text_member
 from lichen.cli.mentions import TypedText, publish_text
 from lichen.cli.output import Output
 from lichen.cli.private_groups import find_group, group_label, warn_if_exposed
-from lichen.cli.session import Session, list_member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
-from lichen.sdk.private_requests import PublishedPrivately
 
 
 async def write_to_people(

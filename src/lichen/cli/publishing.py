@@ -11,9 +11,9 @@ import msgspec
 
 from lichen.cli.command import usage_error
 from lichen.cli.exits import Exit
+from lichen.cli.members import member, number_member, text_member
 from lichen.cli.output import Output
 from lichen.cli.retry import BATCH_BYTES_MAX, PIPED
-from lichen.cli.session import member, number_member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.texts import TextError, decode_text

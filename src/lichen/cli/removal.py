@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator
 
-from lichen.cli.commands.storage import report_space, size_member
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.members import count_member, list_member, member, text_member
 from lichen.cli.rendering import indented
-from lichen.cli.session import Session, count_member, list_member, member, text_member
+from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import _
+from lichen.features.maintenance.commands.storage import report_space, size_member
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 

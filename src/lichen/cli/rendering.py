@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, cast
 
 from lichen.cli.app import LineRenderer, NameLookup
 from lichen.cli.ids import Names
+from lichen.cli.members import member, number_member, text_member
 from lichen.cli.output import Output
-from lichen.cli.session import member, number_member, text_member
 from lichen.cli.terminal import safe_block, safe_line, short_id
 from lichen.cli.tree import find_line
 from lichen.cli.words import WORDS, _
@@ -20,8 +20,8 @@ from lichen.text.markdown import blocks_of
 from lichen.words import moment_at
 
 if TYPE_CHECKING:
-    from lichen.node.delivery_state import Delivery
-    from lichen.sdk.private_requests import DecryptedPost
+    from lichen.appkit.private_requests import DecryptedPost
+    from lichen.node.interface.delivery_state import Delivery
 
 INDENT = "    "
 """The indentation of a message's body below its header."""

@@ -7,11 +7,11 @@ offline. The same methods are available in both cases.
 import os
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
-from string import Formatter
 from typing import TYPE_CHECKING
 
 import msgspec
 
+from lichen.cli.ids import resolve_id
 from lichen.cli.output import Output
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, START, Plain, plain
 from lichen.cli.words import WORDS, _
@@ -21,8 +21,9 @@ from lichen.node.logs import log
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.api.maintenance_client import MaintenanceClient
-    from lichen.node.home import Home, Settings
+    from lichen.features.maintenance.client import MaintenanceClient
+    from lichen.node.interface.requests import Request, Result
+    from lichen.node.runtime.home import Home, Settings
 
 
 class Session:
@@ -39,7 +40,7 @@ class Session:
     @property
     def home(self) -> "Home":
         """Return the data directory."""
-        from lichen.node.home import find_home  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.node.runtime.home import find_home  # noqa: PLC0415 (slow, and not for --help)
 
         home = self._values["home"]
         return find_home(os.fspath(home) if isinstance(home, str | os.PathLike) else None)
@@ -88,7 +89,7 @@ class Session:
 
     def settings_in(self, home: "Home") -> "Settings":
         """Return the settings for a run in a data directory. Raises ApiError."""
-        from lichen.node.home import Settings  # noqa: PLC0415
+        from lichen.node.runtime.home import Settings  # noqa: PLC0415
 
         known = set(Settings.__struct_fields__)
         given = self.given(home)
@@ -114,12 +115,24 @@ class Session:
         async with self.client() as client:
             return await client.call(method, *args)
 
+    async def ask(self, request: "Request[Result]", **kinds: str) -> "Result":
+        """Connect, send one request, and return its result. Raises ApiError.
+
+        ``kinds`` names the members that hold a typed name or a short id, as in ``id=FEED``. They
+        are resolved first, unless they are None.
+        """
+        async with self.client() as client:
+            for name, kind in kinds.items():
+                if (typed := getattr(request, name)) is not None:
+                    setattr(request, name, await resolve_id(client, typed, kind))
+            return await request.call(client)
+
     @asynccontextmanager
     async def maintenance_client(
         self, *, repairs: bool = False
     ) -> AsyncIterator["MaintenanceClient"]:
         """Yield a client for maintenance methods, which work without opening the stores."""
-        from lichen.api.maintenance_client import (  # noqa: PLC0415 (not for --help)
+        from lichen.features.maintenance.client import (  # noqa: PLC0415 (not for --help)
             RepairClient,
             open_maintenance,
         )
@@ -177,39 +190,3 @@ log_to_stderr = log.to_stderr
 def warn_of_new_identity(out: Output, home: "Home") -> None:
     """Say that an identity was created, also to scripts: the folder may have been mistyped."""
     out.alert(_("Created a new identity in {path}").format(path=home.secret))
-
-
-def member(value: JsonValue, *path: str) -> JsonValue:
-    """Return the value at a path of keys in nested JSON objects, or None if it is absent."""
-    for key in path:
-        value = value.get(key) if isinstance(value, dict) else None
-    return value
-
-
-def text_member(value: JsonValue, *path: str) -> str:
-    """Return the string at a path of keys, or "" if there is none."""
-    found = member(value, *path)
-    return found if isinstance(found, str) else ""
-
-
-def number_member(value: JsonValue, *path: str) -> float:
-    """Return the number at a path of keys, or 0 if there is none."""
-    found = member(value, *path)
-    return found if isinstance(found, int | float) and not isinstance(found, bool) else 0
-
-
-def list_member(value: JsonValue, *path: str) -> list[JsonValue]:
-    """Return the list at a path of keys, or an empty one if there is none."""
-    found = member(value, *path)
-    return found if isinstance(found, list) else []
-
-
-def count_member(value: JsonValue, *path: str) -> str:
-    """Return the count at a path of keys, formatted for display."""
-    return WORDS.number(int(number_member(value, *path)))
-
-
-def with_counts(words: str, record: JsonValue, **others: object) -> str:
-    """Fill a text's placeholders with the formatted counts in a record, or from ``others``."""
-    names = filter(None, (name for _, name, _, _ in Formatter().parse(words)))
-    return words.format_map({name: count_member(record, name) for name in names} | others)

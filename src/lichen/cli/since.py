@@ -8,7 +8,7 @@ import click
 from msgspec import convert, structs
 
 from lichen.cli.command import PAGE_MAX
-from lichen.cli.session import member, number_member
+from lichen.cli.members import member, number_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -16,7 +16,7 @@ from lichen.words import moment_at
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.sdk.requests import StreamRequest
+    from lichen.node.interface.requests import StreamRequest
 
 Asked = dict[str, JsonValue]
 Item = TypeVar("Item")
@@ -75,7 +75,7 @@ class Since(NamedTuple):
     ) -> list[Any]:
         """Return a page of a request's results, or of a named source, as ``fill`` does."""
         if not isinstance(method, str):
-            from lichen.sdk.requests import result_type  # noqa: PLC0415 (few commands need it)
+            from lichen.node.interface.requests import result_type  # noqa: PLC0415 (few commands need it)
 
             asked = dict(zip(method.__struct_encode_fields__, structs.astuple(method), strict=True))
             kind: Any = type(method)

@@ -1,22 +1,24 @@
-"""The registry of commands and message renderers, from the core and from all apps.
+"""The registry of commands and message renderers, from the core, the features and all apps.
 
-Built-in apps are searched first. Finding installed apps is slow, so it happens only for ``--help``,
-an unknown command or an unknown message type.
+They are searched in that order, and imported only as far as needed. Finding installed apps is slow,
+so it happens only for ``--help``, an unknown command or an unknown message type.
 """
 
 import importlib
 import re
+from collections.abc import Iterator
 from functools import cache
 from typing import NamedTuple
 
 from lichen.apps import PACKAGES, app_packages
 from lichen.cli.app import Commands
+from lichen.cli.commands import LAST
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.words import add_locale
 
 OURS = "lichen.cli"
-"""The package whose commands belong to no app."""
+"""The package that stands for the commands of the core and of its features."""
 
 
 class NameTakenError(ValueError):
@@ -64,8 +66,24 @@ class Tree:
             if error.name == holder:
                 return
             raise
-        brought: Commands = module.COMMANDS
-        base = module.__package__ or app
+        self._add(app, module.__package__ or app, module.COMMANDS)
+
+    def add_features(self) -> None:
+        """Register the commands of the features."""
+        from lichen.features import load_features  # noqa: PLC0415 (not for every command)
+
+        for feature in load_features():
+            sections = {
+                _(title): {name: (module, _(words)) for name, (module, words) in section.items()}
+                for title, section in feature.commands.items()
+            }
+            self._add(OURS, f"lichen.features.{feature.name}", Commands(sections))
+        for listed in self.sections.values():
+            for name in LAST:
+                if name in listed:
+                    listed[name] = listed.pop(name)
+
+    def _add(self, app: str, base: str, brought: Commands) -> None:
         commands = {
             name: _place(app, base, inner, f"{name}_command")
             for section in brought.sections.values()
@@ -116,7 +134,9 @@ def _describe_error(app: str, error: Exception) -> str:
 def built_in_tree() -> Tree:
     """Return the tree of built-in apps. ``whole_tree`` extends it in place."""
     tree = Tree()
-    for app in (OURS, *PACKAGES):
+    tree.add(OURS)
+    tree.add_features()
+    for app in PACKAGES:
         tree.add(app)
     return tree
 
@@ -159,7 +179,22 @@ def broken_commands() -> list[str]:
 
 def find_command(name: str) -> Location | None:
     """Return the location of a command, or None if there is none with this name."""
-    return built_in_tree().commands.get(name) or whole_tree().commands.get(name)
+    for tree in _growing_trees():
+        if name in tree.commands:
+            return tree.commands[name]
+    return None
+
+
+def _growing_trees() -> Iterator[Tree]:
+    tree = Tree()
+    tree.add(OURS)
+    yield tree
+    tree.add_features()
+    yield tree
+    for app in PACKAGES:
+        tree.add(app)
+        yield tree
+    yield whole_tree()
 
 
 def find_line(type_name: str) -> Location | None:

@@ -9,9 +9,9 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.demo import script
-from lichen.node.apps import run_app_work
-from lichen.node.home import Home, Settings
-from lichen.node.service import Service
+from lichen.node.runtime.apps import run_app_work
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.people.abouts import encode_follow, encode_profile
 from lichen.web.frame import DEMO_SETTING
 

@@ -14,7 +14,7 @@ from lichen.demo.neighbourhood import Peers, catch_up, connect
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
-from lichen.node.hub import content_of
+from lichen.node.runtime.hub import content_of
 from lichen.store.log import Stored
 
 PACE_S = 20.0

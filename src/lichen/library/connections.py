@@ -21,12 +21,12 @@ from lichen.library.channel import Channel
 from lichen.library.client import Client
 from lichen.library.errors import ConnectError
 from lichen.node.errors import ApiError
-from lichen.node.home import PORT_DEFAULT, find_home, network_key_default
-from lichen.node.keyring import Keyring
 from lichen.node.net.endpoints import dial_reason, find_parts, transports_over
 from lichen.node.net.local import Dial, find_dial
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import parse_proxy
+from lichen.node.runtime.home import PORT_DEFAULT, find_home, network_key_default
+from lichen.node.runtime.keyring import Keyring
 from lichen.system.permissions import is_own
 from lichen.wire.connection import Connection
 

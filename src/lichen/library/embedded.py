@@ -12,10 +12,10 @@ from lichen.library.client import Client
 from lichen.library.connections import Location, open_socket, parse_key
 from lichen.library.errors import DisconnectedError, StartError
 from lichen.node.errors import ApiError
-from lichen.node.home import BLOB_LIMIT_DEFAULT, BLOB_LIMIT_MAX, Settings, find_home
+from lichen.node.runtime.home import BLOB_LIMIT_DEFAULT, BLOB_LIMIT_MAX, Settings, find_home
 
 if TYPE_CHECKING:
-    from lichen.node.service import Service
+    from lichen.node.runtime.service import Service
 
 
 class Peer(Client):
@@ -39,7 +39,7 @@ class Peer(Client):
         blob_limit: int = BLOB_LIMIT_DEFAULT,
         timeout_s: float = TIMEOUT_S,
     ) -> None:
-        from lichen.node.home import HOPS_MAX  # noqa: PLC0415 (a client needs no store)
+        from lichen.node.runtime.home import HOPS_MAX  # noqa: PLC0415 (a client needs no store)
 
         if not os.fspath(folder):  # it would mean the user's own peer
             raise ValueError("folder must not be empty.")

@@ -5,9 +5,9 @@ import os
 from lichen.apps import load_apps
 from lichen.daemon import Frontend, Run
 from lichen.library.errors import StartError
-from lichen.node.home import Home
 from lichen.node.logs import log
 from lichen.node.migration.folder import is_ssb_folder
+from lichen.node.runtime.home import Home
 from lichen.store.binding import LOG_FILE
 
 

@@ -6,7 +6,6 @@ before it is called.
 
 from collections.abc import Callable, Iterator
 from functools import cache, partial
-from pkgutil import resolve_name
 from typing import Any
 
 
@@ -33,6 +32,12 @@ class _Later:
         return len(self._value())
 
 
+def _import(source: str) -> object:
+    from pkgutil import resolve_name  # noqa: PLC0415 (not for --help)
+
+    return resolve_name(source)
+
+
 def later(source: str | Callable[[], object]) -> Any:
     """Return a proxy that imports ``"module:name"``, or calls a function, on first use."""
-    return _Later(partial(resolve_name, source) if isinstance(source, str) else source)
+    return _Later(partial(_import, source) if isinstance(source, str) else source)

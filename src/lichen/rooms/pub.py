@@ -6,17 +6,17 @@ just before a crash is followed at the next start.
 
 from collections.abc import Mapping
 
+from lichen.features.invites.friend_links import REFUSALS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
 from lichen.gossip.events import DisclosureChanged, PeerDismissed
-from lichen.node.automatic import automatic
 from lichen.node.errors import ApiError
-from lichen.node.invites.friend_links import REFUSALS
 from lichen.node.invites.guests import Guests
 from lichen.node.logs import log
 from lichen.node.net.links import Link
-from lichen.node.publishing import DUTY_REFUSED, publishing_of
-from lichen.node.service import Service
+from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.publishing import DUTY_REFUSED, publishing_of
+from lichen.node.runtime.service import Service
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.server import Server

@@ -11,8 +11,14 @@ import msgspec
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.home import Home, Settings, load_identity, network_key_default, write_secret
-from lichen.node.keyring import Keyring
+from lichen.node.runtime.home import (
+    Home,
+    Settings,
+    load_identity,
+    network_key_default,
+    write_secret,
+)
+from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase, open_database
 from lichen.rooms.database.settings import never_started
@@ -157,7 +163,7 @@ def _open_keyring(db: ServerDatabase, home: Home, settings: Settings) -> Keyring
 
 def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
     from lichen.daemon import run_service  # noqa: PLC0415 (a room needs no store)
-    from lichen.node.service import Service  # noqa: PLC0415
+    from lichen.node.runtime.service import Service  # noqa: PLC0415
     from lichen.rooms.pub import Pub  # noqa: PLC0415
 
     @asynccontextmanager

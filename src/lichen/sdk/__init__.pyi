@@ -2,22 +2,22 @@
 # isort: skip_file
 
 # Declaring an app
-from lichen.node.app import App as App
-from lichen.node.app import Kind as Kind
-from lichen.node.app import NavItem as NavItem
-from lichen.node.hooks import Composer as Composer
-from lichen.node.hooks import Duty as Duty
-from lichen.node.hooks import ActivityItem as ActivityItem
+from lichen.node.interface.app import App as App
+from lichen.node.interface.app import Kind as Kind
+from lichen.node.interface.app import NavItem as NavItem
+from lichen.node.interface.hooks import Composer as Composer
+from lichen.node.interface.hooks import Duty as Duty
+from lichen.node.interface.hooks import ActivityItem as ActivityItem
 from lichen.node.later import later as later
 from lichen.node.logs import log as log
-from lichen.node.feed_limit import Tie as Tie
+from lichen.node.runtime.feed_limit import Tie as Tie
 
 # The peer
-from lichen.node.peer import Peer as Peer
-from lichen.node.peer import Status as Status
+from lichen.node.interface.peer import Peer as Peer
+from lichen.node.interface.peer import Status as Status
 from lichen.node.net.blobs import PeerBlobs as PeerBlobs
-from lichen.node.replication import Replication as Replication
-from lichen.node.storage import Storage as Storage
+from lichen.node.interface.replication import Replication as Replication
+from lichen.node.interface.storage import Storage as Storage
 from lichen.store.drafts import Drafts as Drafts
 from lichen.store.errors import StoreError as StoreError
 
@@ -30,7 +30,7 @@ from lichen.feed.refs import RefError as RefError
 from lichen.feed.refs import is_blob_id as is_blob_id
 from lichen.feed.refs import is_feed_id as is_feed_id
 from lichen.feed.refs import is_msg_id as is_msg_id
-from lichen.node.hub import content_of as content_of
+from lichen.node.runtime.hub import content_of as content_of
 from lichen.people.abouts import link_of as link_of
 from lichen.store.log import Log as Log
 from lichen.store.log import Stored as Stored
@@ -49,26 +49,26 @@ from lichen.store.views.queries import SqlValue as SqlValue
 from lichen.store.views.queries import Views as Views
 from lichen.store.views.rows import decode_row as decode_row
 from lichen.feed.statements import Statement as Statement
-from lichen.node.statements import StatementIndex as StatementIndex
-from lichen.node.statements import Statements as Statements
+from lichen.node.interface.statements import StatementIndex as StatementIndex
+from lichen.node.interface.statements import Statements as Statements
 
 # Methods
-from lichen.node.app import Call as Call
-from lichen.node.app import answer as answer
-from lichen.node.app import duplex as duplex
-from lichen.node.app import sink as sink
-from lichen.node.app import source as source
+from lichen.node.interface.app import Call as Call
+from lichen.node.interface.app import answer as answer
+from lichen.node.interface.app import duplex as duplex
+from lichen.node.interface.app import sink as sink
+from lichen.node.interface.app import source as source
 from lichen.node.errors import ApiError as ApiError
 from lichen.node.values import finish as finish
 from lichen.node.values import to_json as to_json
 from lichen.sdk.checks import check_limit as check_limit
 from lichen.sdk.checks import check_message_id as check_message_id
 from lichen.sdk.entries import message_json as message_json
-from lichen.sdk.methods import method_table as method_table
-from lichen.sdk.requests import Json as Json
-from lichen.sdk.requests import Published as Published
-from lichen.sdk.requests import Request as Request
-from lichen.sdk.requests import StreamRequest as StreamRequest
+from lichen.node.interface.methods import method_table as method_table
+from lichen.node.interface.requests import Json as Json
+from lichen.node.interface.requests import Published as Published
+from lichen.node.interface.requests import Request as Request
+from lichen.node.interface.requests import StreamRequest as StreamRequest
 
 # People
 from lichen.people.acquaintances import Acquaintance as Acquaintance
@@ -90,7 +90,7 @@ from lichen.people.network import network_of as network_of
 from lichen.people.suggestions import people_named as people_named
 
 # Private messages
-from lichen.node.delivery_state import Delivery as Delivery
+from lichen.node.interface.delivery_state import Delivery as Delivery
 from lichen.node.private.facts import Facts as Facts
 from lichen.node.private.facts import FactsView as FactsView
 from lichen.node.private.groups import GroupInfo as GroupInfo
@@ -98,14 +98,14 @@ from lichen.node.private.groups import Groups as Groups
 from lichen.node.private.groups import Invitation as Invitation
 from lichen.node.private.messages import Opened as Opened
 from lichen.node.private.messages import PrivateMessages as PrivateMessages
-from lichen.node.recovery.shares import share_items as share_items
+from lichen.features.recovery.shares import share_items as share_items
 from lichen.sdk.private_senders import cached as cached
 from lichen.sdk.private_senders import is_request as is_request
 from lichen.sdk.private_senders import is_request_among as is_request_among
 
 # Circles
-from lichen.node.circles import Circles as Circles
-from lichen.node.circles import check_room as check_room
+from lichen.node.interface.circles import Circles as Circles
+from lichen.node.interface.circles import check_room as check_room
 from lichen.feed.circles import Circle as Circle
 from lichen.feed.circles import CircleState as CircleState
 from lichen.feed.circles import JoinRequest as JoinRequest

@@ -13,7 +13,7 @@ from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, msg_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.node.interface.peer import Peer
 from lichen.words import N_, N_many, Phrase
 
 WARNING_CHARACTERS_MAX = 200

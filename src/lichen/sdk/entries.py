@@ -18,8 +18,8 @@ from lichen.feed.threads import (
     parse_place,
 )
 from lichen.node.errors import ApiError
+from lichen.node.interface.peer import Peer
 from lichen.node.net.runs import encode_for_program
-from lichen.node.peer import Peer
 from lichen.people.rules import believable_ms
 from lichen.sdk.checks import check_message_id
 from lichen.store.log import Stored

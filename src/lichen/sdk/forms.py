@@ -6,8 +6,8 @@ from typing import TypeVar
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
-from lichen.node.page import Visit
-from lichen.node.paths import feed_of, message_of
+from lichen.node.interface.page import Visit
+from lichen.node.interface.paths import feed_of, message_of
 
 Id = TypeVar("Id")
 

@@ -12,9 +12,9 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.node.interface.peer import Peer
+from lichen.node.interface.requests import Request
 from lichen.people.mentions import Choices, Named, Resolved, linked_in, name_key, resolve
-from lichen.sdk.requests import Request
 from lichen.text.pieces import readable_pieces, split_text
 from lichen.words import N_, Phrase
 

@@ -3,8 +3,8 @@
 from msgspec.structs import replace
 
 from lichen.feed.circles import Circle
+from lichen.node.interface.page import Shown, Visit
 from lichen.node.logs import log
-from lichen.node.page import Shown, Visit
 from lichen.store.errors import StoreError
 
 

@@ -5,20 +5,20 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from lichen.appkit.private_requests import DecryptedPost
 from lichen.feed.message import MsgId
 from lichen.feed.posts import TYPE
 from lichen.feed.revisions import DELETION, EDIT, Content
 from lichen.feed.votes import Vote, encode_vote
 from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.node.interface.peer import Peer
+from lichen.node.interface.requests import Published
 from lichen.node.private.messages import Opened
 from lichen.people.mentions import Choices, linked_in, resolve
 from lichen.sdk.checks import check_encrypted_size
 from lichen.sdk.entries import message_json
 from lichen.sdk.mentions import AmbiguousNamesError, check_choices, describe_names
-from lichen.sdk.private_requests import DecryptedPost
-from lichen.sdk.requests import Published
 from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, clean_expression, plain_expression
 from lichen.words import N_
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Container, Iterable
 from typing import TypeVar, cast
 
 from lichen.feed.message import FeedId
-from lichen.node.peer import Peer
+from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
 
 Found = TypeVar("Found")

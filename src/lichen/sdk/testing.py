@@ -34,12 +34,12 @@ from lichen.apps import load_apps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip.events import HopsChanged, PeerDismissed
-from lichen.node.app import App, private_views_of, views_of
-from lichen.node.apps import check_app, failed_folds, run_app_work
-from lichen.node.home import Home, Settings
-from lichen.node.service import Service
+from lichen.node.interface.app import App, private_views_of, views_of
+from lichen.node.interface.requests import Request, StreamRequest
+from lichen.node.runtime.apps import check_app, failed_folds, run_app_work
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.people.network import BLOCKS
-from lichen.sdk.requests import Request, StreamRequest
 from lichen.store.log import Stored
 from lichen.web.server import WebServer, open_web
 from lichen.words import add_locale

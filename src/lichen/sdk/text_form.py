@@ -14,7 +14,7 @@ import msgspec
 
 from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError, from_store_error
-from lichen.node.page import Moved, Sent, Visit, digest_of
+from lichen.node.interface.page import Moved, Sent, Visit, digest_of
 from lichen.people.mentions import Resolved
 from lichen.sdk.mentions import Options, choices_in, resolve_names
 from lichen.store.errors import DraftRefused, StoreError

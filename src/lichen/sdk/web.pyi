@@ -2,25 +2,25 @@
 # isort: skip_file
 
 # Pages
-from lichen.node.page import Page as Page
-from lichen.node.page import Visit as Visit
-from lichen.node.page import Upload as Upload
-from lichen.node.page import Watch as Watch
-from lichen.node.page import digest_of as digest_of
-from lichen.node.page import everyday as everyday
+from lichen.node.interface.page import Page as Page
+from lichen.node.interface.page import Visit as Visit
+from lichen.node.interface.page import Upload as Upload
+from lichen.node.interface.page import Watch as Watch
+from lichen.node.interface.page import digest_of as digest_of
+from lichen.node.interface.page import everyday as everyday
 from lichen.sdk.parts import circle_parts as circle_parts
 
 # Answers
-from lichen.node.page import Answer as Answer
-from lichen.node.page import Download as Download
-from lichen.node.page import Moved as Moved
-from lichen.node.page import Sent as Sent
-from lichen.node.page import Shown as Shown
+from lichen.node.interface.page import Answer as Answer
+from lichen.node.interface.page import Download as Download
+from lichen.node.interface.page import Moved as Moved
+from lichen.node.interface.page import Sent as Sent
+from lichen.node.interface.page import Shown as Shown
 
 # Paths
-from lichen.node.paths import feed_of as feed_of
-from lichen.node.paths import message_of as message_of
-from lichen.node.paths import segment_of as segment_of
+from lichen.node.interface.paths import feed_of as feed_of
+from lichen.node.interface.paths import message_of as message_of
+from lichen.node.interface.paths import segment_of as segment_of
 from lichen.sdk.forms import feed_at as feed_at
 from lichen.sdk.forms import message_at as message_at
 from lichen.sdk.forms import message_in as message_in

@@ -4,7 +4,6 @@ A pipe that nobody reads blocks its writer, and so does a paused terminal. Unix 
 piece fits. Windows does not, so there a thread does the writing.
 """
 
-import asyncio
 import errno
 import io
 import os
@@ -95,6 +94,8 @@ if sys.platform == "win32":
 
     async def write_async(stream: TextIO, data: bytes) -> None:
         """Write to a stream while the event loop runs on."""
+        import asyncio  # noqa: PLC0415 (slow, and not for --help)
+
         stream.flush()
         await asyncio.wrap_future(_writer_of(stream).submit(data))
 
@@ -129,6 +130,8 @@ else:
             stream.flush()
 
     async def _wait_writable(stream: TextIO) -> None:
+        import asyncio  # noqa: PLC0415 (slow, and not for --help)
+
         loop, is_writable = asyncio.get_running_loop(), asyncio.Event()
         try:
             number = stream.fileno()

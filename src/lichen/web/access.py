@@ -24,7 +24,7 @@ from urllib.parse import unquote
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.node.home import COOKIE_SETTING, SESSIONS_SETTING
+from lichen.node.runtime.home import COOKIE_SETTING, SESSIONS_SETTING
 from lichen.store.local import Local
 from lichen.system.files import create_file, remove_file
 from lichen.system.permissions import is_own

@@ -1,26 +1,15 @@
-"""The web app's own pages, watches and places, declared like those of any app."""
+"""The pages, watches and places of the web app and of the features, declared as one app."""
 
 from lichen.api.client import OfflineClient
-from lichen.node.app import App, NavItem
-from lichen.node.apps import METHOD, PAGE
-from lichen.node.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, everyday
+from lichen.features import load_features
+from lichen.node.interface.app import App, NavItem
+from lichen.node.interface.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, everyday
+from lichen.node.runtime.apps import METHOD, PAGE
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
 from lichen.web.navigation import switch_place
-from lichen.web.pages import (
-    data,
-    desktop,
-    devices,
-    files,
-    invites,
-    network,
-    radio,
-    reach,
-    recovery,
-    settings,
-    status,
-)
+from lichen.web.pages import data, desktop, files, network, settings, status
 from lichen.words import N_
 
 
@@ -52,18 +41,12 @@ _EVERYDAY_PAGES = everyday(
 PAGES = (
     *_EVERYDAY_PAGES,
     *desktop.PAGES,
-    *invites.PAGES,
-    *reach.PAGES,
-    *radio.PAGES,
-    *recovery.PAGES,
+    *(page for feature in load_features() for page in feature.pages),
     _button("/network/forget", "conn.forget", "address"),
     Page("/network/lan", network.allow_lan, "POST"),
     Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/publishing", status.allow_publishing, "POST"),
     Page("/settings", settings.save_settings, "POST"),
-    Page("/settings/devices", devices.show_devices),
-    Page("/settings/devices", devices.act_on_devices, "POST"),
-    Page("/settings/devices/code.svg", devices.send_code),
     Page("/settings/data", data.show_data),
     Page("/settings/data", data.act_on_data, "POST"),
     Page("/settings/data/feed.zip", data.send_own_feed),
@@ -86,21 +69,14 @@ WEB_APP = App(
     package="lichen.web",
     pages=PAGES,
     private_pages=(
-        "/network/radio",
         "/publishing",
         "/settings/data",
-        "/settings/devices",
-        "/settings/devices/code.svg",
-        *(page.path for page in recovery.PAGES),
+        *(path for feature in load_features() for path in feature.private_pages),
     ),
     watches=(
         *FRAME_WATCHES,
         *WATCHES,
-        *invites.WATCHES,
-        *reach.WATCHES,
-        *radio.WATCHES,
-        *recovery.WATCHES,
-        Watch("web.devices", devices.watch_devices, is_polled=True),
+        *(watch for feature in load_features() for watch in feature.watches),
     ),
     places=(
         NavItem("/network", N_("Network"), "network", 70),

@@ -22,11 +22,11 @@ from starlette.responses import PlainTextResponse, RedirectResponse, Response, S
 from starlette.routing import Route
 from starlette.types import ASGIApp
 
-from lichen.api.tokens import READ, READ_PRIVATE, find_token
-from lichen.node.app import App
+from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.errors import ApiError, from_store_error
-from lichen.node.installation import is_replaced, replaced_error
-from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
+from lichen.node.interface.app import App
+from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
+from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.text.file_names import portable_name

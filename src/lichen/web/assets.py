@@ -10,6 +10,8 @@ from pathlib import Path
 
 from markupsafe import Markup
 
+from lichen import features
+
 STYLES = "styles.css"
 """An app's style sheet. Every page links it, since the app's messages can appear anywhere."""
 DIRECTED = frozenset({"back", "reply", "thread", "undo"})
@@ -17,12 +19,13 @@ DIRECTED = frozenset({"back", "reply", "thread", "undo"})
 
 
 class Assets:
-    """All static files by name: ``FILE`` is the web app's own, ``APP/FILE`` an app's."""
+    """All static files by name: ``FILE`` is Lichen's own, ``APP/FILE`` an app's."""
 
     def __init__(self, folders: Mapping[str, Path]) -> None:
+        of_features = [("web", features.FOLDER / name / "static") for name in features.NAMES]
         self._files = {
             file.name if app == "web" else f"{app}/{file.name}": file
-            for app, folder in folders.items()
+            for app, folder in [*folders.items(), *of_features]
             if folder.is_dir()
             for file in sorted(folder.iterdir())
             if file.is_file()

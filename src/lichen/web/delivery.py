@@ -4,11 +4,12 @@ import asyncio
 from collections.abc import Collection, Sequence
 from functools import partial
 
+from lichen.features.radio import has_radio, radios_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.delivery_state import Delivery
-from lichen.node.page import OwnVisit, Visit
+from lichen.node.interface.delivery_state import Delivery
+from lichen.node.interface.page import OwnVisit, Visit
 from lichen.people.faces import faces
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
@@ -30,7 +31,7 @@ class DeliveryTexts:
         self._peer, self._words = visit.peer, visit.words
         self._names: dict[FeedId, str] = {}
         service = visit.service if isinstance(visit, OwnVisit) else None
-        self._modems = service.radios.senders() if service and service.has_radio else []
+        self._modems = radios_of(service).senders() if service and has_radio(service) else []
 
     def copies(self, sequence: int) -> str:
         """Return a text on how many peers have the owner's message with this sequence."""

@@ -18,9 +18,9 @@ from lichen.feed.message import BlobId, MsgId
 from lichen.node.attachments.fields import split_text
 from lichen.node.attachments.files import FileInfo, file_info, file_links
 from lichen.node.attachments.kinds import RARELY_PLAYED, is_shown
-from lichen.node.page import OwnVisit
-from lichen.node.paths import blob_of, segment_of
-from lichen.node.service import Service
+from lichen.node.interface.page import OwnVisit
+from lichen.node.interface.paths import blob_of, segment_of
+from lichen.node.runtime.service import Service
 from lichen.sdk.private_senders import is_request
 from lichen.text.file_names import portable_name
 from lichen.text.pieces import readable_pieces

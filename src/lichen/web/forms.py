@@ -20,8 +20,8 @@ from starlette.requests import Request
 from starlette.types import Message
 
 from lichen.node.attachments.fields import join_fields
-from lichen.node.key_guard import KeyRefused
-from lichen.node.page import Answer, Moved, OwnVisit, Shown, Upload
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, Upload
+from lichen.node.runtime.key_guard import KeyRefused
 from lichen.web import limits
 
 ONCE_FIELD = "once"

@@ -10,13 +10,15 @@ from functools import partial
 import msgspec
 from starlette.requests import Request
 
+from lichen.features.invites.friend_links import FriendLinks, request_notice
+from lichen.features.radio import has_radio, radios_of
+from lichen.features.recovery.backups import Backups
 from lichen.feed.canonical import JsonValue
-from lichen.node.apps import due_duties
-from lichen.node.invites.friend_links import request_notice
-from lichen.node.page import OwnVisit, Shown, Upload, Watch, everyday
-from lichen.node.progress import Backlog
-from lichen.node.publishing import guard_progress, publishing_of
-from lichen.node.service import Service
+from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
+from lichen.node.runtime.apps import due_duties
+from lichen.node.runtime.progress import Backlog
+from lichen.node.runtime.publishing import guard_progress, publishing_of
+from lichen.node.runtime.service import Service
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
@@ -86,7 +88,7 @@ class FrameBuilder:
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = self._service.predecessors.fork_warning() if path else None
         pause = self._service.store.pause if path else None
-        asking = request_notice(self._service.context, self._service.friend_links, visit.words)
+        asking = request_notice(self._service.context, FriendLinks.of(self._service), visit.words)
         sharing = self._service.sharing_warning if path == "/" and not visit.device else None
         notices = {
             "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
@@ -97,7 +99,7 @@ class FrameBuilder:
             "pause": visit.words.translate(pause.message) if pause else None,
             "has_backup_reminder": path == "/"
             and not visit.device
-            and self._service.backups.needs_reminder(),
+            and Backups.of(self._service).needs_reminder(),
             "is_forked": pause is not None and pause.reason == "fork",
             "duties": await self._waiting_duties(visit) if path == "/" else None,
             "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
@@ -176,7 +178,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
         return {"text": text, "mood": "off", "place": "/publishing"}
     status = service.shell.core.snapshot()
     count = sum(each.peer not in service.rooms.joined for each in status.peers)
-    if not status.peers and service.has_radio and service.radios.is_open():
+    if not status.peers and has_radio(service) and radios_of(service).is_open():
         return {"text": words.gettext("Radio only"), "mood": "wait"}
     if count == 0:
         text = words.gettext("In a room") if status.peers else words.gettext("Not connected")
@@ -189,7 +191,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
 
 def call_sign_warning(service: Service, words: Words) -> str | None:
     """Return what to say before an encrypted message is published, if a modem cannot send it."""
-    if not (service.has_radio and any(each.call for each in service.radios.senders())):
+    if not (has_radio(service) and any(each.call for each in radios_of(service).senders())):
         return None
     return words.gettext(
         "Your radio has a call sign, so it sends neither this nor your later messages to those "

@@ -13,7 +13,7 @@ from markupsafe import Markup
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.app import App, Kind
+from lichen.node.interface.app import App, Kind
 from lichen.node.logs import log
 from lichen.sdk.entries import Entry
 from lichen.text.lines import clean_line

@@ -13,12 +13,12 @@ from urllib.parse import parse_qsl
 
 import msgspec
 
-from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.hub import Notice
+from lichen.node.interface.app import App
+from lichen.node.interface.page import OWN_PAGES, OwnVisit, Visit, Watch
 from lichen.node.logs import log
-from lichen.node.page import OWN_PAGES, OwnVisit, Visit, Watch
-from lichen.node.service import Service
+from lichen.node.runtime.hub import Notice
+from lichen.node.runtime.service import Service
 from lichen.store.errors import StoreError
 from lichen.web import limits
 

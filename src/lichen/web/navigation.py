@@ -9,9 +9,9 @@ from string import ascii_lowercase
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import App, NavItem
 from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, OwnVisit, Watch
+from lichen.node.interface.app import App, NavItem
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Watch
 from lichen.web import limits
 from lichen.web.live import Live, ask
 from lichen.words import N_

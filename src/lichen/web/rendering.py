@@ -1,12 +1,13 @@
 """Render pages with Jinja2: always escaped, with one environment per language.
 
 An app's templates are in its own folder and are named ``APP/FILE``. The web app's own are
-``web/FILE``. Every page also gets a ``Frame``.
+``web/FILE``, and those of a feature ``web/FEATURE/FILE``. Every page also gets a ``Frame``.
 """
 
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, partial
+from pathlib import Path
 from types import CodeType
 
 import jinja2
@@ -15,15 +16,16 @@ from jinja2.bccache import Bucket
 from jinja2.runtime import Context
 from markupsafe import Markup
 
+from lichen import features
 from lichen.apps.installed import folder_of
 from lichen.feed.canonical import JsonValue, encode_string
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.revisions import original_of
-from lichen.node.app import App
 from lichen.node.attachments.files import undescribed
-from lichen.node.page import Shown
-from lichen.node.paths import segment_of
+from lichen.node.interface.app import App
+from lichen.node.interface.page import OWN_PAGES, Shown
+from lichen.node.interface.paths import segment_of
 from lichen.people.faces import Face
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
@@ -99,14 +101,23 @@ class _Compiled(jinja2.BytecodeCache):
 _COMPILED = _Compiled()
 
 
+def _loader_of(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
+    of_features = _by_prefix({name: features.FOLDER / name for name in features.NAMES})
+    return jinja2.ChoiceLoader([_by_prefix(folders), jinja2.PrefixLoader({OWN_PAGES: of_features})])
+
+
+def _by_prefix(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
+    return jinja2.PrefixLoader(
+        {name: jinja2.FileSystemLoader(folder / "templates") for name, folder in folders.items()}
+    )
+
+
 class Renderer:
     """Renders templates to HTML. Thread-safe."""
 
     def __init__(self, apps: Sequence[App]) -> None:
         folders = {app.name: folder_of(app.package) for app in apps}
-        self._loader = jinja2.PrefixLoader(
-            {name: jinja2.FileSystemLoader(each / "templates") for name, each in folders.items()}
-        )
+        self._loader = _loader_of(folders)
         self.assets = Assets({name: each / "static" for name, each in folders.items()})
         self._kinds = Kinds(apps)
         self._environment = cache(self._make_environment)

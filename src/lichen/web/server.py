@@ -14,18 +14,18 @@ import uvicorn
 
 from lichen.api.call import OwnCall
 from lichen.api.methods import methods_of
-from lichen.node.app import Item, answer
-from lichen.node.apps import check_names
+from lichen.features.devices.listener.server import DeviceServer
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Item, answer
 from lichen.node.logs import log
-from lichen.node.service import Service
+from lichen.node.runtime.apps import are_built_in, check_names
+from lichen.node.runtime.service import Service
 from lichen.system.socket_owner import is_own
 from lichen.system.sockets import PORT_TAKEN, allow_restart, bind_reason
 from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
 from lichen.web.app import TAKEN, WEB_APP
 from lichen.web.application import Application, Site
-from lichen.web.devices.server import DeviceServer
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import HTTP_PORT
 from lichen.web.listeners import HttpProtocol
@@ -152,7 +152,8 @@ async def open_web(
     ``listener`` is a socket to use instead. Raises ApiError if the port is unavailable, or an app
     uses a name that the web app reserves.
     """
-    check_names([WEB_APP, *service.apps], methods_of(()), TAKEN)
+    if not are_built_in(service.apps):
+        check_names([WEB_APP, *service.apps], methods_of(()), TAKEN)
     server = WebServer(service, listener or _listen(port))
     task = asyncio.create_task(server.serve())
     try:

@@ -14,11 +14,12 @@ from lichen.api.client import OfflineClient
 from lichen.api.ssb_server import gossip
 from lichen.api.ssb_server.help import COMMANDS
 from lichen.api.ssb_server.ooo import parse_answer
+from lichen.features.invites.friend_links import FriendLinks
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.lab.world.peers import lab_feed_id
-from lichen.node.app import Binary
 from lichen.node.errors import ApiError
-from lichen.node.service import Service
+from lichen.node.interface.app import Binary
+from lichen.node.runtime.service import Service
 from lichen.store.errors import BlobRefused
 
 POST = {"type": "post", "text": "hello"}
@@ -169,10 +170,10 @@ def test_an_invite_works_as_often_as_it_says(open_peer: Any) -> None:
             published = await call(guest, "invite.accept", code)
             assert [each["value"]["content"]["type"] for each in published] == ["contact", "pub"]
             (given,) = await call(host, "invite.list")
-            await host.friend_links.use(given["id"], guest.keyring.id)
-            await host.friend_links.use(given["id"], lab_feed_id(1))
+            await FriendLinks.of(host).use(given["id"], guest.keyring.id)
+            await FriendLinks.of(host).use(given["id"], lab_feed_id(1))
             with pytest.raises(ApiError, match="has been used"):
-                await host.friend_links.use(given["id"], lab_feed_id(2))
+                await FriendLinks.of(host).use(given["id"], lab_feed_id(2))
             followed = await call(host, "friends.get", {"source": host.keyring.id})
             assert followed == {guest.keyring.id: True, lab_feed_id(1): True}
             assert not COMMANDS.keys() - host.methods.keys()

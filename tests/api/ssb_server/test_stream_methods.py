@@ -78,7 +78,7 @@ def test_index_is_built_on_first_use_and_goes_on_in_a_later_run(open_peer: Open)
 def test_stream_misses_nothing_when_views_are_emptied(
     open_peer: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("lichen.node.limits.LOCAL_STREAM_ITEMS", 16)
+    monkeypatch.setattr("lichen.node.runtime.limits.LOCAL_STREAM_ITEMS", 16)
     options: Any = {"type": "post", "dest": ROOT, "query": {"value": {"content": {"type": "post"}}}}
     indexed = (*STREAMS[2:], "query.read", "private.read", "lichen.links", "lichen.messagesByType")
 

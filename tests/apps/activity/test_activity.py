@@ -12,7 +12,7 @@ import pytest
 from lichen.apps.activity import events, inbox
 from lichen.lab.corpus.feed import SignedFeed
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.views.queries import LimitedViews
 from lichen.store.views.rows import decode_row
 

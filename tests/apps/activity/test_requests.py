@@ -16,7 +16,7 @@ from lichen.apps.social.pages.threads import watch_fresh
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.sdk.web import Visit
 from lichen.words import words_for
 

@@ -15,8 +15,8 @@ from lichen.apps.activity import hook, updates
 from lichen.apps.activity.inbox import inbox_of
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.lab.corpus.feed import SignedFeed
+from lichen.node.interface.paths import segment_of
 from lichen.node.logs import log
-from lichen.node.paths import segment_of
 from lichen.sdk import ActivityItem, ApiError, App, Peer
 from lichen.sdk.testing import peers
 from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer

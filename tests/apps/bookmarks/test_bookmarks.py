@@ -6,7 +6,7 @@ from typing import Any
 import apsw
 
 from lichen.apps.bookmarks.view import TagsView
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.views.rows import log_rows
 
 

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api, content, queries
+from lichen.features.offline import sync
 from lichen.feed.message import RawMessage
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.gossip import events
-from lichen.node.offline import sync
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.sdk import ApiError, Views
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of

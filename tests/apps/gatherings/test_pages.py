@@ -11,7 +11,7 @@ import pytest
 from lichen.apps.gatherings.app import path_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.node.interface.peer import Peer
 
 Visit = Callable[[Any], None]
 SWAP = {"title": "Swap", "start": "2131-05-17T18:30", "end": "2131-05-17T21:00", "zone": "Tokyo"}

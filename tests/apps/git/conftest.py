@@ -60,7 +60,7 @@ class Project:
 @pytest.fixture
 def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Awaitable[Project]]:
     """Return a factory of repositories with ``files`` on main; ``recps`` makes one private."""
-    monkeypatch.setattr("lichen.node.limits.FOLD_S_MAX", 120)  # also on a busy machine
+    monkeypatch.setattr("lichen.node.runtime.limits.FOLD_S_MAX", 120)  # also on a busy machine
     numbers = count()
 
     async def make(

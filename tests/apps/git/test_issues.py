@@ -15,7 +15,7 @@ from lichen.apps.git.issues.content import PULL
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos.actions import change_trust, fork_repo
 from lichen.node.errors import ApiError
-from lichen.node.paths import message_of
+from lichen.node.interface.paths import message_of
 
 MAIN, FOR_MAIN = "refs/heads/main", "refs/for/main"
 LINES = "".join(f"line {number}\n" for number in range(30))

@@ -17,8 +17,8 @@ from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import warnings_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.node.interface.peer import Peer
 from lichen.node.net.blobs import SENT, PeerBlobs
-from lichen.node.peer import Peer
 
 MAIN = "refs/heads/main"
 

@@ -7,10 +7,10 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.appkit.chat import PAGE_SIZE
 from lichen.apps.groups.pages import threads
-from lichen.node.paths import message_of, segment_of
+from lichen.node.interface.paths import message_of, segment_of
 from lichen.node.private.messages import PrivateMessages
-from lichen.sdk.chat import PAGE_SIZE
 from lichen.store.schema import Readers
 
 Visit = Callable[[Any], None]

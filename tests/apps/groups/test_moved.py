@@ -8,7 +8,7 @@ from earlier import move
 
 from lichen.feed.moves import encode_move
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
 WARNING = "Whoever has your old key can read this group"

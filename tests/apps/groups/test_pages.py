@@ -12,7 +12,7 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.apps.groups import news
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow
 from lichen.words import N_
 

@@ -7,7 +7,7 @@ import pytest
 
 from lichen.apps.groups.queries import MESSAGES_MAX
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
 

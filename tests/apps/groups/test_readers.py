@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 from commanding import run_command
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.node.private.saved_groups import SETTING
 
 

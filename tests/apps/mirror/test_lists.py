@@ -19,7 +19,7 @@ from lichen.apps.mirror.view import HELD_MAX, ListsView
 from lichen.feed.message import MsgId
 from lichen.lab.world.peers import lab_feed_id
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.log import Log
 from lichen.store.views import FoldRow
 

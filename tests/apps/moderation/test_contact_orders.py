@@ -6,11 +6,11 @@ from typing import Any, NamedTuple
 
 from commanding import run_command
 
+from lichen.appkit.blocks import own_contacts
 from lichen.feed.identity import generate_identity
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow, encode_unfollow
 from lichen.people.network import BLOCKS, FOLLOWS
-from lichen.sdk.blocks import own_contacts
 
 STEPS = (
     *("follow", "unfollow", "block", "unblock"),

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from commanding import run_command
 
-from lichen.node import feed_limit
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime import feed_limit
 
 
 def write_much(who: Any, count: int = 20) -> None:

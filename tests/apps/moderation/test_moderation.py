@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.people.network import network_of
 from lichen.web.data.readonly import PublicScriptPeer
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from lichen.api.client import OfflineClient
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 
 def test_a_form_with_a_private_name_is_sent_once(visit: Any, writer: Any) -> None:

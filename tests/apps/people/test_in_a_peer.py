@@ -7,8 +7,8 @@ from urllib.parse import quote
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.paths import segment_of
-from lichen.node.readonly import ReadOnlyService
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.readonly import ReadOnlyService
 from lichen.people.view import private_name_in
 
 SECRET = "Land[l[a]]dy"

@@ -10,7 +10,7 @@ from lichen.cli.ids import FEED, resolve_id
 from lichen.cli.output import AmbiguousId
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.people import acquaintances, suggestions
 from lichen.people.faces import faces
 

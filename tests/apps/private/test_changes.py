@@ -18,7 +18,7 @@ from lichen.apps.private import api
 from lichen.apps.social.search.view import PrivateSearchView
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.sdk import FoldRow
 from lichen.store.views.private import PrivateRevisionsView, PrivateVotesView
 

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from lichen.appkit.chat import PAGE_SIZE
 from lichen.apps.private import news
 from lichen.node.errors import ApiError
-from lichen.node.paths import message_of, segment_of
-from lichen.sdk.chat import PAGE_SIZE
+from lichen.node.interface.paths import message_of, segment_of
 
 Visit = Callable[[Any], None]
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
 HALF = "half a thought about Anna"

@@ -13,7 +13,7 @@ from lichen.apps.private import cutoff
 from lichen.apps.private.rules import conversation_id
 from lichen.feed.refs import msg_key_bytes
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
 

@@ -11,7 +11,7 @@ from lichen.apps.private.pages.paths import path_of
 from lichen.feed.boxes.opener import Opener
 from lichen.feed.moves import encode_move
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.views.rows import decode_value
 
 Visit = Callable[[Any], None]

@@ -8,8 +8,8 @@ from urllib.parse import urlsplit
 from lichen.api.client import OfflineClient
 from lichen.apps.private.queries import MESSAGES_MAX
 from lichen.lab.corpus.feed import BEGAN_MS
-from lichen.node.hub import content_of
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.hub import content_of
 
 Visit = Callable[[Any], None]
 SECRET = "the heron stands by the weir"

@@ -10,8 +10,8 @@ from lichen.api.client import OfflineClient
 from lichen.apps.private import news, queries
 from lichen.apps.private.api import ReadConversation
 from lichen.gossip.events import HopsChanged
+from lichen.node.interface.paths import segment_of
 from lichen.node.net.blobs import PeerBlobs
-from lichen.node.paths import segment_of
 
 Visit = Callable[[Any], None]
 FILE, FACE = (f"&{letter * 42}A=.sha256" for letter in "AB")

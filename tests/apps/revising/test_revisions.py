@@ -15,7 +15,7 @@ from lichen.api.client import OfflineClient
 from lichen.apps.social.search.view import SearchView
 from lichen.apps.social.view import ChannelsView
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.views.rows import log_rows
 
 DROP = "drop-content-request"

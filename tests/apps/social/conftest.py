@@ -14,8 +14,8 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, Message, MsgId, RawMessage
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.node.app import views_of
-from lichen.node.home import Home, Settings
+from lichen.node.interface.app import views_of
+from lichen.node.runtime.home import Home, Settings
 from lichen.people import abouts
 from lichen.store.store import Binding, Store
 

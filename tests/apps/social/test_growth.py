@@ -17,7 +17,7 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId, RawMessage
 from lichen.lab.corpus import generate_corpus
-from lichen.node.app import views_of
+from lichen.node.interface.app import views_of
 from lichen.people.network import SocialNetwork
 from lichen.store.schema import Readers
 from lichen.store.store import Binding, Store

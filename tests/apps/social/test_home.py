@@ -7,7 +7,7 @@ import pytest
 
 from lichen.apps.social.queries import bumps, cards, channels
 from lichen.apps.social.queries.timeline import count_fresh
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 
 async def threads_of(site: Any, **options: Any) -> list[str]:

@@ -22,7 +22,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import MsgId
 from lichen.feed.moves import encode_answer, encode_move
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow, encode_name
 from lichen.people.moves import CHAIN_MAX, CLAIMS_MAX
 from lichen.people.network import BLOCKS, FOLLOWS, MOVE_FACT

@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.web.forms import FormDeduplicator
 
 Visit = Callable[[Any], None]

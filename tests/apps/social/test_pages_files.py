@@ -14,7 +14,7 @@ from PIL import Image
 from recordings import PLACE, mp4
 
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 PDF = b"%PDF-1.4 " + bytes(range(200))

@@ -12,8 +12,8 @@ import pytest
 from PIL import Image
 
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.paths import segment_of
-from lichen.node.service import Service
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.service import Service
 
 Visit = Callable[[Any], None]
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from lichen.apps.social.queries.threads import BRANCH_MAX
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
 

@@ -14,7 +14,7 @@ from lichen.apps.social.pages import search
 from lichen.apps.social.search.service import SearchResult, search_messages
 from lichen.apps.social.search.view import SearchView
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.store.views.cursors import ViewProgress
 from lichen.web.data.readonly import PublicScriptPeer
 from lichen.web.frame import folding_state

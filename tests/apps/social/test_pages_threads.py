@@ -11,8 +11,8 @@ import pytest
 from lichen.apps.social.pages.threads import watch_unchecked
 from lichen.feed.message import RawMessage
 from lichen.feed.refs import msg_id_from_bytes
-from lichen.node.page import Visit as Visiting
-from lichen.node.paths import segment_of
+from lichen.node.interface.page import Visit as Visiting
+from lichen.node.interface.paths import segment_of
 from lichen.store.views.cursors import ViewProgress
 from lichen.words import words_for
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from lichen.node import autostart
 from lichen.node.net.transports.proxy import set_proxy
+from lichen.node.runtime import autostart
 from lichen.system.desktop import services
 
 Visit = Callable[[Any], None]

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.text.emoji import with_emoji
 from lichen.text.markdown import links_in
 

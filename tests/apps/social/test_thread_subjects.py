@@ -7,7 +7,7 @@ from typing import Any
 
 from structlog.testing import capture_logs
 
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 

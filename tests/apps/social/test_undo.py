@@ -9,9 +9,9 @@ import pytest
 
 from lichen.apps.social import holds
 from lichen.apps.social.pages import drafts
-from lichen.node.apps import run_app_work
-from lichen.node.paths import segment_of
-from lichen.node.service import Service
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.apps import run_app_work
+from lichen.node.runtime.service import Service
 from lichen.store.errors import StoreError
 
 Visit = Callable[[Any], None]

@@ -25,7 +25,7 @@ WAIT_S_MAX = 60.0
 """Nothing here takes long, so exceeding this means a hang."""
 _PREPARED = (
     "lichen.cli.commands.peer.start",
-    "lichen.node.service",
+    "lichen.node.runtime.service",
     "lichen.api.client",
     "lichen.api.methods",
     "lichen.api.doctor",

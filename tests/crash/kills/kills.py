@@ -45,7 +45,7 @@ from stories import (  # noqa: E402
 from turns import Turns  # noqa: E402
 
 from lichen.feed.message import FeedState, RawMessage  # noqa: E402
-from lichen.node.home import network_key_default  # noqa: E402
+from lichen.node.runtime.home import network_key_default  # noqa: E402
 from lichen.store.log import Stored  # noqa: E402
 from lichen.store.origin import forget_origin  # noqa: E402
 from lichen.store.schema import open_for_writing  # noqa: E402

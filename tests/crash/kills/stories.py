@@ -21,7 +21,7 @@ from peers import PeerError
 from people import FOLLOWED, Person, crowd, lowered_text
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.home import Home
+from lichen.node.runtime.home import Home
 
 CONTACT = "contact"
 

@@ -16,7 +16,7 @@ from turns import AuditByTurns, Turns
 
 from lichen.apps import all_apps
 from lichen.feed.message import FeedId
-from lichen.node.app import views_of
+from lichen.node.interface.app import views_of
 from lichen.store import origin, schema
 from lichen.store import store as stores
 from lichen.store.local import SavedAddress

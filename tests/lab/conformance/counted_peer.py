@@ -13,7 +13,7 @@ from typing import Any
 
 from lichen.cli.main import run
 from lichen.node.net.links import Link
-from lichen.node.shell import Shell
+from lichen.node.runtime.shell import Shell
 from lichen.wire.events import BodyType, ItemsReceived
 
 

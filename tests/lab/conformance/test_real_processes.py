@@ -25,8 +25,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.links import Steady
 from lichen.lab.world.world import World
-from lichen.node.home import Home, Settings, make_private_directory, write_secret
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings, make_private_directory, write_secret
+from lichen.node.runtime.service import Service
 
 PEERS = 8
 LINKS = [(peer, (peer + 1) % PEERS) for peer in range(PEERS)] + [

@@ -15,7 +15,7 @@ from running_peers import Process, start, until
 
 from lichen.api.client import open_client
 from lichen.apps import all_apps
-from lichen.node.home import Settings
+from lichen.node.runtime.home import Settings
 
 __all__ = ["start", "until"]
 

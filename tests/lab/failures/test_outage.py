@@ -8,7 +8,7 @@ from lichen.gossip.connections.nearby import Nearby
 from lichen.lab.failures import outage, walks
 from lichen.lab.failures.outage import SCENARIO, Town
 from lichen.lab.world.rng import Rng
-from lichen.node.limits import LAN_ANNOUNCE_S
+from lichen.node.runtime.limits import LAN_ANNOUNCE_S
 
 
 def test_a_hamlet_is_reached_but_saves_no_bytes() -> None:

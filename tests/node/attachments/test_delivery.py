@@ -10,8 +10,8 @@ from PIL import Image
 
 from lichen.feed.message import BlobId
 from lichen.node.attachments.files import attach, file_mentions, open_file, share_files
-from lichen.node.page import Upload
-from lichen.node.service import Service
+from lichen.node.interface.page import Upload
+from lichen.node.runtime.service import Service
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 

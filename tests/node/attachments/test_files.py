@@ -25,9 +25,9 @@ from lichen.node.attachments.files import (
 )
 from lichen.node.attachments.kinds import has_location, media_type
 from lichen.node.errors import ApiError
+from lichen.node.interface.page import Upload, Visit
 from lichen.node.net.blobs import BYTES_MAX
-from lichen.node.page import Upload, Visit
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.words import words_for
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]

@@ -8,11 +8,11 @@ from io import BytesIO
 import pytest
 from PIL import Image
 
-from lichen.node import processes
 from lichen.node.attachments import files, scaler
 from lichen.node.attachments.files import prepare_face
 from lichen.node.attachments.scaler import PictureTooLargeError, shrink
 from lichen.node.errors import ApiError
+from lichen.node.interface import processes
 
 P3_D50 = {
     b"rXYZ": (0.51512, 0.24120, -0.00105),

@@ -19,7 +19,7 @@ import pytest
 from lichen.api.client import OfflineClient, open_client
 from lichen.apps import all_apps
 from lichen.feed.identity import Identity, generate_identity
-from lichen.node.home import Settings, network_key_default
+from lichen.node.runtime.home import Settings, network_key_default
 from lichen.wire.connection import Connection
 from lichen.wire.errors import RemoteProtocolError
 from lichen.wire.events import (

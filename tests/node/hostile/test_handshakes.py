@@ -5,7 +5,7 @@ import os
 from collections.abc import Callable
 from typing import Any
 
-from lichen.node import limits
+from lichen.node.runtime import limits
 
 BeginSiege = Callable[..., Any]
 CHALLENGE_BYTES, HELLO_BYTES = 64, 112

@@ -8,7 +8,7 @@ import pytest
 from lichen.feed.message import BlobId
 from lichen.node.attachments.files import attach, open_file
 from lichen.node.errors import ApiError
-from lichen.node.page import Upload
+from lichen.node.interface.page import Upload
 
 LARGE = b"PK\3\4" + bytes(5 << 20)
 

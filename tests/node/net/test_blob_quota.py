@@ -11,10 +11,10 @@ import pytest
 from lichen.feed.message import BlobId
 from lichen.node.attachments.files import attach, file_mentions, share_files
 from lichen.node.errors import ApiError
+from lichen.node.interface.page import Upload
 from lichen.node.net import blob_quota
 from lichen.node.net.blob_quota import quota_of, survey
-from lichen.node.page import Upload
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 SIZE = 100_000

@@ -12,10 +12,10 @@ from lichen.api.client import OfflineClient
 from lichen.feed.message import BlobId
 from lichen.gossip.events import DisclosureChanged
 from lichen.node.attachments.files import attach, share_files
+from lichen.node.interface.page import Upload
 from lichen.node.net import blob_quota
 from lichen.node.net.blobs import ADDED, OPENED, SORTED
-from lichen.node.page import Upload
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 

@@ -18,7 +18,7 @@ from lichen.gossip.effects import DropBlob, FinishBlob, WriteBlob
 from lichen.gossip.events import BlobFailed, BlobStored, ConnectionId
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.errors import ApiError
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.store.blobs import EMPTY_BLOB, Draft
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]

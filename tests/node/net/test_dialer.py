@@ -14,10 +14,10 @@ from ports import reserve_port
 from lichen.feed.addresses import parse_addresses
 from lichen.feed.identity import generate_identity
 from lichen.gossip import events
-from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net import endpoints
 from lichen.node.net.endpoints import NEEDS_TOR, NOT_SUPPORTED, dial_reason, find_parts
+from lichen.node.runtime import limits
 
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]

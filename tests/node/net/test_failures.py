@@ -28,7 +28,7 @@ def reasons_in(module: ast.Module) -> Iterator[str]:
 def test_every_reason_has_a_description() -> None:
     found = {
         reason
-        for package in ("wire", "gossip", "node", "api")
+        for package in ("wire", "gossip", "node", "api", "features")
         for path in (SOURCE / package).rglob("*.py")
         if path.name not in {"client.py", "socket_client.py"}  # only a program hangs up
         for reason in reasons_in(ast.parse(path.read_text("utf-8")))

@@ -12,14 +12,14 @@ from ports import reserve_udp_port
 from lichen.api.client import OfflineClient
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.identity import generate_identity
-from lichen.node import limits
 from lichen.node.errors import ApiError
-from lichen.node.home import network_key_default
 from lichen.node.net import lan
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Throttle
 from lichen.node.net.monitor import Network, find_networks
 from lichen.node.net.transports.proxy import set_proxy
-from lichen.node.service import Service
+from lichen.node.runtime import limits
+from lichen.node.runtime.home import network_key_default
+from lichen.node.runtime.service import Service
 from lichen.system.sockets import share_port
 from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, parse_signed
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from programs import Program
 
-from lichen.node.limits import UNSENT_BYTES_MAX
+from lichen.node.runtime.limits import UNSENT_BYTES_MAX
 from lichen.system.tcp import tcp_option
 from lichen.wire.events import CallKind, OpenCall
 

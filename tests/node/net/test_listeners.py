@@ -10,9 +10,9 @@ import pytest
 from access import has_mode
 
 from lichen.feed.identity import Identity, generate_identity
-from lichen.node import limits
 from lichen.node.errors import ApiError
-from lichen.node.home import load_identity, network_key_default
+from lichen.node.runtime import limits
+from lichen.node.runtime.home import load_identity, network_key_default
 from lichen.system import sockets
 from lichen.system.sockets import is_same_user
 from lichen.wire.connection import Connection

@@ -12,10 +12,10 @@ from lichen.feed.boxes.answers import Decline
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId, RawMessage
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.node.interface.peer import Peer
 from lichen.node.private.groups import GroupInfo, Groups
 from lichen.node.private.memberships import Memberships
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.store.errors import StoreClosed
 from lichen.store.log import Stored
 from lichen.store.schema import delete_database

@@ -15,6 +15,7 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
+from lichen.features.recovery.handover import hand_over
 from lichen.feed.boxes.curves import curve_keys
 from lichen.feed.boxes.envelope import box2
 from lichen.feed.boxes.recipients import direct_recipients
@@ -23,11 +24,10 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedState, Message, RawMessage
-from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, Settings
-from lichen.node.recovery.handover import hand_over
-from lichen.node.service import Service
+from lichen.node.interface.app import App
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.people.network import SocialNetwork, network_of
 from lichen.store.errors import ForeignTable
 from lichen.store.schema import delete_database

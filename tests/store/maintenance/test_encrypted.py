@@ -20,9 +20,9 @@ import pytest
 from access import has_mode
 from nacl import bindings as sodium
 
+from lichen.features.recovery.words import words_of
 from lichen.feed.identity import Identity, generate_identity, parse_secret_file
-from lichen.node.home import Home, write_secret
-from lichen.node.recovery.words import words_of
+from lichen.node.runtime.home import Home, write_secret
 from lichen.store.errors import (
     BackupDamaged,
     BackupOfOtherKey,

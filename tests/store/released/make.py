@@ -114,7 +114,7 @@ async def sent(house: Any, path: str, fields: Mapping[str, str], **more: Any) ->
 
 def segment(key: str) -> str:
     """Return an id as it stands in the path of a page."""
-    from lichen.node.paths import segment_of  # noqa: PLC0415 (of the released version)
+    from lichen.node.interface.paths import segment_of  # noqa: PLC0415 (of the released version)
 
     found: str = segment_of(key)
     return found
@@ -162,7 +162,7 @@ def open_store(home: Path) -> Any:
     """Open a folder of the main network as a peer does."""
     from lichen.apps import all_apps  # noqa: PLC0415 (of the version whose code is there)
     from lichen.feed.formats.classic import ClassicFormat  # noqa: PLC0415
-    from lichen.node.home import network_key_default  # noqa: PLC0415
+    from lichen.node.runtime.home import network_key_default  # noqa: PLC0415
     from lichen.store.store import Binding, Store  # noqa: PLC0415
     from lichen.store.views.base import base_views  # noqa: PLC0415
 

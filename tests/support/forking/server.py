@@ -24,7 +24,19 @@ from importlib import import_module
 from types import ModuleType
 from typing import Any, NoReturn
 
-PACKAGES = ("api", "apps", "cli", "library", "node", "rooms", "sdk", "store", "web")
+PACKAGES = (
+    "api",
+    "appkit",
+    "apps",
+    "cli",
+    "features",
+    "library",
+    "node",
+    "rooms",
+    "sdk",
+    "store",
+    "web",
+)
 OTHERS = ("lichen.daemon", "psutil", "uvicorn.protocols.http.h11_impl")
 PROGRAMS = ("background", "highlighter", "readme", "scaler", "testing", "worker")
 """Modules of these packages that no peer imports."""

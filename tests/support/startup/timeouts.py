@@ -12,7 +12,7 @@ from guard import IS_REAL_NETWORK
 ANSWER_S = 20
 STALL_S = 600.0
 RAISED = {
-    "lichen.node.limits": {"FOLD_S_MAX": ANSWER_S},
+    "lichen.node.runtime.limits": {"FOLD_S_MAX": ANSWER_S},
     "lichen.web.limits": {"NUMBER_S_MAX": ANSWER_S, "LIVE_FOLD_S_MAX": ANSWER_S},
     "lichen.apps.social.search.service": {"FOLD_S_MAX": ANSWER_S, "PRIVATE_S_MAX": ANSWER_S},
     "lichen.apps.social.pages.search": {"SLOW_S_MAX": ANSWER_S},
@@ -23,7 +23,7 @@ RAISED = {
 """After these, a busy peer gives a partial answer."""
 if IS_REAL_NETWORK:
     # The monitor would take a stall for sleep, and report the machine's routes.
-    RAISED["lichen.node.limits"]["SUSPENDED_S_MIN"] = STALL_S
+    RAISED["lichen.node.runtime.limits"]["SUSPENDED_S_MIN"] = STALL_S
     RAISED["lichen.node.net.monitor"] = {"find_routes": lambda _hosts: {"here": "10.0.0.2"}}
 
 REAL: dict[str, object] = {}

@@ -8,7 +8,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.web.data.atom import ENTRIES_MAX
 
 HOSTILE = '<script>alert(1)</script>]]>&"\x01\uffff\ud800'

@@ -8,8 +8,8 @@ from typing import Any
 import httpx
 import pytest
 
-from lichen.api import tokens
-from lichen.node.app import answer as method_of
+from lichen.features.tokens import tokens
+from lichen.node.interface.app import answer as method_of
 from lichen.web.server import open_web
 
 

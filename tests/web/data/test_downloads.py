@@ -9,10 +9,10 @@ import zipfile
 from pathlib import Path
 from typing import Any
 
-from lichen.api.maintenance import restore
+from lichen.features.maintenance.service import restore
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.home import Home
-from lichen.node.page import OwnVisit
+from lichen.node.interface.page import OwnVisit
+from lichen.node.runtime.home import Home
 from lichen.web.data.archive import RUN_MESSAGES, feed_pieces
 from lichen.words import words_for
 

@@ -7,10 +7,10 @@ import re
 from http import HTTPMethod
 from typing import Any
 
-from lichen.api import tokens
-from lichen.node.invites.friend_links import IssuedLink, ShortForm
-from lichen.node.page import Visit
-from lichen.node.paths import segment_of
+from lichen.features.invites.friend_links import FriendLinks, IssuedLink, ShortForm
+from lichen.features.tokens import tokens
+from lichen.node.interface.page import Visit
+from lichen.node.interface.paths import segment_of
 from lichen.web.data.twins import json_response
 from lichen.words import N_, words_for
 
@@ -70,7 +70,7 @@ def test_a_token_only_reads_twins_until_it_is_revoked(visit: Any) -> None:
 def test_no_token_gets_drafts_links_or_keys(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         friend, headers = writer(1).id, bearing(await make_token(site, private="1"))
-        site.service.friend_links.given[friend] = IssuedLink(
+        FriendLinks.of(site.service).given[friend] = IssuedLink(
             friend, "ssb:unsaid", "", 0, 1e12, short=ShortForm(friend, "ssb:unsaid", "ssb:unsaid")
         )
         private, link = f"/private/{segment_of(friend)}", f"/network/invite/{segment_of(friend)}"

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.autostart import LOGO, unit_for
+from lichen.node.runtime.autostart import LOGO, unit_for
 from lichen.system.desktop import windows
 
 LOCAL = ("--host", "127.0.0.1", "--port", "0", "--web-port", "0", "--no-lan", "--no-pubs")

@@ -11,7 +11,7 @@ from commanding import run_command
 
 from lichen.cli.group import build_group
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 KEY = msg_id_from_bytes(b"\3" * 32)
 

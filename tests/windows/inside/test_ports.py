@@ -16,8 +16,8 @@ from windows_user import WAIT_S_MAX, User, until
 from lichen.api.socket_client import SocketClient
 from lichen.feed.identity import Identity, generate_identity
 from lichen.node.errors import ApiError
-from lichen.node.home import load_identity
 from lichen.node.net.local import _handshake
+from lichen.node.runtime.home import load_identity
 from lichen.system.sockets import discard_on_close, survive_resets
 from lichen.wire.connection import Connection
 from lichen.wire.events import CallKind, OpenCall

@@ -9,7 +9,7 @@ import sys
 import pytest
 from windows_user import CONSOLE, WAIT_S_MAX, User
 
-from lichen.node.home import load_identity
+from lichen.node.runtime.home import load_identity
 
 TEXT = "Grüße, Dvořák, привет"
 """No legacy code page has all of these letters."""

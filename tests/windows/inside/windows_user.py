@@ -10,7 +10,7 @@ from typing import Any
 
 from lichen.api.socket_client import running_peer
 from lichen.cli import main
-from lichen.node.home import Home
+from lichen.node.runtime.home import Home
 
 WAIT_S_MAX = 120
 LOOPBACK = ("--host", "127.0.0.1", "--port", "0", "--no-lan", "--no-pubs")

@@ -9,7 +9,7 @@ from peers import wait_until
 from wine_peer import COMMAND_S_MAX, Start, WinePeer
 
 from lichen.feed.uris import to_uri
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 pytestmark = pytest.mark.campaign
 

@@ -15,7 +15,7 @@ from wine_peer import LOOPBACK, Start, WinePeer, run
 
 from lichen.cli.exits import Exit
 from lichen.node.attachments.scaler import PICTURE_PIXELS_MAX
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from windows import WebPeer, Window, open_browser
 
 pytestmark = pytest.mark.campaign

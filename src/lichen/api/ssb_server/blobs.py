@@ -12,8 +12,8 @@ from lichen.api.ssb_server.calls import UNDEFINED, arguments, changes_of, is_on
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
 from lichen.gossip import events
-from lichen.node.app import Item
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Item
 from lichen.node.net.blobs import ADDED
 from lichen.words import N_
 

@@ -11,11 +11,11 @@ from typing import BinaryIO
 
 from lichen.api.client import OfflineClient
 from lichen.node.errors import cannot_write
-from lichen.node.home import Home, write_secret
 from lichen.node.logs import log
 from lichen.node.migration.config import encode_config
 from lichen.node.migration.folder import CONFIG_FILE, in_use, without_server
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, write_secret
+from lichen.node.runtime.service import Service
 from lichen.store.binding import read_binding
 from lichen.system.files import atomic_file, make_folder
 from lichen.system.locks import lock

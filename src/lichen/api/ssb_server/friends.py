@@ -9,8 +9,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.content import Contact
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW, FollowGraph
-from lichen.node.app import Item
-from lichen.node.service import Service
+from lichen.node.interface.app import Item
+from lichen.node.runtime.service import Service
 
 _LEGACY: dict[int | None, bool] = {FOLLOW: True, BLOCK: False}
 

@@ -13,11 +13,11 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip import events
-from lichen.node.app import Item
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Item
 from lichen.node.net.connect import id_is_no_address, parse_peer_address, reach, require_running
 from lichen.node.net.lan import LISTEN, OFF
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.words import N_
 
 PING_S = 300.0

@@ -8,14 +8,15 @@ import msgspec
 from lichen.api.call import OwnCall
 from lichen.api.ssb_server.calls import arguments, parse_count
 from lichen.api.ssb_server.server import addresses_in
+from lichen.features.invites import join, rendezvous
+from lichen.features.invites.friend_links import FriendLinks
 from lichen.feed.addresses import NetAddress, encode_address, is_host, parse_net_address
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
-from lichen.node.invites import join, rendezvous
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.connect import require_running
 from lichen.node.net.runs import encode_key_value
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -27,14 +28,14 @@ async def create(call: OwnCall) -> JsonValue:
     uses, note, external, modern = arguments(call, "uses", "note", "external", "modern")
     count = parse_count("uses", uses, 1) or 1
     require_running(service.context)
-    if service.shell.guests is None or service.shell.guests.host is not service.friend_links:
+    if service.shell.guests is None or service.shell.guests.host is not FriendLinks.of(service):
         raise ApiError("refused", N_("A pub makes its invites with: lichen pub invite"))
     note = clean_line(note if isinstance(note, str) else "", rendezvous.NAME_CHARACTERS_MAX)
     rendezvous.check_link(service.context, rendezvous.DAYS_MAX, note)
     place, seed = _place(service, external, "ws" if modern else "net"), os.urandom(32)
     start = f"{encode_address(place)}:" if modern else f"{place.host}:{place.port}:{place.key}~"
     code = start + b64encode(seed).decode()
-    await service.friend_links.add(seed, code, note, rendezvous.DAYS_MAX, 1 if modern else count)
+    await FriendLinks.of(service).add(seed, code, note, rendezvous.DAYS_MAX, 1 if modern else count)
     return code
 
 

@@ -14,10 +14,10 @@ from lichen.api.ssb_server.calls import UNDEFINED, arguments, parse_feed
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.feed.message import FeedId, RawMessage, Reason, Rejected
 from lichen.feed.refs import is_msg_id
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.runs import encode_key_value
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.node.values import finish
 from lichen.store.ingest import IngestResult
 from lichen.store.log import Log, Stored

@@ -3,7 +3,7 @@
 from typing import Any
 
 from lichen.api import streams as own
-from lichen.node.app import Method, answer, duplex, sink, source
+from lichen.node.interface.app import Method, answer, duplex, sink, source
 from lichen.node.later import later
 
 _WITH_HELP = ("blobs", "friends", "gossip", "links2", "ooo", "query")

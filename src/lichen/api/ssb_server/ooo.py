@@ -14,11 +14,11 @@ from lichen.api.methods import find_message
 from lichen.api.ssb_server.calls import POLL_S_MAX, arguments, parse_count
 from lichen.feed.message import FeedId, Message, MsgId, Rejected
 from lichen.feed.refs import is_msg_id
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.relays import RelayedCall
 from lichen.node.net.runs import encode_for_program
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.people.network import BLOCKS
 from lichen.wire.events import BodyType, CallKind, ItemsReceived, MuxrpcEvent, SendItems
 from lichen.words import N_

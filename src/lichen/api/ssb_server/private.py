@@ -10,11 +10,11 @@ from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
-from lichen.node.keyring import Keyring
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.runs import encode_key_value
 from lichen.node.private.boxes import unseal, with_content
+from lichen.node.runtime.keyring import Keyring
 from lichen.store.log import Stored
 from lichen.store.views.private import opened_row
 from lichen.store.views.rows import FoldRow, decode_row

@@ -9,9 +9,9 @@ from lichen.api.ssb_server.calls import UNDEFINED, arguments, changes_of, is_on,
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip import events
-from lichen.node.app import Item
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.node.interface.app import Item
+from lichen.node.interface.peer import Peer
 from lichen.words import N_
 
 REQUESTS_MAX = 10_000

@@ -13,7 +13,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import feed_key_bytes, is_feed_id
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.connect import refuse_blocked
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.system.sockets import HAS_UNIX_SOCKETS
 from lichen.version import __version__
 from lichen.words import N_

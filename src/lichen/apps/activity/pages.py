@@ -6,6 +6,7 @@ from itertools import islice
 
 import msgspec
 
+from lichen.appkit.mutes import terms_of
 from lichen.apps.activity import hook, queries, request_pages, requests, sentences, threads
 from lichen.apps.activity.inbox import Cursor, inbox_of
 from lichen.apps.activity.news import PAUSE_S_MIN, cursor_now, news_after
@@ -13,7 +14,6 @@ from lichen.apps.activity.rules import DEFAULT, KINDS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
 from lichen.sdk import ApiError, FactsView, network_of
-from lichen.sdk.mutes import terms_of
 from lichen.sdk.web import (
     Answer,
     Moved,

@@ -4,13 +4,13 @@ import time
 
 import msgspec
 
+from lichen.appkit.mutes import parse_terms, set_mute
 from lichen.apps.activity.rules import DEFAULT, FOLLOWED, MUTED, STATES
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.people.mutes import THREAD_FACT, parse_mute
 from lichen.sdk import ApiError, FactsView, Peer, content_of
-from lichen.sdk.mutes import parse_terms, set_mute
 from lichen.words import N_
 
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.processes import HAS_SHELL
+from lichen.node.interface.processes import HAS_SHELL
 from lichen.sdk import App, Kind, NavItem, Opened, Peer, later, log
 from lichen.sdk.web import Visit, Watch, segment_of
 from lichen.words import N_

@@ -20,7 +20,7 @@ from lichen.apps.git.repos.status import encode_phrases, progress_of, warnings_o
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.processes import HAS_SHELL
+from lichen.node.interface.processes import HAS_SHELL
 from lichen.sdk import EVERYTHING, ApiError, Peer, link_of, method_table
 from lichen.words import N_
 

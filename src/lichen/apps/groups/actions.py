@@ -3,6 +3,8 @@
 import asyncio
 from collections.abc import Collection
 
+from lichen.appkit.private_posts import Prepared, compose
+from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups.content import encode_name
 from lichen.apps.groups.queries import Group, active_members, causes_by_time, read_thread
 from lichen.apps.groups.rules import branch_of_answer
@@ -12,8 +14,6 @@ from lichen.node.private.groups import EARLIER_GROUP, INVITE_NEW, INVITED_MAX
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import ApiError, Peer, Stored, check_message_id
 from lichen.sdk.checks import check_encrypted_size
-from lichen.sdk.private_posts import Prepared, compose
-from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

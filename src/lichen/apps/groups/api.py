@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
+from lichen.appkit.private_requests import LIMIT_DEFAULT, DecryptedPost, PrivatePostRequest
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request, StreamRequest
-from lichen.sdk.private_requests import LIMIT_DEFAULT, DecryptedPost, PrivatePostRequest
 
 
 class GroupThread(Struct, frozen=True):

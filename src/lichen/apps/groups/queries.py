@@ -11,12 +11,12 @@ from operator import attrgetter
 import msgspec
 import orjson
 
+from lichen.appkit.private_posts import PrivatePost, blocked, causal_order, shown_types
 from lichen.apps.groups.rules import Claim, choose_name
 from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.sdk import EVERYTHING, Circle, GroupInfo, Peer, Stored, as_marks, feed_mark
-from lichen.sdk.private_posts import PrivatePost, blocked, causal_order, shown_types
 
 UNREAD_SEARCH_MAX = 1_000
 """How many of a group's most recently active threads are searched for unread messages."""

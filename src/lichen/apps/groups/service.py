@@ -5,6 +5,8 @@ from collections.abc import AsyncIterator, Sequence
 
 from msgspec.structs import replace
 
+from lichen.appkit.private_posts import PrivatePost
+from lichen.appkit.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.apps.groups import actions, api, queries
 from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
@@ -19,8 +21,6 @@ from lichen.sdk import (
     method_table,
     with_details,
 )
-from lichen.sdk.private_posts import PrivatePost
-from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.words import N_
 
 

@@ -12,12 +12,12 @@ from collections.abc import Sequence
 
 import apsw
 
+from lichen.appkit.private_posts import listed_type
 from lichen.apps.groups.content import ABOUT, ADD, parse_added, parse_name
 from lichen.feed.message import MsgId
 from lichen.feed.refs import msg_key_bytes
 from lichen.feed.threads import parse_place
 from lichen.sdk import FoldRow, believable_ms, feed_mark
-from lichen.sdk.private_posts import listed_type
 from lichen.words import N_
 
 _ADD_MESSAGE = """

@@ -5,10 +5,10 @@ from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from typing import Protocol
 
+from lichen.appkit.mutes import terms_of
 from lichen.apps.moderation import api, queries, service
 from lichen.people.mutes import threshold
 from lichen.sdk import ApiError, Peer, finish
-from lichen.sdk.mutes import terms_of
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, everyday, feed_at, query_number
 from lichen.words import N_
 

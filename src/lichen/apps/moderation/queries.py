@@ -5,12 +5,12 @@ from collections.abc import Sequence
 
 import msgspec
 
+from lichen.appkit.blocks import own_contacts, public_contacts
 from lichen.apps.moderation.api import Listed, Person
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Mute, hidden_people
 from lichen.people.network import public_blockers
 from lichen.sdk import BLOCKS, Cause, Circle, FactsView, Peer, SocialNetwork, decode_row, network_of
-from lichen.sdk.blocks import own_contacts, public_contacts
 from lichen.store.views.private import PrivateView
 from lichen.text.lines import clean_line
 

@@ -3,10 +3,12 @@
 import asyncio
 from collections.abc import AsyncIterator
 
+from lichen.appkit import blocks
+from lichen.appkit.mutes import parse_reason, parse_terms, set_mute
 from lichen.apps.moderation import api, queries
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.storage import Removal, Space
+from lichen.node.interface.storage import Removal, Space
 from lichen.people import mutes
 from lichen.people.mutes import plain_words, threshold
 from lichen.sdk import (
@@ -15,13 +17,11 @@ from lichen.sdk import (
     Peer,
     Published,
     Request,
-    blocks,
     content_of,
     finish,
     message_json,
     method_table,
 )
-from lichen.sdk.mutes import parse_reason, parse_terms, set_mute
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -2,10 +2,10 @@
 
 import msgspec
 
+from lichen.appkit.private_requests import LIMIT_DEFAULT, DecryptedPost, PrivatePostRequest
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId
 from lichen.sdk import Request, StreamRequest
-from lichen.sdk.private_requests import LIMIT_DEFAULT, DecryptedPost, PrivatePostRequest
 
 
 class ConversationSummary(Hidden, frozen=True):

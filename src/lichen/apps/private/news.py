@@ -4,12 +4,12 @@ import asyncio
 
 import orjson
 
+from lichen.appkit.private_posts import shown_types
 from lichen.apps.private.pages.paths import path_of
 from lichen.apps.private.queries import basis_of
 from lichen.apps.private.rules import others_of
 from lichen.apps.private.view import ConversationsView
 from lichen.sdk import ActivityItem, Peer, as_marks, cached
-from lichen.sdk.private_posts import shown_types
 from lichen.words import N_
 
 _REQUESTS = """

@@ -12,6 +12,7 @@ from weakref import WeakKeyDictionary
 import msgspec
 import orjson
 
+from lichen.appkit.private_posts import PrivatePost, blocked, causal_order, shown_types
 from lichen.apps.private.cutoff import old_until
 from lichen.apps.private.rules import (
     NETWORK_BEGAN_MS,
@@ -30,7 +31,6 @@ from lichen.sdk import (
     Peer,
     as_marks,
 )
-from lichen.sdk.private_posts import PrivatePost, blocked, causal_order, shown_types
 
 CONVERSATIONS_MAX = 2_000
 """How many of the newest conversations are searched for unread ones."""

@@ -5,6 +5,8 @@ from collections.abc import AsyncIterator
 
 from msgspec.structs import replace
 
+from lichen.appkit.private_posts import Prepared, compose, moved_among
+from lichen.appkit.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.apps.private import api, queries
 from lichen.apps.private.queries import folded, place_in
 from lichen.apps.private.rules import OTHERS_MAX
@@ -20,8 +22,6 @@ from lichen.sdk import (
     with_details,
 )
 from lichen.sdk.checks import check_encrypted_size
-from lichen.sdk.private_posts import Prepared, compose, moved_among
-from lichen.sdk.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
 from lichen.words import N_
 
 

@@ -15,10 +15,10 @@ from functools import cache
 import apsw
 import orjson
 
+from lichen.appkit.private_posts import listed_type
 from lichen.apps.private.rules import conversation_id, parse_people
 from lichen.feed.message import FeedId
 from lichen.sdk import FoldRow, believable_ms, feed_mark
-from lichen.sdk.private_posts import listed_type
 from lichen.words import N_
 
 _ADD_CONVERSATION = """

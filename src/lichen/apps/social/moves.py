@@ -6,6 +6,7 @@ those changes that the owner has not changed again.
 
 import asyncio
 
+from lichen.appkit.blocks import ContactMessage, Content, own_contacts
 from lichen.apps.social.api import AnswerMove, ListMoves, MoveAnswered
 from lichen.apps.social.publish import check_id
 from lichen.feed.moves import encode_answer
@@ -32,7 +33,6 @@ from lichen.sdk import (
     successions,
     successions_around,
 )
-from lichen.sdk.blocks import ContactMessage, Content, own_contacts
 from lichen.sdk.web import segment_of
 from lichen.words import N_
 

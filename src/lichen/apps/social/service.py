@@ -5,6 +5,7 @@ import math
 from collections.abc import AsyncIterator, Mapping
 from itertools import islice
 
+from lichen.appkit.blocks import block_contents, unfollow_contents
 from lichen.apps.social import api, holds, names, revisions
 from lichen.apps.social import content as social
 from lichen.apps.social.posts import post
@@ -15,7 +16,7 @@ from lichen.apps.social.queries.reactions import own_vote
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Encoded
+from lichen.node.interface.app import Encoded
 from lichen.node.net.runs import encode_for_program
 from lichen.people import abouts
 from lichen.people.faces import faces
@@ -35,7 +36,6 @@ from lichen.sdk import (
     react_privately,
     to_json,
 )
-from lichen.sdk.blocks import block_contents, unfollow_contents
 from lichen.text.emoji import qualified
 from lichen.words import N_, Phrase
 

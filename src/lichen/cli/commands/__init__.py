@@ -1,4 +1,4 @@
-"""The commands that belong to no app, by section of the help."""
+"""The commands that belong to no feature or app, by section of the help."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _
@@ -10,7 +10,6 @@ COMMANDS = Commands(
             "open": ("peer.browser", _("Open the web app in the browser.")),
             "stop": ("peer.stop", _("Stop the running peer.")),
             "desktop": ("desktop", _("Start Lichen from the applications menu.")),
-            "devices": ("devices", _("Use the web app from a phone.")),
             "status": ("peer.status", _("Show the status of the peer.")),
             "peers": ("peer.connections", _("List the connected peers.")),
             "connect": ("peer.connections", _("Connect to a peer and remember its address.")),
@@ -28,13 +27,6 @@ COMMANDS = Commands(
             "doctor": ("peer.status", _("Check the data directory and the peer.")),
         },
         _("Ways to meet"): {
-            "join": ("invites", _("Use an invite, a friend link or an alias.")),
-            "invite": ("invites", _("Invite a friend with a link.")),
-            "reach": ("reach", _("Let friends connect to you without a server.")),
-            "rooms": ("rooms", _("Your rooms: who is there, aliases, sign-in.")),
-            "sync": ("sync", _("Exchange messages once, and say who has yours.")),
-            "bundle": ("bundles", _("Carry messages to a friend in a file.")),
-            "radio": ("radio", _("Exchange messages over a radio modem.")),
             "room": ("servers", _("Run a room, through which peers meet.")),
             "pub": ("servers", _("Run a pub, which stores its members' messages.")),
         },
@@ -47,24 +39,10 @@ COMMANDS = Commands(
         },
         _("Identity and data"): {
             "whoami": ("peer.status", _("Print your feed id.")),
-            "identity": (
-                "identity",
-                _("Protect or recover your identity, or move."),
-            ),
-            "shares": ("recovery.shares", _("Let friends keep shares of your key.")),
             "allow-publishing": (
-                "identity",
+                "allow_publishing",
                 _("Allow publishing while it waits or is paused."),
             ),
-            "import": ("files", _("Import messages from a file.")),
-            "export": ("files", _("Export all messages to a file.")),
-            "fsck": ("maintenance", _("Check the data on disk, and repair it.")),
-            "rebuild": ("maintenance", _("Rebuild views from the log.")),
-            "storage": ("storage", _("List the largest feeds; set the limit per feed.")),
-            "compact": ("storage", _("Give unused space back to the disk.")),
-            "backup": ("maintenance", _("Back up everything that cannot be rebuilt.")),
-            "restore": ("maintenance", _("Restore a backup into an empty folder.")),
-            "token": ("tokens", _("Tokens for scripts that use HTTP.")),
             "blob": ("blobs", _("Store, fetch and read pictures.")),
         },
         _("More"): {
@@ -81,3 +59,5 @@ COMMANDS = Commands(
         },
     }
 )
+LAST = ("room", "pub", "allow-publishing", "blob")
+"""Rarely needed commands, which the help lists after those of the features."""

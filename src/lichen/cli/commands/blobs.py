@@ -11,7 +11,8 @@ import click
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.files import atomic_file, refuse_existing
-from lichen.cli.session import Session, number_member
+from lichen.cli.members import number_member
+from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId

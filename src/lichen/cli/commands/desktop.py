@@ -15,8 +15,8 @@ from lichen.cli.commands.peer.detached import save_given, start_peer
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.node.autostart import Autostart, entry_for, name_for, unit_for
 from lichen.node.errors import ApiError
+from lichen.node.runtime.autostart import Autostart, entry_for, name_for, unit_for
 from lichen.system.desktop.session import log_path
 
 _PAGE = """\

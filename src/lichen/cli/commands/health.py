@@ -6,8 +6,9 @@ import click
 
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
+from lichen.cli.members import text_member
 from lichen.cli.notices import warn_if_paused
-from lichen.cli.session import Session, text_member
+from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 

@@ -23,8 +23,9 @@ from lichen.cli.commands.lab_runs import (
     require_libraries,
 )
 from lichen.cli.exits import Exit
+from lichen.cli.members import with_counts
 from lichen.cli.output import Output
-from lichen.cli.session import Session, with_counts
+from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, cannot_write, no_file

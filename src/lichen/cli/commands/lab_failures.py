@@ -16,8 +16,9 @@ from lichen.cli.commands.lab_runs import (
     require_libraries,
 )
 from lichen.cli.exits import Exit
+from lichen.cli.members import with_counts
 from lichen.cli.output import Output
-from lichen.cli.session import Session, with_counts
+from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.lab.failures import NAMES
 from lichen.node.errors import cannot_write

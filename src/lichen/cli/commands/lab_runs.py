@@ -9,11 +9,11 @@ import click
 
 from lichen.cli.command import usage_error
 from lichen.cli.exits import Exit
+from lichen.cli.members import with_counts
 from lichen.cli.output import Output
-from lichen.cli.session import with_counts
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
-from lichen.node.installation import extra_hint
+from lichen.node.runtime.installation import extra_hint
 from lichen.research.experiments.experiment import ParameterError
 from lichen.research.extras import missing, one_thread_each
 

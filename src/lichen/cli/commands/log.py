@@ -8,10 +8,11 @@ import click
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.members import member, text_member
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.output import Output
 from lichen.cli.rendering import show_messages, written_ms
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue, encode_compact

@@ -4,9 +4,10 @@ import click
 
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
+from lichen.cli.members import list_member, text_member
 from lichen.cli.publishing import dry_run_option, encoding_option, read_stdin, report_published
 from lichen.cli.retry import offer_retry
-from lichen.cli.session import Session, list_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.boxes.links import reveals_key
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
@@ -77,7 +78,7 @@ async def allow_private_link_command(session: Session, undo: bool) -> None:
 
 async def _check_keys(session: Session, contents: list[JsonValue]) -> None:
     if any(map(reveals_key, contents)) and not await session.call("lichen.allowPrivateLink"):
-        from lichen.node.key_guard import KeyRefused  # noqa: PLC0415 (slow, and rarely needed)
+        from lichen.node.runtime.key_guard import KeyRefused  # noqa: PLC0415 (slow, and rarely needed)
 
         raise KeyRefused
 

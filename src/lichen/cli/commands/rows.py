@@ -3,7 +3,8 @@
 from collections.abc import Callable, Sequence
 
 from lichen.cli.ids import Names
-from lichen.cli.session import Session, list_member, text_member
+from lichen.cli.members import list_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 

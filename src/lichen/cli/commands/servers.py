@@ -34,7 +34,7 @@ from lichen.system import features, shell
 from lichen.system.processes import raise_file_limit
 
 if TYPE_CHECKING:
-    from lichen.node.home import Home
+    from lichen.node.runtime.home import Home
     from lichen.rooms.database import ServerDatabase
 
 
@@ -319,7 +319,7 @@ _feed = click.argument("feed", metavar="ID")
 @click.option("--qr", "has_qr", is_flag=True, help=_("QR code for a phone"))
 def invite_command(session: Session, uses: int, days: int, note: str, has_qr: bool) -> None:
     """Make an invite. It is shown only once."""
-    from lichen.node.invites.qr import qr_lines  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.features.invites.qr import qr_lines  # noqa: PLC0415 (slow, and not for --help)
 
     with open_server_database(session) as db:
         site = db.settings.site

@@ -14,8 +14,8 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_block
 from lichen.cli.words import _
-from lichen.node.autostart import lines_of, run, succeeds, unit_for, writing
 from lichen.node.errors import ApiError
+from lichen.node.runtime.autostart import lines_of, run, succeeds, unit_for, writing
 from lichen.system import shell
 from lichen.system.desktop.services import Unit
 from lichen.system.desktop.session import log_path

@@ -41,10 +41,10 @@ from lichen.node.attachments.kinds import (
     unsupported_format,
 )
 from lichen.node.errors import ApiError
+from lichen.node.interface.page import Upload, Visit
+from lichen.node.interface.peer import Peer
+from lichen.node.interface.processes import run_limited
 from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
-from lichen.node.page import Upload, Visit
-from lichen.node.peer import Peer
-from lichen.node.processes import run_limited
 from lichen.text.chat import chat_links
 from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line

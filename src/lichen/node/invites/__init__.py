@@ -1,1 +1,1 @@
-"""Invites, friend links, rooms and their aliases."""
+"""What the core needs of invites: joined rooms, guests, and circles that are being entered."""

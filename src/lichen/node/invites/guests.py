@@ -10,9 +10,9 @@ from typing import Protocol
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.payloads import first_option
-from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net.links import Link, LinkOwner
+from lichen.node.runtime import limits
 from lichen.wire.events import Answer, BodyType, CallKind, CallReceived, EndCall, MuxrpcEvent
 from lichen.wire.packets import missing_method
 

@@ -7,7 +7,7 @@ import msgspec
 
 from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId
-from lichen.node.context import Context
+from lichen.node.runtime.context import Context
 
 SETTING = "pending-circles"
 

@@ -19,14 +19,14 @@ from lichen.feed.message import FeedId
 from lichen.feed.rooms import is_alias, is_challenge, room_of
 from lichen.gossip import events
 from lichen.gossip.connections.attendance import Presence
-from lichen.node import limits
-from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
 from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, room_errors
 from lichen.node.net.connect import reach
 from lichen.node.net.http import HttpClient
 from lichen.node.net.relays import RefusalError
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
 from lichen.node.values import to_json
 from lichen.text.lines import clean_line
 from lichen.words import N_

@@ -1,1 +1,1 @@
-"""Migration from ssb-server or another JavaScript peer."""
+"""Reads the folder of a JavaScript peer, which is checked before each own message."""

@@ -16,9 +16,9 @@ import msgspec
 
 from lichen.feed.texts import decode_text
 from lichen.node.errors import ApiError, cannot_read
-from lichen.node.home import network_key_default
 from lichen.node.migration.folder import CONFIG_FILE, app_name, user_folder, usual_folder
 from lichen.node.neighbours.public import is_loopback
+from lichen.node.runtime.home import network_key_default
 from lichen.store.binding import Binding, read_binding, refuse_other
 from lichen.words import N_
 

@@ -21,9 +21,9 @@ from lichen.feed.lines import LINE_BYTES_MAX, open_line
 from lichen.feed.message import Candidate, FeedId, MsgId, RawMessage, Rejected
 from lichen.feed.texts import MARK, SAMPLE_BYTES, UTF_8, find_encoding, likely_encoding
 from lichen.feed.values import ValueCutter, is_one_a_line
-from lichen.node import limits
-from lichen.node.context import Context
 from lichen.node.errors import cannot_read
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
 from lichen.node.values import finish
 from lichen.store.ingest import IngestResult
 from lichen.store.verification.bipf import message_text

@@ -12,10 +12,10 @@ import msgspec
 
 from lichen.feed.identity import SecretError, parse_secret_file
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.context import Context
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.migration.folder import log_stamps, without_server
+from lichen.node.runtime.context import Context
 from lichen.node.values import to_json
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import WrongNetwork

@@ -11,12 +11,12 @@ from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.content import pub_address_of
 from lichen.feed.message import FeedId
 from lichen.gossip import events
-from lichen.node.context import Context
-from lichen.node.hub import content_of
 from lichen.node.logs import log
 from lichen.node.neighbours.public import PublicRoute
 from lichen.node.net.endpoints import transports_over
 from lichen.node.net.transports.transport import Transport
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.hub import content_of
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored

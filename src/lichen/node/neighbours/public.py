@@ -8,9 +8,9 @@ from functools import lru_cache
 from ipaddress import ip_address
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, is_ip, is_onion_host, is_public
-from lichen.node.home import Settings
 from lichen.node.net.http import interface_addresses
 from lichen.node.net.transports.route import Route, Socket
+from lichen.node.runtime.home import Settings
 
 NOT_PUBLIC = "not-public"
 """The failure reason for a host that is this machine or in a private network."""

@@ -16,11 +16,11 @@ import orjson
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
-from lichen.node import limits
-from lichen.node.context import Context
+from lichen.node.interface.replication import held_blobs
 from lichen.node.net.blobs import ADDED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
-from lichen.node.replication import held_blobs
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
 from lichen.node.tasks import wait_at_most
 from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView

@@ -14,15 +14,15 @@ from lichen.feed.boxes.texts import read_recps
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import KEY_PATTERN, is_feed_id
 from lichen.gossip import events
-from lichen.node import limits
-from lichen.node.context import Context
-from lichen.node.keyring import Keyring
+from lichen.node.interface.replication import HELD
 from lichen.node.logs import log
 from lichen.node.net.blob_quota import BlobQuota
 from lichen.node.net.blobs import ADDED, MARK
 from lichen.node.private.boxes import unseal
-from lichen.node.replication import HELD
-from lichen.node.shell import OWN_AT_ONCE
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.shell import OWN_AT_ONCE
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 

@@ -10,11 +10,11 @@ from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import room_of
 from lichen.gossip import events
-from lichen.node import limits
-from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import find_parts
 from lichen.node.net.failures import explain_failure, next_step
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
 from lichen.people.network import BLOCKS
 from lichen.words import N_
 

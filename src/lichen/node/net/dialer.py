@@ -13,12 +13,12 @@ from typing import Any
 
 from lichen.feed.message import FeedId
 from lichen.gossip.connections.schedule import NO_ANSWER, NO_WAY
-from lichen.node import limits
-from lichen.node.keyring import Keyring
 from lichen.node.net.endpoints import dial_reason, find_parts
 from lichen.node.net.links import Handshakes, Link, LinkOwner
 from lichen.node.net.transports.route import Endpoint
 from lichen.node.net.transports.transport import AnyAddress, Transport
+from lichen.node.runtime import limits
+from lichen.node.runtime.keyring import Keyring
 
 _OVERTAKEN = "overtaken"
 """The close reason of a link when another endpoint answered first. It is never reported."""

@@ -29,11 +29,11 @@ from lichen.feed.addresses import (
 )
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LOOPBACK_HOSTS
-from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket, open_any, tls_context
+from lichen.node.runtime import limits
 from lichen.words import N_
 
 REQUEST_S_MAX = 30.0  # for a request with all its redirects, perhaps through Tor

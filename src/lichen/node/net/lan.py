@@ -14,11 +14,11 @@ import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.gossip import events
-from lichen.node import limits
-from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import Network, own_networks
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
 from lichen.system.sockets import share_port, survive_resets
 from lichen.wire.discovery import PLAIN_PORT, SIGNED_PORT, Announcement, encode_plain, parse_plain
 from lichen.words import N_

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Protocol, cast
 
 from lichen.feed.message import FeedId
-from lichen.node import limits
+from lichen.node.runtime import limits
 from lichen.system.tcp import release_buffer, tcp_option
 from lichen.wire.connection import Connection
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError

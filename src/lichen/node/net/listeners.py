@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Callable
 from weakref import WeakSet
 
-from lichen.node.context import Context
 from lichen.node.net import local
 from lichen.node.net.links import Link, LinkOwner
 from lichen.node.net.transports.transport import Listener
+from lichen.node.runtime.context import Context
 from lichen.system.files import remove_file
 from lichen.system.sockets import survive_resets
 

@@ -15,10 +15,10 @@ from pathlib import Path
 
 from lichen.feed.identity import Identity, SecretError, parse_secret_file
 from lichen.feed.message import FeedId
-from lichen.node import limits
 from lichen.node.errors import cannot_write
-from lichen.node.home import Home, make_private_directory
 from lichen.node.net.links import Link, LinkOwner
+from lichen.node.runtime import limits
+from lichen.node.runtime.home import Home, make_private_directory
 from lichen.system import sockets
 from lichen.system.files import remove_file, write_file
 from lichen.system.permissions import restrict

@@ -15,8 +15,8 @@ import msgspec
 
 from lichen.gossip import events
 from lichen.gossip.events import Event
-from lichen.node import limits
 from lichen.node.logs import log
+from lichen.node.runtime import limits
 from lichen.system.clocks import since_boot_s
 from lichen.system.sockets import prefer_stable_address
 

@@ -12,9 +12,9 @@ from lichen.feed.rooms import tunnel_address
 from lichen.gossip import effects, events
 from lichen.gossip.calls.introducer import AWAY, TUNNEL_CONNECT
 from lichen.gossip.events import ConnectionId
-from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.tunnel import ROOM_AWAY, IntroducedTunnel, Tunnel
+from lichen.node.runtime import limits
 from lichen.wire.events import (
     Answer,
     AnswerReceived,
@@ -29,7 +29,7 @@ from lichen.wire.events import (
 )
 
 if TYPE_CHECKING:
-    from lichen.node.shell import Shell
+    from lichen.node.runtime.shell import Shell
 
 
 class RefusalError(Exception):

@@ -9,7 +9,7 @@ from lichen.feed.refs import msg_key_bytes
 from lichen.gossip import events
 from lichen.gossip.effects import MessageForm, ReadBlob, SendMessages
 from lichen.gossip.exchange.blob_requests import split_blob
-from lichen.node import limits
+from lichen.node.runtime import limits
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.log import Log, Stored
 from lichen.store.log.reader import Revised

@@ -9,7 +9,7 @@ from lichen.feed.boxes.opener import Unsealed
 from lichen.feed.boxes.private_box import unbox1_with
 from lichen.feed.boxes.texts import parse_boxed, read_content
 from lichen.feed.message import MsgId
-from lichen.node.keyring import Keyring
+from lichen.node.runtime.keyring import Keyring
 from lichen.store.log import Stored
 from lichen.store.views.private import BOXED_MARK
 from lichen.store.views.rows import decode_value

@@ -16,7 +16,7 @@ from nacl.exceptions import CryptoError
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue, encode_compact
-from lichen.node.keyring import Keyring
+from lichen.node.runtime.keyring import Keyring
 from lichen.store.drafts import DRAFT_BYTES_MAX, Drafts
 from lichen.store.errors import DraftRefused
 from lichen.store.views.rows import decode_value

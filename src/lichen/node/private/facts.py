@@ -20,8 +20,8 @@ import orjson
 
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue, encode_compact
-from lichen.node.context import Context
 from lichen.node.errors import ApiError
+from lichen.node.runtime.context import Context
 from lichen.store.log import feed_mark
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow

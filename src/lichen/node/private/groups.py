@@ -34,10 +34,10 @@ from lichen.feed.formats.publishable import check_publishable, group_of, recipie
 from lichen.feed.formats.sealing import Letter, OwnContent, Sequel
 from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
-from lichen.node.context import Context
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.private.memberships import MEMBERS_MAX, Membership, Memberships, Offer
 from lichen.node.private.messages import Opened
+from lichen.node.runtime.context import Context
 from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
 from lichen.store.views.groups import note_read, tips_of

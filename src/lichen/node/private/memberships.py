@@ -20,13 +20,13 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.texts import BoxKind
 from lichen.feed.message import ChainedMessage, FeedId
 from lichen.gossip import events
-from lichen.node import limits
-from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.private.boxes import unseal
 from lichen.node.private.messages import PrivateMessages
 from lichen.node.private.saved_groups import SavedGroups
 from lichen.node.recovery.earlier_keys import EarlierKeys, load_earlier_keys
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.store.views import groups as tables

@@ -17,12 +17,12 @@ from lichen.feed.posts import TYPE as POST
 from lichen.feed.refs import is_feed_id, msg_id_from_bytes
 from lichen.feed.revisions import DELETION, EDIT, revise
 from lichen.gossip.exchange.replication import BLOCK
-from lichen.node import limits
-from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.private.boxes import unseal
 from lichen.node.private.drafts import PrivateDrafts
 from lichen.node.private.facts import Facts
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
 from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored, feed_mark, message_mark

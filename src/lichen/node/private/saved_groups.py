@@ -16,7 +16,7 @@ from nacl.secret import SecretBox
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId
-from lichen.node.context import Context
+from lichen.node.runtime.context import Context
 
 SETTING: Final = "saved_groups"
 _PURPOSE: Final = b"lichen key for saved groups"

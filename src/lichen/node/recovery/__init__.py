@@ -1,1 +1,1 @@
-"""Keeping an identity: recovery words, automatic backups, shares, and moving to a new key."""
+"""What every peer needs of recovery: earlier keys, an unfinished move, and checked words."""

@@ -12,9 +12,9 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.gossip.events import FeedsSought
-from lichen.node.context import Context
-from lichen.node.keyring import Keyring
 from lichen.node.private.messages import PrivateMessages
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.keyring import Keyring
 from lichen.store.views.private import PRIVATE_FILE
 
 SETTING: Final = "earlier keys"

@@ -17,11 +17,11 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.context import Context
-from lichen.node.feed_limit import BYTES_DEFAULT
-from lichen.node.home import ONION_KEY_FILE
-from lichen.node.keyring import box_for
-from lichen.node.replication import Replication
+from lichen.node.interface.replication import Replication
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.feed_limit import BYTES_DEFAULT
+from lichen.node.runtime.home import ONION_KEY_FILE
+from lichen.node.runtime.keyring import box_for
 from lichen.store.errors import writing
 from lichen.system.files import remove_file
 

@@ -13,7 +13,7 @@ from typing import ParamSpec, TypeVar
 import platformdirs
 
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, make_private_directory
+from lichen.node.runtime.home import Home, make_private_directory
 from lichen.rooms.database.invites import Invites
 from lichen.rooms.database.links import Links
 from lichen.rooms.database.members import Aliases, Members

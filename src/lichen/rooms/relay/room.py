@@ -10,10 +10,10 @@ import orjson
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.ping import PingAction
 from lichen.node.errors import ApiError
-from lichen.node.keyring import Keyring
 from lichen.node.logs import log
 from lichen.node.net.links import Handshakes, Link
 from lichen.node.net.tunnels import Tunnels
+from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.relay.attendants import Attendants

@@ -12,8 +12,8 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, JSONResponse, Response
 
 from lichen import web
+from lichen.features.invites.qr import qr_svg
 from lichen.node.errors import ApiError
-from lichen.node.invites.qr import qr_svg
 from lichen.rooms.policy import NOTICES, moderates
 from lichen.rooms.server import Server
 from lichen.web.assets import Assets

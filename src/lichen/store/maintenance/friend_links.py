@@ -1,7 +1,7 @@
 """Closes the friend links in a restored ``local.db``.
 
 A backup cannot know which of them were used or revoked after it was made. The setting is a list of
-``IssuedLink`` (``node/invites/friend_links.py``).
+``IssuedLink`` (``features/invites/friend_links.py``).
 """
 
 import json

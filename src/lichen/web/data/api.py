@@ -18,11 +18,11 @@ from starlette.types import Receive, Scope, Send
 
 from lichen.api.call import OwnCall
 from lichen.api.status import health_of
-from lichen.api.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
+from lichen.features.tokens.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
-from lichen.node.app import Binary, Item, Method
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.page import OwnVisit
+from lichen.node.interface.app import Binary, Item, Method
+from lichen.node.interface.page import OwnVisit
 from lichen.web.data.git import read_body
 from lichen.web.data.twins import ask_for_token, bearer_of, error_response, json_response
 from lichen.words import N_

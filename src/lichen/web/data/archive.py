@@ -22,8 +22,8 @@ from lichen.feed.texts import TextError, decode_text
 from lichen.feed.uris import to_uri
 from lichen.node.attachments.files import open_file
 from lichen.node.attachments.kinds import FIRST_BYTES, media_type
+from lichen.node.interface.page import OwnVisit
 from lichen.node.net.runs import encode_key_value
-from lichen.node.page import OwnVisit
 from lichen.people.names import own_fields_for
 from lichen.sdk.entries import Entry, read_entry
 from lichen.store.blobs import Blobs

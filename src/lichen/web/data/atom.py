@@ -15,7 +15,7 @@ import msgspec
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.uris import to_uri
 from lichen.node.errors import ApiError
-from lichen.node.page import Answer, OwnVisit, Sent, Shown, Visit
+from lichen.node.interface.page import Answer, OwnVisit, Sent, Shown, Visit
 from lichen.people.faces import faces
 from lichen.people.network import network_of
 from lichen.sdk.entries import Entry, read_entry, title_of

@@ -12,12 +12,12 @@ import msgspec
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 
-from lichen.api.tokens import READ, READ_PRIVATE, find_token
+from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
 from lichen.feed.message import FeedId
-from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.page import Answer, OwnVisit, Page, Upload
-from lichen.node.peer import Peer
+from lichen.node.interface.app import App
+from lichen.node.interface.page import Answer, OwnVisit, Page, Upload
+from lichen.node.interface.peer import Peer
 from lichen.web.access import opens_feed
 from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer
 from lichen.web.data.twins import STATUSES

@@ -11,13 +11,13 @@ from typing import NoReturn
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.peer import Peer
+from lichen.node.interface.app import App
+from lichen.node.interface.peer import Peer
 from lichen.node.private.drafts import PrivateDrafts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened, PrivateMessages
-from lichen.node.service import Service
+from lichen.node.runtime.service import Service
 from lichen.people.network import BLOCKS, FOLLOWS, read_network
 from lichen.store.drafts import Drafts
 from lichen.words import N_

@@ -20,11 +20,11 @@ import msgspec
 from starlette.requests import Request
 from starlette.responses import Response
 
-from lichen.node.app import App
+from lichen.features.invites.friend_links import IssuedLink
 from lichen.node.errors import ApiError
-from lichen.node.invites.friend_links import IssuedLink
+from lichen.node.interface.app import App
+from lichen.node.interface.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
 from lichen.node.net.runs import encode_for_program
-from lichen.node.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
 from lichen.store.log import Stored
 from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer, refuse_private
 from lichen.words import N_

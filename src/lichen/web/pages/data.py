@@ -6,12 +6,12 @@ from pathlib import Path
 
 import msgspec
 
-from lichen.api import tokens
 from lichen.api.client import OfflineClient
+from lichen.features.maintenance.folders import parse_folder, spell_path
+from lichen.features.tokens import tokens
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.folders import parse_folder, spell_path
-from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
+from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.store.pending_writes import track_writes
 from lichen.web.access import revoke_feeds
 from lichen.web.data.readonly import ScriptPeer

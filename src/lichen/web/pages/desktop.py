@@ -11,9 +11,9 @@ from lichen.api.client import OfflineClient
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.feed.refs import RefError
 from lichen.feed.uris import KeyUri, from_uri, parse_uri
-from lichen.node.autostart import name_for
-from lichen.node.page import Answer, Moved, OwnVisit, Page, Shown
-from lichen.node.paths import segment_of
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.autostart import name_for
 from lichen.system import shell
 
 _PLACES = {"@": "people", "%": "thread"}

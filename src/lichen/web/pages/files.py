@@ -9,8 +9,8 @@ from lichen.feed.refs import feed_key_bytes
 from lichen.node.attachments.files import attach_files, not_a_picture, open_file
 from lichen.node.attachments.kinds import OTHER, is_shown, media_type
 from lichen.node.errors import ApiError
-from lichen.node.page import Answer, OwnVisit, Sent
-from lichen.node.paths import blob_of, feed_of
+from lichen.node.interface.page import Answer, OwnVisit, Sent
+from lichen.node.interface.paths import blob_of, feed_of
 from lichen.web.faces import face_svg
 
 HARMLESS = {

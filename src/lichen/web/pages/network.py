@@ -6,22 +6,24 @@ from collections.abc import Iterable
 import msgspec
 
 from lichen.api.client import OfflineClient
-from lichen.api.invites import REASONS, Attendant, attendants_of, room_state
+from lichen.features.invites.friend_links import FriendLinks, IssuedLink
+from lichen.features.invites.join import joined_in, outcome
+from lichen.features.invites.service import REASONS, Attendant, attendants_of, room_state
+from lichen.features.radio import pages as radio
+from lichen.features.reach import pages as reach
+from lichen.features.reach.reach import Reach
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
 from lichen.feed.rooms import room_of
 from lichen.node.errors import ApiError
-from lichen.node.invites.friend_links import IssuedLink
-from lichen.node.invites.join import joined_in, outcome
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.node.interface.paths import feed_of
 from lichen.node.neighbours import reasons
 from lichen.node.neighbours.reasons import Choice, Choices
 from lichen.node.net.failures import FAILURES, next_step
-from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
-from lichen.node.paths import feed_of
 from lichen.text.lines import clean_line
 from lichen.web.map import Neighbour, draw_map
-from lichen.web.pages import radio, reach
 from lichen.words import N_, Words
 
 STAGED_SHOWN_MAX = 8
@@ -87,7 +89,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
-    reached, modems = service.reach.status(), radio.summary(visit)
+    reached, modems = Reach.of(service).status(), radio.summary(visit)
     feeds |= reach.people_of(reached)
     version = version_of(visit, choices)
     return Shown(
@@ -178,7 +180,7 @@ def _staged(visit: OwnVisit) -> list[Attendant]:
 
 def _given(visit: OwnVisit) -> list[IssuedLink]:
     """Return all open friend links and the latest others."""
-    latest = enumerate(reversed(visit.service.friend_links.given.values()))
+    latest = enumerate(reversed(FriendLinks.of(visit.service).given.values()))
     return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
 
 
@@ -273,7 +275,7 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         visit.service.lan.mode,
         visit.service.peer_for("").introductions_version(),
         [visit.service.shell.core.room(room) for room in visit.service.rooms.joined],
-        list(visit.service.friend_links.given.values()),
+        list(FriendLinks.of(visit.service).given.values()),
         reach.version_of(visit),
         radio.summary(visit),
     )

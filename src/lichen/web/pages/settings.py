@@ -4,13 +4,14 @@ Each form changes one thing: the fields that are present are saved, and the othe
 """
 
 from lichen.api.client import OfflineClient
+from lichen.features.recovery.backups import Backups
 from lichen.node.errors import ApiError
-from lichen.node.home import HOPS_MAX, SESSIONS_SETTING
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.net.blob_quota import quota_of
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.transports.proxy import find_problem, set_proxy
-from lichen.node.page import Answer, Moved, OwnVisit, Shown
-from lichen.node.recovery.words import is_checked
+from lichen.node.recovery.checked_words import is_checked
+from lichen.node.runtime.home import HOPS_MAX, SESSIONS_SETTING
 from lichen.web.frame import CHOICES, LANGUAGE_SETTING
 from lichen.words import LANGUAGES, N_
 
@@ -32,7 +33,7 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
             "own": service.keyring.id,
             "secret": service.home.secret,
             "is_checked": is_checked(local, service.keyring.id),
-            "backups": service.backups.status(),
+            "backups": Backups.of(service).status(),
             "directory": service.home.directory,
             "hops": service.hops_max,
             "steps_offered": sorted({*STEPS_OFFERED, service.hops_max}),

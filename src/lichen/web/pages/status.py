@@ -10,10 +10,10 @@ import msgspec
 from lichen.api.client import OfflineClient
 from lichen.api.doctor import TITLES, Finding, examine
 from lichen.api.pause import SENTENCES, method_for
+from lichen.features.recovery.progress import Returned, newest_own, read_returned
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
-from lichen.node.recovery.progress import Returned, newest_own, read_returned
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.people.faces import Face
 from lichen.version import __version__
 from lichen.web.data.readonly import ScriptPeer

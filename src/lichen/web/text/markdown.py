@@ -20,7 +20,7 @@ from markdown_it.rules_core import StateCore
 from markdown_it.token import Token
 
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 from lichen.text.chat_parser import ChatParser
 from lichen.text.parser import Parser, make_text, tables_fit
 from lichen.text.pieces import readable_pieces

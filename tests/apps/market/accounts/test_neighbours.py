@@ -16,9 +16,9 @@ from lichen.apps import all_apps
 from lichen.apps.market.accounts.gaps import open_in_group, request_feeds
 from lichen.feed.message import RawMessage
 from lichen.node.errors import ApiError
-from lichen.node.home import Home, Settings
-from lichen.node.paths import segment_of
-from lichen.node.service import Service
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 
 Play = Callable[..., None]
 

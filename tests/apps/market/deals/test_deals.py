@@ -20,7 +20,7 @@ from lichen.apps.market.offers.wording import day_of
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.node.errors import ApiError
-from lichen.node.paths import segment_of
+from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
 

@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from lichen.node.errors import ApiError
-from lichen.node.home import Settings
 from lichen.node.net import http
 from lichen.node.net.http import ANSWER_BYTES_MAX, HttpClient
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import Proxy
+from lichen.node.runtime.home import Settings
 
 KEY = "~shs:izoMgEFmjBZ0VJkaRQ3nSBYYUv5wdBpuUFdVPTgRDaI="
 PUBLIC, OWN = "11.0.0.1", "11.0.0.2"

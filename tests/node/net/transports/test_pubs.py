@@ -12,13 +12,13 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.feed.addresses import NetAddress, parse_net_address
 from lichen.gossip import events
-from lichen.node.home import Home, Settings
 from lichen.node.neighbours import candidates
 from lichen.node.neighbours import candidates as pubs
 from lichen.node.neighbours.public import PublicRoute
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import parse_proxy
-from lichen.node.service import Service
+from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.service import Service
 from lichen.people.abouts import encode_follow
 
 PUBLIC, NAME = "11.0.0.1", "pub.lichen.alt"

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
-from lichen.node import limits
 from lichen.node.errors import ApiError
+from lichen.node.runtime import limits
 
 UPGRADE = (
     b"GET / HTTP/1.1\r\nHost: here\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"

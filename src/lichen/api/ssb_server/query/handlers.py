@@ -20,8 +20,8 @@ from lichen.api.ssb_server.query.tables import (
 from lichen.api.ssb_server.query.values import is_truthy, to_json
 from lichen.api.ssb_server.streams.engine import SYNC, Options, flow_of, stream
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Encoded, Item
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
 

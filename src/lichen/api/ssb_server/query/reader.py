@@ -26,7 +26,7 @@ from lichen.api.ssb_server.query.values import decode_text, encode_value
 from lichen.api.ssb_server.streams.engine import Bounds, feed_pages, log_pages, page_sizes
 from lichen.api.ssb_server.streams.index import Hit, Span
 from lichen.feed.message import FeedId
-from lichen.node.app import Encoded
+from lichen.node.interface.app import Encoded
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored
 from lichen.store.log import Stored

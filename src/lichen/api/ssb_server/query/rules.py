@@ -32,8 +32,8 @@ from lichen.api.ssb_server.query.values import (
 )
 from lichen.api.ssb_server.streams.engine import PAGE_ITEMS_MAX
 from lichen.feed.canonical import JsonValue, encode_compact
-from lichen.node.app import Encoded
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Encoded
 from lichen.words import N_
 
 Rule = Callable[[object], object]

@@ -17,8 +17,8 @@ from lichen.api.call import OwnCall
 from lichen.api.streams import parse_feed_id
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored
 from lichen.store.log import Log, Stored

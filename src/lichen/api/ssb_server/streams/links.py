@@ -22,8 +22,8 @@ from lichen.api.ssb_server.streams.index import HIGHEST, Hit, Index, Span
 from lichen.api.ssb_server.streams.messages import Pages
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError, ServerError
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.private.boxes import open_stored
 from lichen.store.log import Stored
 from lichen.store.views.base import REL_CHARACTERS_MAX

@@ -24,8 +24,8 @@ from lichen.api.ssb_server.streams.engine import (
     stream,
 )
 from lichen.api.ssb_server.streams.index import Index, Place, Span
-from lichen.node.app import Encoded, Item
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import Encoded, Item
 from lichen.store.log import Stored
 from lichen.store.views.queries import EVERYTHING
 from lichen.store.views.rows import FoldRow, decode_row

@@ -8,7 +8,7 @@ from lichen.apps.git.issues import pages as issues
 from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
 from lichen.apps.git.process import no_git_hosting
-from lichen.node.processes import HAS_SHELL
+from lichen.node.interface.processes import HAS_SHELL
 from lichen.sdk.web import Page, Visit, Watch, everyday
 
 _EXPORTS = (

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 from lichen.api.socket_client import running_peer
 from lichen.apps.git.process import find_git
 from lichen.apps.git.remote import checks
-from lichen.node.home import Settings, find_home
+from lichen.node.runtime.home import Settings, find_home
 from lichen.sdk import ApiError, log
 from lichen.words import N_, language_of_environment, parse_phrase, words_for
 

@@ -2,11 +2,11 @@
 
 import asyncio
 
+from lichen.appkit.chat import version_of
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.pages.paths import path_of
 from lichen.apps.groups.view import GroupsView
 from lichen.sdk import Circle, Peer
-from lichen.sdk.chat import version_of
 from lichen.sdk.web import Shown, Visit
 from lichen.text.chat import chat_words
 

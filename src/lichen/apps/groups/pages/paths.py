@@ -6,12 +6,12 @@ only, so that no URL contains them.
 
 import asyncio
 
+from lichen.appkit.chat import PAGE_SIZE
+from lichen.appkit.private_posts import PrivatePost
 from lichen.apps.groups.actions import folded
 from lichen.apps.groups.queries import Cursor, Group, find_group, groups_of, read_talk
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Invitation, Opened, Peer, Tie
-from lichen.sdk.chat import PAGE_SIZE
-from lichen.sdk.private_posts import PrivatePost
 from lichen.sdk.web import Visit, message_at, number_in, segment_of
 from lichen.words import N_
 

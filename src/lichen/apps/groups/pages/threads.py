@@ -11,6 +11,9 @@ from functools import cached_property, partial
 
 from msgspec.structs import replace
 
+from lichen.appkit.chat import Chat, Form, Window, version_of
+from lichen.appkit.private_posts import Prepared
+from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.pages.paths import (
     cursor_text,
@@ -25,9 +28,6 @@ from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.sdk import ApiError, Peer
-from lichen.sdk.chat import Chat, Form, Window, version_of
-from lichen.sdk.private_posts import Prepared
-from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, number_in, query_number
 from lichen.text.chat import chat_words
 

@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from lichen.appkit.private_requests import LIMIT_DEFAULT, LIMIT_MAX, DecryptedPost
 from lichen.apps.private import api
 from lichen.cli.rendering import post_text, render_post, text_preview
 from lichen.feed.message import FeedId
@@ -25,7 +26,6 @@ from lichen.sdk.cli import (
     since_option,
     warn_if_incomplete,
 )
-from lichen.sdk.private_requests import LIMIT_DEFAULT, LIMIT_MAX, DecryptedPost
 
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client

@@ -6,6 +6,9 @@ from typing import Self, cast
 import msgspec
 from msgspec.structs import asdict, replace
 
+from lichen.appkit.chat import Chat, Form, FormDraft, Window, saved_drafts, version_of
+from lichen.appkit.private_posts import Prepared
+from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.private import api, queries
 from lichen.apps.private.pages.paths import path_of, people_at
 from lichen.apps.private.rules import OTHERS_MAX
@@ -15,9 +18,6 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import Peer
-from lichen.sdk.chat import Chat, Form, FormDraft, Window, saved_drafts, version_of
-from lichen.sdk.private_posts import Prepared
-from lichen.sdk.private_requests import PrivatePostRequest
 from lichen.sdk.web import Answer, Sent, Visit, query_number
 from lichen.text.chat import chat_words
 

@@ -4,12 +4,12 @@ from collections.abc import Iterable
 
 import orjson
 
+from lichen.appkit.private_posts import own_page_of, shown_types
 from lichen.apps.private.queries import read_conversation, read_message
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
 from lichen.sdk import Opened, Peer, Tie
 from lichen.sdk.forms import parse_part
-from lichen.sdk.private_posts import own_page_of, shown_types
 from lichen.sdk.web import Visit, feed_of, segment_of
 from lichen.words import N_
 

@@ -5,8 +5,8 @@ from typing import Any
 import click
 
 from lichen.apps.social.api import Delete, Edit, History, Post, Vote
+from lichen.cli.members import member
 from lichen.cli.mentions import publish_text, read_text
-from lichen.cli.session import member
 from lichen.sdk.cli import (
     DATA_EXITS,
     MESSAGE,

@@ -4,8 +4,8 @@ import click
 import msgspec
 
 from lichen.apps.social.api import ALL, FILTERS, Home, HomeThread, ListChannels, Subscribe, Thread
+from lichen.cli.members import member, text_member
 from lichen.cli.rendering import INDENT, show_messages, written_ms
-from lichen.cli.session import member, text_member
 from lichen.sdk import Cause
 from lichen.sdk.cli import (
     DATA_EXITS,

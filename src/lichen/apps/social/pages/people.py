@@ -8,6 +8,7 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.appkit.blocks import own_contacts
 from lichen.apps.social.api import (
     PEOPLE_KINDS,
     Block,
@@ -30,7 +31,6 @@ from lichen.node.attachments.files import prepare_face
 from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import FOLLOWS, ApiError, Peer, Published, SocialNetwork, StoreError, network_of
-from lichen.sdk.blocks import own_contacts
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, query_number, segment_of
 
 RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {

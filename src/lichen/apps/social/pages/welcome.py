@@ -9,9 +9,9 @@ from lichen.apps.social.api import SetName
 from lichen.apps.social.names import set_name
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.threads import WELCOMED
+from lichen.features.invites.join import joined_in, outcome
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.invites.join import joined_in, outcome
 from lichen.people.faces import faces
 from lichen.sdk import ApiError, Face, LogPage, StoreError, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of

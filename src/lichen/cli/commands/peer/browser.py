@@ -10,7 +10,8 @@ import click
 
 from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, text_member
+from lichen.cli.members import text_member
+from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.system.desktop.session import has_screen

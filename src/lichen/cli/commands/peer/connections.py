@@ -6,16 +6,10 @@ from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.members import count_member, list_member, member, number_member, text_member
 from lichen.cli.output import Output
 from lichen.cli.rendering import describe_failure
-from lichen.cli.session import (
-    Session,
-    count_member,
-    list_member,
-    member,
-    number_member,
-    text_member,
-)
+from lichen.cli.session import Session
 from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _, ngettext

@@ -7,10 +7,11 @@ from pathlib import Path
 
 from lichen.cli import settings
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, member, number_member, warn_of_new_identity
+from lichen.cli.members import member, number_member
+from lichen.cli.session import Session, warn_of_new_identity
 from lichen.cli.words import _
-from lichen.node.autostart import job_for
 from lichen.node.errors import EXIT_CODES, ApiError
+from lichen.node.runtime.autostart import job_for
 from lichen.system.desktop.session import log_path, start_detached
 
 START_S_MAX = 120

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.cli.ids import Names
+from lichen.cli.members import member, number_member, text_member
 from lichen.cli.output import Output, json_line, text_line
 from lichen.cli.rendering import describe_failure, feeds_to_name, summarize_message, text_preview
-from lichen.cli.session import member, number_member, text_member
 from lichen.cli.terminal import safe_line, short_id
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
@@ -17,7 +17,7 @@ from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.node.hub import Notice
+    from lichen.node.runtime.hub import Notice
 
 WAITING_MAX = 1000
 SUM_S = 1.0

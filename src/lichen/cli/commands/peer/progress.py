@@ -11,7 +11,7 @@ from lichen.cli.output import Output, text_line
 from lichen.cli.words import _
 
 if TYPE_CHECKING:
-    from lichen.node.service import Service
+    from lichen.node.runtime.service import Service
 
 EVERY_S = 5.0
 BEHIND_MIN = 5_000

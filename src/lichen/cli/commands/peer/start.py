@@ -26,13 +26,13 @@ from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.node.autostart import Autostart
 from lichen.node.errors import ApiError
+from lichen.node.runtime.autostart import Autostart
 from lichen.node.values import pause_json
 from lichen.system.sockets import duplicate
 
 if TYPE_CHECKING:
-    from lichen.node.service import Service
+    from lichen.node.runtime.service import Service
 
 ANSWER_S_MAX = 5
 
@@ -70,7 +70,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     folder = None
     autostart = Autostart(session.home.directory, as_ssb_server, partial(_save_flags, session))
     if as_ssb_server or has_javascript_log(session.home.directory):
-        from lichen.cli.commands.migration import migrate_before_start  # noqa: PLC0415
+        from lichen.features.migration.commands.ssb_folder import migrate_before_start  # noqa: PLC0415
 
         session, folder = asyncio.run(migrate_before_start(session, as_ssb_server))
     given = session.given()
@@ -218,7 +218,7 @@ async def _introduce(out: Output, service: "Service") -> None:
     if service.sharing_warning:
         out.alert(" ".join(map(WORDS.translate, service.sharing_warning)))
     if service.predecessors.known or service.settings.ssb_folder:
-        from lichen.cli.commands.migration import warn_at_start  # noqa: PLC0415 (slow)
+        from lichen.features.migration.commands.ssb_folder import warn_at_start  # noqa: PLC0415 (slow)
 
         warn_at_start(out, service)
     pause = pause_json(service.store.pause)

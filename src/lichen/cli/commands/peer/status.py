@@ -6,15 +6,9 @@ from pathlib import Path
 import click
 
 from lichen.cli.command import command
-from lichen.cli.commands.reach import print_rows, reach_rows
-from lichen.cli.commands.recovery.backups import backup_words
-from lichen.cli.commands.storage import limited_words
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
-from lichen.cli.notices import format_backlog, format_indexing, phrase_member, publishing_words
-from lichen.cli.output import Output
-from lichen.cli.session import (
-    Session,
+from lichen.cli.members import (
     count_member,
     list_member,
     member,
@@ -22,8 +16,14 @@ from lichen.cli.session import (
     text_member,
     with_counts,
 )
+from lichen.cli.notices import format_backlog, format_indexing, phrase_member, publishing_words
+from lichen.cli.output import Output
+from lichen.cli.session import Session
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
+from lichen.features.maintenance.commands.storage import limited_words
+from lichen.features.reach.commands import print_rows, reach_rows
+from lichen.features.recovery.commands.backups import backup_words
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.system import shell

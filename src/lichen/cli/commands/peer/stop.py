@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING
 
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, number_member
+from lichen.cli.members import number_member
+from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 

@@ -17,7 +17,8 @@ import click
 from lichen.cli.command import PAGE_MAX, command
 from lichen.cli.commands.topics import TOPICS
 from lichen.cli.config import BY_NAME, name_of
-from lichen.cli.session import Session, connect, list_member, member, text_member
+from lichen.cli.members import list_member, member, text_member
+from lichen.cli.session import Session, connect
 from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
 from lichen.cli.tree import whole_tree
@@ -231,7 +232,7 @@ def _choices(param: click.Parameter, position: Position) -> list[str]:
 
 
 async def _names(param: click.Parameter, directory: str | None, typed: str) -> list[str]:
-    from lichen.node.home import Settings, find_home  # noqa: PLC0415 (slow, and only for names)
+    from lichen.node.runtime.home import Settings, find_home  # noqa: PLC0415 (slow, and only for names)
     from lichen.store.binding import LOG_FILE  # noqa: PLC0415
 
     kind = next((kind for kind in KINDS if KINDS[kind] & {param.metavar, *param.opts}), None)

@@ -13,7 +13,7 @@ from lichen.cli.settings import LAN_MODES, LAN_WORDS, Plain, Setting
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import store_errors
-from lichen.node.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
+from lichen.node.runtime.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.blobs import BLOBS_FOLDER, written_folder
 from lichen.store.lock import LOCK_FILE

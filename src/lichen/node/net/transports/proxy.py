@@ -3,10 +3,10 @@
 import asyncio
 
 from lichen.gossip import events
-from lichen.node.context import Context
 from lichen.node.errors import store_errors
 from lichen.node.net.transports.route import open_proxy
 from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
+from lichen.node.runtime.context import Context
 
 SETTING = "proxy"
 

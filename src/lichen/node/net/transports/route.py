@@ -19,9 +19,9 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 from weakref import WeakSet
 
 from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
-from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
+from lichen.node.runtime import limits
 from lichen.system import sockets
 from lichen.system.sockets import client_tls
 

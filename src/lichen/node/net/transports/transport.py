@@ -13,9 +13,9 @@ from typing import NamedTuple
 from lichen.feed.addresses import NetAddress, OtherAddress, encode_address
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.home import Settings
 from lichen.node.net.monitor import WORLD, global_ipv6, source_address
 from lichen.node.net.transports.route import Endpoint, Route, Socket
+from lichen.node.runtime.home import Settings
 from lichen.words import N_
 
 EVERY_IPV4 = "0.0.0.0"  # noqa: S104 (a peer must be reachable)

@@ -15,10 +15,10 @@ from lichen.feed.addresses import encode_address
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import room_of
 from lichen.gossip.calls.introducer import AWAY, REASONS, UNKNOWN
-from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.route import AnyProtocol, Endpoint
 from lichen.node.net.transports.transport import AnyAddress, Transport
+from lichen.node.runtime import limits
 from lichen.wire.events import BodyType, CallEnded, ItemsReceived, MuxrpcEvent
 
 if TYPE_CHECKING:

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
-from lichen.node import limits
 from lichen.node.net.transports.route import AnyProtocol, Route, Socket, tls_context
 from lichen.node.net.transports.transport import Listener, Transport, net_over
+from lichen.node.runtime import limits
 from lichen.words import N_
 
 

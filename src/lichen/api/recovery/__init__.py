@@ -1,1 +1,0 @@
-"""The methods for keeping and recovering an identity. None returns a key, its words or a share."""

@@ -1,0 +1,85 @@
+"""The typed requests of Lichen's own methods: base classes here, the core's in the modules.
+
+They differ from the requests of apps in how they travel, because released peers and programs are at
+the other end. Commands import them, so none of these modules may import a peer.
+"""
+
+from collections.abc import Sequence
+from typing import Self
+
+import msgspec
+from msgspec import inspect
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.requests import (
+    BaseRequest,
+    Request,
+    Result,
+    StreamRequest,
+    is_nullable,
+    members_in,
+    type_info,
+    with_lists,
+    wrong_call,
+)
+from lichen.words import N_
+
+Number = int | float
+"""A number that stays whole in JSON. A member of type ``float`` would turn 1 into 1.0."""
+
+
+class Record(msgspec.Struct, frozen=True, rename="camel"):
+    """A result. Every member is sent, as null if it is None, unless it is ``msgspec.UNSET``.
+
+    A member that a released peer omits needs a default.
+    """
+
+
+class _Own(BaseRequest[Result]):
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError, naming the member.
+
+        Null counts as absent unless the member's type includes it. Numbers and booleans may be
+        given as texts. A class with ``forbid_unknown_fields`` takes its members and types only.
+        """
+        members = members_in(args, cls.POSITIONAL)
+        is_strict = cls.__struct_config__.forbid_unknown_fields
+        info = type_info(cls)
+        assert isinstance(info, inspect.StructType), "a request is a struct"
+        for field in info.fields:
+            is_null = members.get(field.encode_name) is None
+            if is_null and not is_strict and not is_nullable(field.type):
+                members.pop(field.encode_name, None)
+        try:
+            return msgspec.convert(members, cls, strict=is_strict)
+        except (msgspec.ValidationError, UnicodeError) as error:
+            raise wrong_call(cls.METHOD, error) from error
+
+    def to_args(self) -> list[JsonValue]:
+        """Return the positional members bare, as released peers need them, and then the others."""
+        members = msgspec.to_builtins(self, enc_hook=str)
+        args = [members.pop(name, None) for name in self.POSITIONAL]
+        if members:
+            args.append(members)
+        while args and args[-1] is None:
+            args.pop()
+        return [with_lists(arg) for arg in args]
+
+    def _parse_result(self, value: JsonValue) -> Result:
+        try:
+            return super()._parse_result(value)
+        except msgspec.ValidationError as error:  # the peer may be of another version
+            message = N_(
+                "The answer to {method} cannot be read: {reason}.", method=self.METHOD, reason=error
+            )
+            raise ApiError("failed", message) from error
+
+
+class OwnRequest(_Own[Result], Request[Result]):
+    """The request of one of Lichen's own methods that returns one ``Result``."""
+
+
+class OwnStreamRequest(_Own[Result], StreamRequest[Result]):
+    """The request of one of Lichen's own methods that yields any number of ``Result``."""

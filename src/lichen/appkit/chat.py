@@ -1,0 +1,447 @@
+"""The chat page of conversations and groups: its lines, its composer, and the drafts of that.
+
+Each rendered form has a random id under which its text is saved, so two windows never overwrite
+each other's text. A form that shows a draft replaces it on its first save, unless the draft has
+changed since. Submitting a form twice publishes it once, even across a restart.
+
+The page's script fetches the lines again with the query ``part``, and sends forms with it.
+``size`` is then the number of messages, ``seen`` says that the newest is in view, and ``has`` lists
+the stamps of the lines that need not be rendered again. ``answer`` asks for the current words of
+the message in the reply bar.
+"""
+
+import asyncio
+import secrets
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from urllib.parse import urlencode
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.appkit.private_posts import Prepared, PrivatePost, blocked, moved_among, open_among
+from lichen.appkit.private_requests import PrivatePostRequest
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import parse_post_content
+from lichen.feed.refs import is_msg_id
+from lichen.node.attachments.files import attach_files
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.interface.peer import Peer
+from lichen.people.mentions import Resolved, resolve, was_typed_as
+from lichen.sdk.entries import read_entry
+from lichen.sdk.forms import message_in, number_in
+from lichen.sdk.mentions import choices_in
+from lichen.sdk.private_changes import delete_private, edit_private, react_privately
+from lichen.store.errors import StoreError
+from lichen.text.chat import chat_words
+from lichen.words import N_
+
+FORM_ID_CHARACTERS_MAX = 60
+"""The longest form id to accept from a browser."""
+DUPLICATE_SEARCH_MAX = 100
+"""How many of the owner's newest messages are searched for one that was already sent."""
+PAGE_SIZE = 50
+"""The messages that a chat opens with."""
+UNREAD_SIZE = 200
+"""The same, if that many are needed to begin at the read mark."""
+SIZE_MAX = 500
+"""The most messages on a page. Earlier ones are on a page of their own."""
+STAMP_CHARACTERS = 8
+"""The stamps of a full page must fit into a URL."""
+PAUSE_MS_MAX = 5 * 60_000
+"""Messages of one author within this time are grouped."""
+
+
+class FormDraft(msgspec.Struct, frozen=True):
+    """The unsent text of a form. ``word`` is the form's id, and ``place`` says where it belongs.
+
+    ``since`` is the number of the owner's last message when the form was first shown.
+    """
+
+    word: str
+    text: str
+    place: Mapping[str, JsonValue] = {}
+    since: int = 0
+    saved_ms: float = 0.0
+
+    @property
+    def was(self) -> str:
+        """Return the digest of the text. Put it into the form's field ``was``."""
+        return digest_of(self.text)
+
+    @property
+    def words(self) -> str:
+        """Return its first words, for a list."""
+        return chat_words(self.text)
+
+    @property
+    def answers(self) -> MsgId | None:
+        """Return the message that it quotes."""
+        given = self.place.get("answers")
+        return given if is_msg_id(given) else None
+
+
+def saved_drafts(peer: Peer, kind: str) -> Iterator[FormDraft]:
+    """Yield the drafts of one kind of form, the most recently saved first."""
+    for saved in peer.private.drafts.all():
+        value, word = saved.value, saved.place.removeprefix(f"{kind} ")
+        if word != saved.place and isinstance(value, dict):
+            text, since = value.pop("text", None), value.pop("since", None)
+            if isinstance(text, str):
+                began = since if isinstance(since, int) else 0
+                yield FormDraft(word, text, value, began, saved.saved_ms)
+
+
+class Form(msgspec.Struct, frozen=True):
+    """The state of the composer, and the reason for showing it again."""
+
+    draft: FormDraft
+    said: Resolved = Resolved("")
+    """The text with its mentions resolved."""
+    is_preview: bool = False
+    is_asked: bool = False
+    """A name in the text matches several people."""
+    fault: ApiError | None = None
+    has_new_files: bool = False
+    edits: MsgId | None = None
+    """The message whose text it replaces."""
+    is_submitted: bool = False
+    """The text came with this request, so the browser has no newer copy."""
+
+
+class Window(msgspec.Struct, frozen=True):
+    """The messages of a page, in order. Seeing them marks the chat as read up to ``newest_no``.
+
+    ``earlier`` is the ``before`` of the previous page, or None.
+    """
+
+    posts: Sequence[PrivatePost]
+    read_to_no: int
+    newest_no: int
+    hidden_count: int
+    earlier: int | str | None
+
+
+class Line(msgspec.Struct, frozen=True):
+    """A message with what is shown around it."""
+
+    post: PrivatePost
+    day: str
+    """The name of its day, if it is the first of that."""
+    is_first_unread: bool
+    is_last_own: bool
+    is_continued: bool
+    """The previous message is by the same author, and only just older."""
+    answers: MsgId | None
+    """What its author chose to quote, or the public thread that it answers privately."""
+    answered: PrivatePost | None
+    """That message, if it has the same readers."""
+    reactions: Mapping[str, Sequence[FeedId]]
+
+    def stamp(self, salt: str) -> str:
+        """Return a text that changes with the message's markup; none for another app's message."""
+        posts = [
+            (p.key, p.said, p.is_edited, p.is_deleted) for p in (self.post, self.answered) if p
+        ]
+        shown = ascii(
+            (salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions)
+        )
+        return "" if self.post.entry else digest_of(shown)[:STAMP_CHARACTERS]
+
+
+async def version_of(peer: Peer, view: str) -> str:
+    """Return a text that changes whenever the lines of a chat in this view may have changed."""
+    await peer.private.folded(view)
+    blocks = await asyncio.to_thread(blocked, peer)
+    changes = [peer.private.views.changes(view), peer.private.changes()]
+    return digest_of([*changes, sorted(blocks), len(await asyncio.to_thread(peer.known))])
+
+
+class Chat(msgspec.Struct, frozen=True):
+    """The chat of a conversation or group during one request."""
+
+    visit: Visit
+    path: str
+    view: str
+    """The private view that lists its messages."""
+    place: Mapping[str, JsonValue]
+    """Where its drafts belong."""
+    readers: Collection[FeedId]
+    group: str | None = None
+
+    @property
+    def _kind(self) -> str:
+        return "group" if self.group else "private"
+
+    def find(self, key: object) -> PrivatePost | None:
+        """Return a message if it has the readers of this chat, and its author is not blocked."""
+        peer = self.visit.peer
+        opened = open_among(peer, key, self.readers, self.group) if is_msg_id(key) else None
+        if opened is None or opened.stored.author in blocked(peer):
+            return None
+        return PrivatePost.read(peer, opened)
+
+    async def show(
+        self, form: Form, read: Callable[[int], Window], mark_read: Callable[[int], None]
+    ) -> Shown:
+        """Return the answer for ``web/chat.html``. ``read`` returns the newest so many messages."""
+        peer, query = self.visit.peer, self.visit.query
+        version, since = await version_of(peer, self.view), peer.log.received(peer.id)
+        window, size, lines = await asyncio.to_thread(self._read, read)
+        answered = await asyncio.to_thread(self.find, form.edits or form.draft.answers)
+        is_seen = "part" not in query or "seen" in query
+        if is_seen and window.newest_no > window.read_to_no:
+            with suppress(StoreError):
+                mark_read(window.newest_no)
+        posts = [*window.posts, answered, *(line.answered for line in lines)]
+        people = {post.feed for post in posts if post}
+        people |= {feed for line in lines for feeds in line.reactions.values() for feed in feeds}
+        people |= {each.feed for each in form.said.named if each.feed is not None}
+        people |= {feed for each in form.said.named for fit in each.fits for feed in fit.feeds}
+        unknown = await asyncio.to_thread(self._unknown)
+        senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
+        moved = await asyncio.to_thread(moved_among, peer, self.readers)
+        unpictured = unknown if senders else ()
+        before = {"before": query["before"]} if query.get("before") else {}
+        # Stamps appear in URLs, where they must not confirm a guess of the text.
+        salt = digest_of([peer.private.mark_of(b"stamps"), before, len(self.readers)])
+        data = {
+            "chat": {
+                "lines": lines,
+                "stamps": [line.stamp(salt) for line in lines],
+                "has": {*query.get("has", "").split(".")} - {""},
+                "earlier": window.earlier,
+                "hidden_count": window.hidden_count,
+                "read_to_no": window.read_to_no,
+                "size": size,
+                "page_size": PAGE_SIZE,
+                "size_max": SIZE_MAX,
+                "version": version,
+                "since": since,
+                "query": before,
+                "is_part": "part" in query,
+                "requests_by": senders,
+                "own_ids": peer.private.own_ids,
+            },
+            "path": self.path,
+            "is_first": not before,
+            "typed": form,
+            "readers": self.readers,
+            "moved": moved,
+            "answered": answered,
+            "new_word": secrets.token_urlsafe(12),
+            "begun": [each for each in self._drafts() if each.word != form.draft.word],
+            "faces": await peer.faces(
+                {*people, *moved, *[*self.readers][:PAGE_SIZE]}, unpictured=unpictured
+            ),
+        }
+        return Shown("web/chat.html", data, 400 if form.fault else 200)
+
+    def _unknown(self) -> set[FeedId]:
+        """Return the readers whose messages here are requests."""
+        peer = self.visit.peer
+        is_joined = self.group or peer.private.has_written_to(self.readers)
+        return set() if is_joined else {*self.readers} - peer.known()
+
+    def _read(self, read: Callable[[int], Window]) -> tuple[Window, int, list[Line]]:
+        asked = number_in(self.visit.query, "size")
+        window = read(size := min(asked or PAGE_SIZE, SIZE_MAX))
+        if not asked and window.read_to_no and self._begins_unread(window):
+            window = read(size := UNREAD_SIZE)
+        return window, size, [*self._lines(window)]
+
+    def _is_unread(self, window: Window, post: PrivatePost) -> bool:
+        is_own = post.feed in self.visit.peer.private.own_ids
+        return post.stored.received_no > window.read_to_no and not is_own
+
+    def _begins_unread(self, window: Window) -> bool:
+        """Return whether the read mark is before the window."""
+        return bool(window.earlier and window.posts and self._is_unread(window, window.posts[0]))
+
+    def _lines(self, window: Window) -> Iterator[Line]:
+        visit, posts = self.visit, {post.key: post for post in window.posts}
+        reactions = visit.peer.private.reactions(posts)
+        unread = (
+            post for post in window.posts if self._is_unread(window, post) and not post.is_deleted
+        )
+        first_unread = None if self._begins_unread(window) else next(unread, None)
+        own = [post for post in window.posts if post.feed == visit.peer.id]
+        last, last_day = None, ""
+        for post in window.posts:
+            day = visit.words.day(post.shown_ms / 1000, visit.now)
+            answers = post.said.quote or self._public_root(post, posts)
+            yield Line(
+                post,
+                "" if day == last_day else day,
+                post is first_unread,
+                post in own[-1:],
+                last is not None
+                and (last.feed, last_day) == (post.feed, day)
+                and abs(post.shown_ms - last.shown_ms) < PAUSE_MS_MAX,
+                answers,
+                (posts.get(answers) or self.find(answers)) if answers else None,
+                reactions.get(post.key, {}),
+            )
+            last, last_day = post, day
+
+    def _public_root(self, post: PrivatePost, shown: Collection[MsgId]) -> MsgId | None:
+        """Return the root if a post answers only public messages. The chat chooses other roots."""
+        if any(key in shown for key in post.causes):
+            return None
+        causes = map(self.visit.peer.log.get, post.causes)
+        is_public = all(each and not read_entry(each).is_private for each in causes)
+        return post.said.root if is_public else None
+
+    async def resume(self) -> Form:
+        """Return the composer that the query asks for, by default with the latest draft."""
+        query, peer = self.visit.query, self.visit.peer
+        draft = FormDraft("", "", since=peer.log.received(peer.id))
+        edited = await asyncio.to_thread(self.find, message_in(query.get("edit", "")))
+        if edited is not None and edited.may_change(peer.id):
+            return Form(replace(draft, text=edited.said.text), edits=edited.key)
+        for saved in [] if "part" in query else await asyncio.to_thread(self._drafts):
+            if query.get("draft") in {None, saved.word}:
+                # The peer may have stopped between sending a message and deleting its draft.
+                if not await asyncio.to_thread(self._find_sent, saved):
+                    draft = saved
+                    break
+                with suppress(StoreError):
+                    self._drop(saved.word)
+        if "answer" in query:
+            draft = replace(draft, place={"answers": message_in(query["answer"])})
+        return Form(draft)
+
+    async def submit(
+        self, prepare: Callable[[PrivatePostRequest], Awaitable[Prepared]]
+    ) -> Moved | Form:
+        """Carry out a form of the page, or return the composer to show again."""
+        visit, act = self.visit, self.visit.form.get("act")
+        if act in {"react", "delete"}:
+            try:
+                return self._moved(await self._change(act), is_staying=True)
+            except ApiError as error:
+                return replace(await self.resume(), fault=error)
+        edits = visit.form.get("edits")
+        form = Form(self._submitted(), edits=edits if is_msg_id(edits) else None, is_submitted=True)
+        try:
+            written = await attach_files(visit, is_private=True)
+            form = replace(form, draft=replace(form.draft, text=written.text))
+            self._try_save(form.draft)
+            if act == "unanswer":
+                return form
+            if act == "preview" or written.has_new:
+                said, is_blank = await self._resolve(written.text), not written.text.strip()
+                return replace(
+                    form, said=said, is_preview=not is_blank, has_new_files=written.has_new
+                )
+            return await (self._edit(form) if edits else self._send(form, prepare))
+        except ApiError as error:
+            self._try_save(form.draft)
+            return replace(form, fault=error)
+
+    async def autosave(self) -> Sent:
+        """Save the draft, or delete it if it has been sent meanwhile. Raises StoreError."""
+        draft = self._submitted()
+        self._save(replace(draft, text="") if await self._find_repeated(draft) else draft)
+        return Sent(b"", "text/plain")
+
+    async def _send(
+        self, form: Form, prepare: Callable[[PrivatePostRequest], Awaitable[Prepared]]
+    ) -> Moved | Form:
+        draft, choices = form.draft, choices_in(self.visit.form)
+        key = await self._find_repeated(draft)
+        if key is None:
+            request = PrivatePostRequest(text=draft.text, quote=draft.answers, mentions={**choices})
+            prepared = await prepare(request)
+            if prepared.said.open_names:
+                return replace(form, said=prepared.said, is_asked=True)
+            key = (await prepared.send(self.visit.peer)).key
+        # The message is sent. An error here must not make the user send it again.
+        self._try_save(replace(draft, text=""))
+        return self._moved(key)
+
+    async def _edit(self, form: Form) -> Moved | Form:
+        key, said = await self._named("edits"), await self._resolve(form.draft.text)
+        if said.open_names:
+            return replace(form, said=said, is_asked=True)
+        await edit_private(self.visit.peer, key, form.draft.text, choices_in(self.visit.form))
+        return self._moved(key, is_staying=True)
+
+    async def _change(self, act: str) -> MsgId:
+        """Delete a message, or react to it; no ``expression`` withdraws the reaction."""
+        peer, key = self.visit.peer, await self._named("message")
+        if act == "delete":
+            await delete_private(peer, key)
+        else:
+            await react_privately(peer, key, self.visit.form.get("expression"))
+        return key
+
+    async def _named(self, field: str) -> MsgId:
+        key = self.visit.form.get(field, "")
+        if (post := await asyncio.to_thread(self.find, key)) is None:
+            raise ApiError("not-found", N_("This message is not in this chat."))
+        return post.key
+
+    async def _resolve(self, text: str) -> Resolved:
+        peer, choices = self.visit.peer, choices_in(self.visit.form)
+        others = {*self.readers} - {peer.id}
+        return await asyncio.to_thread(resolve, peer, peer.id, text, choices, others)
+
+    def _moved(self, key: MsgId, *, is_staying: bool = False) -> Moved:
+        """Lead to a message: on the page of the form, or else on the newest one."""
+        before = is_staying and self.visit.query.get("before")
+        query = f"?{urlencode({'before': before})}" if before else ""
+        return Moved(f"{self.path}{query}#m-{segment_of(key)}")
+
+    def _drafts(self) -> list[FormDraft]:
+        found = saved_drafts(self.visit.peer, self._kind)
+        return [d for d in found if all(d.place.get(k) == v for k, v in self.place.items())]
+
+    def _submitted(self) -> FormDraft:
+        form = self.visit.form
+        word, since = form.get("draft", "")[:FORM_ID_CHARACTERS_MAX], number_in(form, "since")
+        given = None if form.get("act") == "unanswer" else form.get("answers")
+        place = {**self.place, "answers": given if is_msg_id(given) else None}
+        return FormDraft(word, form.get("text", ""), place, since or 0)
+
+    async def _find_repeated(self, draft: FormDraft) -> MsgId | None:
+        """Return the message that this form already published, if its response was lost."""
+        if number_in(self.visit.form, "since") is None:
+            return None
+        return await asyncio.to_thread(self._find_sent, draft)
+
+    def _find_sent(self, draft: FormDraft) -> MsgId | None:
+        peer = self.visit.peer
+        last = peer.log.received(peer.id)
+        for sequence in range(last, max(draft.since, last - DUPLICATE_SEARCH_MAX), -1):
+            stored = peer.log.at(peer.id, sequence)
+            opened = stored and open_among(peer, stored.key, self.readers, self.group)
+            said = opened and parse_post_content(opened.content)
+            if opened and said and was_typed_as(peer, peer.id, said.text, draft.text):
+                return opened.stored.key
+        return None
+
+    def _try_save(self, draft: FormDraft) -> None:
+        """Save a draft. If it is too long or the disk is full, the response still has the text."""
+        with suppress(StoreError):
+            self._save(draft)
+
+    def _save(self, draft: FormDraft) -> None:
+        """Save a draft, or delete it if it is blank. It replaces the draft that it continues."""
+        drafts, form = self.visit.peer.private.drafts, self.visit.form
+        if draft.word and draft.text.strip():
+            value = {**draft.place, "text": draft.text, "since": draft.since}
+            drafts.save(f"{self._kind} {draft.word}", value, self.visit.now * 1000)
+        else:
+            self._drop(draft.word)
+        shown = form.get("continues", "")[:FORM_ID_CHARACTERS_MAX]
+        saved = drafts.get(f"{self._kind} {shown}") if shown else None
+        text = saved.value.get("text") if saved and isinstance(saved.value, dict) else None
+        if text is not None and digest_of(text) == form.get("was"):
+            self._drop(shown)
+
+    def _drop(self, word: str) -> None:
+        self.visit.peer.private.drafts.drop(f"{self._kind} {word}")

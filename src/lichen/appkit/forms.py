@@ -1,0 +1,75 @@
+"""Forms that are read into a request, and shown again with the error if the request fails."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any, TypeVar
+
+import msgspec
+
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Page, Shown, Visit
+from lichen.node.interface.requests import BaseRequest, wrong_call
+from lichen.words import N_
+
+AnyVisit = TypeVar("AnyVisit", bound=Visit)
+AnyRequest = TypeVar("AnyRequest", bound=BaseRequest[Any])
+
+Show = Callable[[AnyVisit, ApiError | None], Awaitable[Answer]]
+"""Shows a page, with the error of its form if there is one."""
+Submit = Callable[[AnyVisit], Awaitable[Answer]]
+"""Performs the action of a form, and returns where to go on. Raises ApiError."""
+
+
+def form_page(path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> tuple[Page, Page]:
+    """Return a page and its form, which is sent to the same path."""
+    return Page(path, lambda visit: show(visit, None)), form_action(path, show, submit)
+
+
+def form_action(path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> Page:
+    """Return the target of a form. If ``submit`` fails, ``show`` answers with the error."""
+
+    async def post(visit: AnyVisit) -> Answer:
+        try:
+            return await submit(visit)
+        except ApiError as error:
+            return await show(visit, error)
+
+    return Page(path, post, "POST")
+
+
+def by_act(actions: Mapping[str, Submit[AnyVisit]]) -> Submit[AnyVisit]:
+    """Return the action of a form with several buttons, which the field ``act`` tells apart."""
+
+    async def submit(visit: AnyVisit) -> Answer:
+        action = actions.get(visit.form.get("act", ""))
+        if action is None:
+            raise ApiError("usage", N_("This form could not be read."))
+        return await action(visit)
+
+    return submit
+
+
+def read_form(visit: Visit, kind: type[AnyRequest], *fields: str, **fixed: object) -> AnyRequest:
+    """Return a request in which the form sets only ``fields``, and the page sets ``fixed``.
+
+    Both use the Python names of the members. A field that was not sent keeps its default. A
+    boolean is false if its field is empty, ``0`` or ``false``. Raises ApiError.
+    """
+    members = {member.name: member for member in msgspec.structs.fields(kind)}
+    values = {members[name].encode_name: value for name, value in fixed.items()}
+    for name in fields:
+        member, text = members[name], visit.form.get(name)
+        if text is not None:
+            is_switch = member.type in (bool, bool | None)
+            values[member.encode_name] = text not in {"", "0", "false"} if is_switch else text
+    try:
+        request: AnyRequest = msgspec.convert(values, kind, strict=False)
+    except msgspec.ValidationError as error:
+        raise wrong_call(kind.METHOD, error) from error
+    return request
+
+
+def shown_form(
+    visit: Visit, template: str, data: Mapping[str, object], error: ApiError | None
+) -> Shown:
+    """Return a page whose template also gets the error as ``fault``, and the input as ``typed``."""
+    return Shown(template, {**data, "fault": error, "typed": visit.form}, 400 if error else 200)

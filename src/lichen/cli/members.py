@@ -1,0 +1,42 @@
+"""Reads JSON whose shape is not Lichen's to define, such as the content of a message."""
+
+from string import Formatter
+
+from lichen.cli.words import WORDS
+from lichen.feed.canonical import JsonValue
+
+
+def member(value: JsonValue, *path: str) -> JsonValue:
+    """Return the value at a path of keys in nested JSON objects, or None if it is absent."""
+    for key in path:
+        value = value.get(key) if isinstance(value, dict) else None
+    return value
+
+
+def text_member(value: JsonValue, *path: str) -> str:
+    """Return the string at a path of keys, or "" if there is none."""
+    found = member(value, *path)
+    return found if isinstance(found, str) else ""
+
+
+def number_member(value: JsonValue, *path: str) -> float:
+    """Return the number at a path of keys, or 0 if there is none."""
+    found = member(value, *path)
+    return found if isinstance(found, int | float) and not isinstance(found, bool) else 0
+
+
+def list_member(value: JsonValue, *path: str) -> list[JsonValue]:
+    """Return the list at a path of keys, or an empty one if there is none."""
+    found = member(value, *path)
+    return found if isinstance(found, list) else []
+
+
+def count_member(value: JsonValue, *path: str) -> str:
+    """Return the count at a path of keys, formatted for display."""
+    return WORDS.number(int(number_member(value, *path)))
+
+
+def with_counts(words: str, record: JsonValue, **others: object) -> str:
+    """Fill a text's placeholders with the formatted counts in a record, or from ``others``."""
+    names = filter(None, (name for _, name, _, _ in Formatter().parse(words)))
+    return words.format_map({name: count_member(record, name) for name in names} | others)

@@ -1,0 +1,27 @@
+"""The features of the peer itself, one folder each."""
+
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+
+from lichen.node.runtime.feature import Feature
+
+NAMES = (
+    "invites",
+    "reach",
+    "offline",
+    "radio",
+    "devices",
+    "recovery",
+    "migration",
+    "maintenance",
+    "tokens",
+    # One line for each feature.
+)
+FOLDER = Path(__file__).parent
+
+
+@cache
+def load_features() -> tuple[Feature, ...]:
+    """Return the declaration of every feature."""
+    return tuple(import_module(f"lichen.features.{name}").FEATURE for name in NAMES)

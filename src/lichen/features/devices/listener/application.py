@@ -1,0 +1,176 @@
+"""The web app as paired devices get it: the everyday pages, and the page for pairing.
+
+It knows no login links, sessions or tokens. Whoever is not paired gets the same page at every path,
+in the language of their browser, and their forms are not read.
+"""
+
+import re
+import secrets
+import time
+from collections.abc import Callable, Sequence
+from http import HTTPStatus
+from urllib.parse import parse_qsl
+
+from msgspec.structs import replace
+from starlette.datastructures import Headers, MutableHeaders
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import Route
+from starlette.types import ASGIApp, Scope
+
+from lichen.features.devices.listener.address import Address
+from lichen.features.devices.listener.pairing import Pairing, is_same
+from lichen.node.interface.app import App
+from lichen.node.interface.page import OwnVisit, Page, Shown
+from lichen.node.runtime.devices import Device, Devices
+from lichen.text.lines import clean_line
+from lichen.web import limits
+from lichen.web.application import Handler, PageServer, Site
+from lichen.web.forms import limit_body
+from lichen.web.guard import Guard, find_objection
+from lichen.words import choose_language, words_for
+from lichen.words.words import DAY_S
+
+COOKIE_PREFIX = "__Host-"
+"""Browsers accept such a cookie only over HTTPS, and only for the host that sets it."""
+COOKIE_AGE_S = 400 * DAY_S
+"""The longest that browsers allow. Every page renews it."""
+COOKIES_MAX = 20
+"""The cookies of a request that are looked up: those of other peers on this host, and old ones."""
+
+_find_model = re.compile("iPhone|iPad|Android|Windows|Mac|Linux(?!.*Android)").search
+
+
+class DeviceGuard(Guard):
+    """The guard of the listener for devices. It reads no forwarded header."""
+
+    __slots__ = ("_address",)
+
+    def __init__(self, app: ASGIApp, address: Address) -> None:
+        super().__init__(app, address.port)
+        self._address = address
+
+    def _object_to(self, scope: Scope) -> str:
+        hosts = self._address.hosts(scope["server"][0])
+        return find_objection(scope["method"], Headers(scope=scope), hosts, "https")
+
+    def _add_headers(self, sent: MutableHeaders) -> None:
+        if not sent.get("cache-control", "").startswith("public"):  # all but static files
+            sent["cache-control"] = "no-store"
+        super()._add_headers(sent)
+
+
+class DeviceApplication(PageServer):
+    """The routes of the listener for devices. ``pairing`` returns the attempt in progress."""
+
+    def __init__(self, site: Site, devices: Devices, pairing: Callable[[], Pairing | None]) -> None:
+        self._devices = devices
+        self._pairing = pairing
+        super().__init__(site)
+
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+        return [
+            Route("/pair", self._pair, methods=["GET", "POST"]),
+            Route("/leave", self._leave, methods=["POST"]),
+            *(
+                Route(page.path, self._open(page, app), methods=[page.method])
+                for page, app in pages
+            ),
+        ]
+
+    def _open(self, page: Page, app: App) -> Handler:
+        return self._endpoint(page, app) if page.is_everyday else self._refuse
+
+    async def _refuse(self, request: Request) -> Response:
+        if not self._is_signed_in(request):
+            return await self._closed(request)
+        shown = Shown("web/devices/closed.html", status=HTTPStatus.FORBIDDEN)
+        return await self._show(shown, self._visit(request), request)
+
+    # Who asks
+
+    def _cookies(self, request: Request) -> list[tuple[str, str]]:
+        ours = [each for each in request.cookies.items() if each[0].startswith(COOKIE_PREFIX)]
+        return ours[-COOKIES_MAX:]  # browsers send the oldest first
+
+    def _find(self, request: Request) -> tuple[str, Device] | None:
+        """Return the name of a request's valid cookie, and its device."""
+        for name, secret in self._cookies(request):
+            if (device := self._devices.find(secret, time.time())) is not None:
+                return name, device
+        return None
+
+    def _is_signed_in(self, request: Request) -> bool:
+        return self._find(request) is not None
+
+    def _visit(self, request: Request) -> OwnVisit:
+        origin, found = f"https://{request.headers['host']}", self._find(request)
+        visit = replace(super()._visit(request), origin=origin, feed_url=lambda path: origin + path)
+        if found is not None:
+            return replace(visit, device=found[1].name)
+        # The owner's choice of language would say something about them.
+        language = choose_language(request.headers.get("accept-language", ""))
+        return replace(visit, words=words_for(language).for_pages(), device="?")
+
+    def _renew_cookie(self, request: Request, response: Response) -> None:
+        if (found := self._find(request)) is not None:
+            _set_cookie(response, found[0], request.cookies[found[0]], COOKIE_AGE_S)
+
+    async def _leave(self, request: Request) -> Response:
+        """Revoke the device that asks."""
+        if (found := self._find(request)) is None:
+            return await self._closed(request)
+        self._devices.revoke(found[1])
+        response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
+        _set_cookie(response, found[0], "", 0)
+        return response
+
+    # Pairing
+
+    async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
+        return await self._ask_for_code(request, status)
+
+    async def _ask_for_code(
+        self, request: Request, status: int, *, code: str = "", name: str = "", problem: str = ""
+    ) -> Response:
+        model = _find_model(request.headers.get("user-agent", ""))
+        data = {
+            "code": code,
+            "device_name": name or (model[0] if model else ""),
+            "problem": problem,
+        }
+        return await self._show(Shown("web/devices/pair.html", data, status), self._visit(request))
+
+    async def _pair(self, request: Request) -> Response:
+        """Ask for the code, then show the number until the owner has decided."""
+        if request.method == "POST":
+            return await self._use_code(request)
+        if self._is_signed_in(request):
+            # Not a redirect, which would withhold the cookie if another app opened this page.
+            return await self._show(Shown("web/enter.html"), self._visit(request))
+        claim = pairing.claim if (pairing := self._pairing()) else None
+        if claim and any(is_same(secret, claim.secret) for _, secret in self._cookies(request)):
+            shown = Shown("web/devices/wait.html", {"number": claim.number}, HTTPStatus.ACCEPTED)
+            return await self._show(shown, self._visit(request))
+        # A code is checked only when its form is sent, so a link preview does not use it up.
+        problem = "refused" if "waited" in request.query_params else ""
+        code = request.query_params.get("code", "")[: limits.DEVICE_NAME_CHARACTERS_MAX]
+        return await self._ask_for_code(request, HTTPStatus.OK, code=code, problem=problem)
+
+    async def _use_code(self, request: Request) -> Response:
+        body = await limit_body(request, limits.PAIRING_BYTES_MAX).body()
+        form = dict(parse_qsl(body.decode("latin-1")))
+        name = clean_line(form.get("name", ""), limits.DEVICE_NAME_CHARACTERS_MAX)
+        name = name or self._visit(request).words.gettext("Phone")
+        pairing, code, once = self._pairing(), form.get("code", ""), form.get("once", "")
+        claim = pairing.use(code, name, once, time.time()) if pairing else None
+        if claim is None:
+            return await self._ask_for_code(request, 403, name=name, problem="code")
+        response = RedirectResponse("/pair?waited", HTTPStatus.SEE_OTHER)
+        # A random name says nothing about the peer, and differs from that of others on this host.
+        _set_cookie(response, COOKIE_PREFIX + secrets.token_hex(8), claim.secret, DAY_S)
+        return response
+
+
+def _set_cookie(response: Response, name: str, value: str, age_s: int) -> None:
+    response.set_cookie(name, value, max_age=age_s, secure=True, httponly=True, samesite="strict")

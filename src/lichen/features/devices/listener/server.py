@@ -1,0 +1,238 @@
+"""The listener for devices, and the methods that set it up and pair a device.
+
+It is open only while a device is paired or being paired, and for a few minutes after that, so that
+the open pages of a revoked device learn of it. A problem with it never stops the peer.
+"""
+
+import asyncio
+import importlib
+import socket
+import time
+from contextlib import AsyncExitStack, aclosing, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.api.call import OwnCall
+from lichen.features.devices.listener.address import LOOPBACK, Address
+from lichen.features.devices.listener.application import DeviceApplication, DeviceGuard
+from lichen.features.devices.listener.pairing import CODE_CHARACTERS, Pairing, is_same, parse_code
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.app import answer
+from lichen.node.logs import log
+from lichen.node.runtime.service import Service
+from lichen.node.values import phrase_json, to_json
+from lichen.store.setting_text import encode_setting, parse_setting
+from lichen.web import limits
+from lichen.web.application import Site
+from lichen.web.listeners import Certificate, WebListener, listen
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.features.devices.listener.certificate import Facts
+
+PORT_DEFAULT = 8992
+"""8991 belongs to the website of a room."""
+CHECK_S = 30.0
+"""Between attempts to open the listener, and checks of the certificate."""
+
+
+class DeviceServer:
+    """Opens and closes the listener as needed, and holds the pairing in progress."""
+
+    def __init__(self, service: Service, site: Site) -> None:
+        self._service, self._devices, self._site = service, service.devices, site
+        self._file = self._devices.folder / "listener.json"
+        self._address = Address()
+        with suppress(OSError, ValueError):
+            self._address = msgspec.convert(parse_setting(self._file.read_text("utf-8")), Address)
+        self._pairing: Pairing | None = None
+        self._origins: list[str] = []
+        self._facts: Facts | None = None
+        self._problem: ApiError | None = None
+        self._listener: AsyncExitStack | None = None
+        self._needed_at = 0.0
+        self._watcher: asyncio.Task[None] | None = None
+        self._lock = asyncio.Lock()
+        self.methods = {
+            "web.deviceStatus": answer(self._status),
+            "web.deviceListener": answer(self._configure),
+            "web.pairDevice": answer(self._pair),
+            "web.confirmDevice": answer(self._confirm),
+        }
+
+    def pairing(self) -> Pairing | None:
+        """Return the pairing in progress, unless its time is over."""
+        if self._pairing is not None and time.time() >= self._pairing.until_s:
+            self._pairing = None
+        return self._pairing
+
+    async def start(self) -> None:
+        """Open the listener if a device is paired."""
+        if self._devices.all():
+            await self._try_open()
+
+    async def aclose(self) -> None:
+        """Close the listener and its connections."""
+        if self._watcher is not None:
+            self._watcher.cancel()
+            await asyncio.wait([self._watcher])
+        await self._close()
+
+    # The listener
+
+    async def _try_open(self) -> None:
+        """Open the listener or note why that fails, and keep doing so while it is needed."""
+        async with self._lock:
+            self._needed_at = time.monotonic()
+            try:
+                await self._open(self._address)
+                self._problem = None
+            except ApiError as error:
+                if self._problem is None:
+                    log.warning("devices-listener", reason=str(error.message))
+                self._problem = error
+            self._watcher = self._watcher or asyncio.create_task(self._watch())
+
+    async def _watch(self) -> None:
+        while self._watcher is asyncio.current_task():
+            await asyncio.sleep(CHECK_S)
+            if self.pairing() or self._devices.all():
+                await self._try_open()
+                continue
+            async with self._lock:
+                if time.monotonic() - self._needed_at >= limits.PAIRING_S_MAX:
+                    await self._close()
+                    self._watcher = self._problem = None
+
+    async def _open(self, address: Address) -> None:
+        """Check the certificate, and listen unless that is done already. Raises ApiError."""
+        file = await self._certificate_of(address)
+        if self._listener is not None:
+            return
+        async with AsyncExitStack() as stack:
+            certificate = Certificate(str(file), address.key or None) if file else None
+            bound = stack.enter_context(_bind(self._interface(address), address.port))
+            address = replace(address, port=bound.getsockname()[1])
+            if address != self._address:
+                self._devices.save(
+                    self._file, encode_setting(msgspec.to_builtins(address)).encode()
+                )
+            pages = DeviceApplication(self._site, self._devices, self.pairing)
+            guard = DeviceGuard(pages.starlette, address)
+            web = WebListener(bound, guard, certificate, trusts_proxy=False)
+            await stack.enter_async_context(aclosing(web))
+            self._address, self._listener = address, stack.pop_all()
+        await self._find_origins()
+
+    async def _close(self) -> None:
+        if self._listener is not None:
+            await self._listener.aclose()
+            self._listener = None
+
+    def _interface(self, address: Address) -> str:
+        return LOOPBACK if address.is_proxied else address.host or self._service.settings.host
+
+    async def _find_origins(self) -> None:
+        # With a proxy, the peer tells no name server anything.
+        is_direct, interface = self._service.route.proxy is None, self._interface(self._address)
+        self._origins = await self._address.origins(interface, may_look_up=is_direct)
+
+    async def _certificate_of(self, address: Address) -> Path | None:
+        """Return the certificate's file. Lichen's own is made or renewed. Raises ApiError."""
+        self._facts = None
+        if address.is_proxied:
+            return None
+        x509 = await asyncio.to_thread(
+            importlib.import_module, "lichen.features.devices.listener.certificate"
+        )
+        file, now = Path(address.certificate or self._devices.folder / "own.pem"), time.time()
+        facts = x509.read_facts(file)
+        if not address.certificate and (facts is None or facts.expires_s <= now):
+            self._devices.save(file, x509.make_certificate(now))
+            facts = x509.read_facts(file)
+        self._facts = facts
+        if facts is None:
+            raise ApiError("usage", N_("{path} is missing or is no PEM certificate.", path=file))
+        if facts.expires_s <= now:
+            words = N_("The certificate {path} has expired.", path=file)
+            raise ApiError("usage", words, N_("Renew it. Lichen notices the new file by itself."))
+        return file
+
+    # Methods
+
+    async def _status(self, _call: OwnCall) -> JsonValue:
+        """Return ``{listener, isOpen, origins, fingerprint, problem, phrase, pairing}``."""
+        problem, pairing = self._problem, self.pairing()
+        return {
+            "listener": to_json(self._address),
+            "isOpen": self._listener is not None,
+            "origins": [*self._origins] if self._listener else [],
+            "fingerprint": self._facts.fingerprint if self._facts else None,
+            "problem": str(problem.message) if problem else None,
+            "phrase": phrase_json(problem.message) if problem else None,
+            "pairing": self._describe(pairing) if pairing else None,
+        }
+
+    def _describe(self, pairing: Pairing) -> JsonValue:
+        claim, half = pairing.claim, CODE_CHARACTERS // 2
+        return {
+            "code": None if pairing.is_locked else f"{pairing.code[:half]}-{pairing.code[half:]}",
+            "links": [f"{origin}/pair?code={pairing.long_code}" for origin in self._origins],
+            "expiresAt": pairing.until_s,
+            "name": claim.name if claim else None,
+            "number": claim.number if claim else None,
+            "isContested": pairing.is_contested,
+        }
+
+    async def _configure(self, call: OwnCall) -> JsonValue:
+        """Replace the settings of the listener, unless the new ones do not work."""
+        address = call.options_as(Address).checked()
+        address = replace(address, port=address.port or self._address.port)
+        try:
+            async with self._lock:
+                await self._close()
+                await self._open(address)
+        finally:
+            await self._try_open()  # after an error, with the old settings
+        return await self._status(call)
+
+    async def _pair(self, call: OwnCall) -> JsonValue:
+        """Open the listener and make a code. An earlier code stops working."""
+        if len(self._devices.all()) >= limits.DEVICES_MAX:
+            words = N_("{n} devices are paired. Revoke one first.", n=limits.DEVICES_MAX)
+            raise ApiError("limit", words)
+        was_open = self._listener is not None  # the computer may have a new address by now
+        await self._try_open()
+        if self._problem is not None:
+            raise self._problem
+        if was_open:
+            await self._find_origins()
+        self._pairing = Pairing(time.time())
+        return await self._status(call)
+
+    async def _confirm(self, call: OwnCall) -> JsonValue:
+        """Pair the device that shows a number, and return it. ``false`` ends the pairing."""
+        if call.arg() is False:
+            self._pairing = None
+            return None
+        claim = pairing.claim if (pairing := self.pairing()) else None
+        if claim is None or not is_same(parse_code(str(call.arg())), claim.number):
+            raise ApiError(
+                "not-found",
+                N_("No device with this number is waiting. A code works for five minutes."),
+            )
+        device = self._devices.add(claim.secret, claim.name, time.time())
+        self._pairing = None
+        return to_json(device)
+
+
+def _bind(interface: str, port: int) -> socket.socket:
+    """Listen on a port. Without one, use the default, or a free one if that is taken."""
+    if not port:
+        with suppress(ApiError):
+            return listen(interface, PORT_DEFAULT, "port")
+    return listen(interface, port, "port")

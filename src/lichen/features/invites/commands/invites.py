@@ -1,0 +1,301 @@
+"""``join`` and ``invite``: use invites, and create and confirm friend links."""
+
+import shutil
+import sys
+from pathlib import Path
+
+import click
+import msgspec
+
+from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
+from lichen.cli.commands.rows import list_rows
+from lichen.cli.exits import Exit
+from lichen.cli.ids import Names
+from lichen.cli.members import member, number_member, text_member
+from lichen.cli.publishing import read_stdin
+from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import Flaw, FriendLink, LinkedCircle, SignIn, parse_invite, text_of_file
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import PASTED_CHARACTERS_MAX
+from lichen.feed.short_links import ShortLink
+from lichen.node.errors import ApiError, refuse_reserved_name
+from lichen.text.lines import clean_line
+
+NETWORK_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
+_FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
+_STATES = {
+    "open": _("open until {time}"),
+    "used": _("used by {name}"),
+    "revoked": _("revoked"),
+    "expired": _("expired"),
+}
+_REQUEST_STATES = {
+    "asks": _("if your friend tells you this number: lichen invite confirm {code}"),
+    "waiting": _("tell your friend this number"),
+    "confirmed": _("confirmed"),
+    "refused": _("not confirmed; ask for a new link"),
+}
+
+
+@command(
+    "join",
+    examples=(
+        "lichen join 'https://room.example/join?invite=CODE'",
+        "lichen join 'https://room.example/join/me#SECRET'",
+        "lichen join https://anna.room.example",
+        "lichen join invite.txt",
+        "wl-paste | lichen join -",
+    ),
+    exits=(*NETWORK_EXITS, Exit.INVALID),
+)
+@click.argument("words", metavar="TEXT|FILE|-", nargs=-1, required=True)
+@click.option("--sign-in", is_flag=True, help=_("Allow a link that signs in to a room's website."))
+@click.option("--yes", is_flag=True, help=_("Accept a link to a circle without being asked."))
+async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, yes: bool) -> None:
+    """Use a friend link, an invite to a room or a pub, an alias, or an address.
+
+    Quotes, line breaks and other words around it do no harm. With a friend link or the invite of a
+    pub you follow each other, which is public. The peer must be running.
+
+    For a friend link that begins with https, a number is printed. Tell it to your friend, who
+    confirms it; you follow each other after that.
+    """
+    from lichen.features.invites.join import outcome  # noqa: PLC0415 (slow, and not for --help)
+
+    text = _read(" ".join(words))
+    invite = parse_invite(text)
+    if isinstance(invite, SignIn) and not sign_in:
+        raise usage_error(
+            _("This link signs a browser in to a room's website, in your name."),
+            _("If you copied it from your own browser, add --sign-in."),
+        )
+    is_friends = isinstance(invite, FriendLink | ShortLink)
+    link = await session.call("invite.preview", text) if is_friends else None
+    if note := text_member(link, "note"):
+        session.out.info(_("Note: {note}").format(note=clean_line(note, 600)))
+    circle = msgspec.convert(member(link, "circle"), LinkedCircle | None)
+    if circle:
+        await _confirm_circle(session, circle, FeedId(text_member(link, "peer")), is_sure=yes)
+    session.out.info(_("Connecting…"))
+    async with session.client() as client:
+        answer = await client.call("lichen.join", text, circle is not None)
+        peer, names = text_member(answer, "peer"), Names(client)
+        await names.learn([peer])
+    name = clean_line(text_member(answer, "name"), 80) or names.name(peer)
+    code = text_member(answer, "code")
+    session.out.value(answer, code or peer)
+    session.out.info(WORDS.translate(outcome(text_member(answer, "kind"), name)))
+    if code:
+        told = _("Tell your friend the number {code}. To see the answer: lichen invite requests")
+        session.out.info(told.format(code=code))
+    elif circle:
+        session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
+
+
+async def _confirm_circle(
+    session: Session, circle: LinkedCircle, inviter: FeedId, *, is_sure: bool
+) -> None:
+    """Say what a circle link does. Raises ApiError unless the user agrees."""
+    out, followed = session.out, dict.fromkeys((inviter, circle.creator))
+    async with session.client() as client:
+        names = Names(client)
+        await names.learn(followed)
+    leads = (
+        _("This link leads into the private circle “{circle}”.")
+        if circle.group
+        else _("This link leads into the public circle “{circle}”.")
+    )
+    follows = _("You will follow {names}. Everybody can see that.")
+    tell = out.info if is_sure else out.warning
+    tell(leads.format(circle=clean_line(circle.name, 80)))
+    tell(follows.format(names=", ".join(map(names.name, followed))))
+    if not (is_sure or out.confirm(_("Follow and join?"))):
+        hint = _("To follow and join without being asked, add: --yes")
+        raise ApiError(Exit.REFUSED.slug, _("The link was not used."), hint)
+
+
+def _read(given: str) -> str:
+    if given == "-":
+        return read_stdin(None, is_secret=True)[:PASTED_CHARACTERS_MAX]
+    try:
+        with Path(given).open("rb") as file:
+            return text_of_file(file.read(4 * PASTED_CHARACTERS_MAX))
+    except OSError as error:
+        is_file = given.lower().endswith(".txt") or isinstance(error, PermissionError)
+        if is_file and parse_invite(given) is Flaw.UNKNOWN:
+            words = _("Cannot read {file}: {reason}.").format(file=given, reason=error.strerror)
+            raise usage_error(words, _("Check the name of the file, or paste its text.")) from error
+    return given
+
+
+@command(
+    "friend",
+    examples=(
+        "lichen invite friend --note 'Photos of the trip are here'",
+        "lichen invite friend --local --qr",
+        "lichen invite friend --circle 'Mill Lane' --share-history",
+        "lichen invite friend --file invite.txt --svg invite.svg",
+    ),
+    exits=NETWORK_EXITS,
+)
+@click.option("--name", help=_("Your name in the link; by default that of your profile."))
+@click.option("--note", default="", help=_("A few words for your friend."))
+@click.option("--days", type=int, default=7, show_default=True, help=_("Days until it expires."))
+@click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
+@click.option("--local", is_flag=True, help=_("Meet on the local network."))
+@click.option("--direct", is_flag=True, help=_("Meet without a room; see lichen reach."))
+@click.option("--address", default="", metavar="HOST:PORT", help=_("Meet at your public address."))
+@click.option(
+    "--circle", default="", metavar="CIRCLE", help=_("Also invite your friend into this circle.")
+)
+@click.option(
+    "--share-history",
+    is_flag=True,
+    help=_("Let your friend read everything that was ever written in a private circle."),
+)
+@click.option(
+    "--long", is_flag=True, help=_("Give the ssb: link, which needs no confirmation by you.")
+)
+@click.option("--qr", is_flag=True, help=_("Also print a QR code."))
+@click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
+@click.option("--file", type=_FILE, help=_("Write the link to this file."))
+async def friend_command(
+    session: Session,
+    long: bool,
+    qr: bool,
+    svg: Path | None,
+    file: Path | None,
+    **options: JsonValue,
+) -> None:
+    """Make a link with which a friend connects to you. You then follow each other.
+
+    The link works once, and only while both peers are running. Whoever has it can use it, so send
+    it privately. Manyverse cannot use it: send the link of lichen rooms alias instead.
+
+    Through a Lichen room it is a short https link, whose page explains Lichen. You confirm whoever
+    uses it, with lichen invite confirm. Older versions of Lichen need --long.
+
+    After lichen reach, the ssb: link contains the addresses of this computer, and needs no room.
+    """
+    from lichen.features.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.invites.errors import needs_of  # noqa: PLC0415 (slow, and not for --help)
+
+    options["shareHistory"] = options.pop("share_history")
+    answer = await session.call("invite.friend", options)
+    short = "" if long else text_member(answer, "short_link")
+    link, out = short or text_member(answer, "link"), session.out
+    if qr and not out.is_json:
+        lines = qr_lines(link)
+        out.raw("\n".join([*lines, ""]).encode())
+        if sys.stdout.isatty() and 2 * len(lines) - 1 > shutil.get_terminal_size().columns:
+            out.info(_("The terminal is too narrow for this QR code. Widen it, or use --svg."))
+    out.value(answer, link)
+    if svg is not None:
+        _write(svg, qr_svg(link))
+    if file is not None:
+        _write(file, link)
+    words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
+    out.info(words.format(time=WORDS.moment(number_member(answer, "expires_s"))))
+    if short:
+        out.info(_("When your friend has used it, confirm them: lichen invite requests"))
+    elif isinstance(made := parse_invite(link), FriendLink) and (needs := needs_of(made)):
+        out.info(WORDS.translate(needs))
+
+
+def _write(file: Path, text: str) -> None:
+    refuse_reserved_name(file)
+    try:
+        file.touch(0o600)
+        file.write_text(f"{text}\n", "utf-8")
+    except OSError as error:
+        words = _("Cannot write {file}: {reason}.").format(file=file, reason=error.strerror)
+        raise ApiError(Exit.FAILED.slug, words, _("The link above works all the same.")) from error
+
+
+@command("list", examples=("lichen invite list",))
+@since_option
+async def list_command(session: Session, since: Since) -> None:
+    """List your friend links and what became of them. With --json, one per line."""
+
+    def row(link: JsonValue, names: Names) -> list[str]:
+        state = _STATES[text_member(link, "state")].format(
+            time=WORDS.moment(number_member(link, "expires_s")),
+            name=names.name(text_member(link, "used_by")),
+        )
+        return [text_member(link, "id")[:9], state, text_member(link, "note")]
+
+    header = [_("ID"), _("STATE"), _("NOTE")]
+    empty = _("No links yet. Make one: lichen invite friend")
+    await list_rows(
+        session,
+        "invite.list",
+        header=header,
+        row=row,
+        empty=since.if_empty(empty),
+        who="used_by",
+        is_shown=lambda link: since.includes(1000 * number_member(link, "created_s")),
+    )
+
+
+@command("revoke", examples=("lichen invite revoke @8UlX9W",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@click.argument("link", metavar="ID")
+async def revoke_command(session: Session, link: str) -> None:
+    """Make a friend link useless. This does not unfollow somebody who has used it."""
+    answer = await session.call("invite.revoke", link)
+    session.out.value(answer, text_member(answer, "id"))
+
+
+@command("requests", examples=("lichen invite requests",))
+async def requests_command(session: Session) -> None:
+    """List who waits for your confirmation, and whose you wait for. With --json, one per line.
+
+    Anybody can claim any name. Ask your friend for the number, and confirm only that one.
+    """
+
+    def row(each: JsonValue, names: Names) -> list[str]:
+        name = text_member(each, "name") or names.name(text_member(each, "peer"))
+        state = _REQUEST_STATES[text_member(each, "state")].format(code=text_member(each, "code"))
+        return [
+            text_member(each, "code"),
+            name,
+            WORDS.moment(number_member(each, "asked_s")),
+            state,
+        ]
+
+    header, empty = [_("NUMBER"), _("NAME"), _("SINCE"), _("STATE")], _("Nobody is waiting.")
+    await list_rows(session, "invite.requests", header=header, row=row, empty=empty)
+
+
+_number = click.argument("number", nargs=-1, required=True)
+
+
+@command(
+    "confirm", examples=("lichen invite confirm 123-456",), exits=(*DATA_EXITS, Exit.NOT_FOUND)
+)
+@_number
+async def confirm_command(session: Session, number: tuple[str, ...]) -> None:
+    """Confirm and follow the person who has used your link, by the number that they tell you."""
+    answer = await session.call("invite.confirm", "".join(number))
+    peer = text_member(answer, "peer")
+    session.out.value(answer, peer)
+    words = _("You follow {name}. They follow you as soon as you are both online.")
+    session.out.info(words.format(name=text_member(answer, "name") or peer))
+
+
+@command("refuse", examples=("lichen invite refuse 123-456",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@_number
+async def refuse_command(session: Session, number: tuple[str, ...]) -> None:
+    """Refuse a request; your friend can still use the link. Your own number stops your wait."""
+    answer = await session.call("invite.refuse", "".join(number))
+    session.out.value(answer, text_member(answer, "peer"))
+
+
+invite_command = command_group(
+    "invite",
+    _("Invite a friend with a link."),
+    *(friend_command, list_command, revoke_command),
+    *(requests_command, confirm_command, refuse_command),
+)

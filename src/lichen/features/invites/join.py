@@ -1,0 +1,244 @@
+"""Acts on an invite, with one function for each kind in ``feed.invites``."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+
+import msgspec
+
+from lichen.features.invites.approvals import Approvals
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.guest_call import follow_back, redeem
+from lichen.feed import invites
+from lichen.feed.addresses import NetAddress, parse_addresses, parse_net_address
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import Flaw, Invite, PeerAddress
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import clean_pasted
+from lichen.feed.refs import is_feed_id
+from lichen.feed.rooms import room_of, tunnel_address
+from lichen.feed.short_links import ShortLink
+from lichen.gossip import events
+from lichen.gossip.calls.rooms import IS_ROOM, METADATA
+from lichen.gossip.connections.staging import local_address
+from lichen.node.errors import ApiError
+from lichen.node.invites import websites
+from lichen.node.invites.errors import FRIEND_OFFLINE, flaw_error, needs_of
+from lichen.node.invites.rooms import NoRoomError
+from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
+from lichen.node.net.relays import RefusalError
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.service import Service
+from lichen.words import N_
+
+KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting")
+
+
+class Joined(msgspec.Struct, frozen=True):
+    """The result of an invite; ``name`` is that of a room, or the one in a friend link."""
+
+    kind: str
+    peer: FeedId
+    name: str = ""
+
+
+class Waiting(Joined, frozen=True):
+    """The result of a short link: its maker has to confirm the request with this code."""
+
+    code: str = ""
+
+
+def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> Joined | None:
+    """Return the result of the invite just used, from a page's query and the names of rooms."""
+    kind, peer = query.get("joined", ""), query.get("peer")
+    if kind not in KINDS or not is_feed_id(peer):
+        return None
+    return Joined(kind, peer, rooms.get(peer, ""))
+
+
+def outcome(kind: str, name: str) -> str:
+    """Describe the result of an invite; ``kind`` is one of ``KINDS``."""
+    return {
+        "friend": N_("You and {name} now follow each other.", name=name),
+        "pub": N_("You have joined the pub {name}. You follow each other.", name=name),
+        "followed": N_(
+            "{name} now follows you. Follow back as soon as you can publish.", name=name
+        ),
+        "room": N_("You have joined the room {name}.", name=name),
+        "peer": N_("You are connected to {name}. Follow them to keep their messages.", name=name),
+        "sign-in": N_("Your browser is signed in to the website of {name}.", name=name),
+        "waiting": N_("Waiting for {name} to confirm that it is you.", name=name),
+    }[kind]
+
+
+def read_invite(text: str) -> Invite:
+    """Return the invite in a text. Raises ApiError."""
+    invite = invites.parse_invite(text)
+    if invite is Flaw.UNKNOWN and is_feed_id(feed := clean_pasted(text)):
+        raise id_is_no_address(feed)
+    if isinstance(invite, Flaw):
+        raise flaw_error(invite)
+    return invite
+
+
+async def join(service: Service, invite: Invite, *, joins_circle: bool = False) -> Joined:
+    """Accept an invite of any kind. Raises ApiError.
+
+    A circle link is a plain friend link unless the owner has agreed to it with ``joins_circle``.
+    """
+    require_running(service.context)
+    match invite:
+        case invites.FriendLink():
+            return await befriend(service, invite, None, joins_circle=joins_circle)
+        case ShortLink():
+            link = await websites.open_link(service.http_client, invite)
+            return await befriend(service, link, invite, joins_circle=joins_circle)
+        case invites.PubInvite():
+            return await _join_pub(service, invite)
+        case invites.OpenRoom():
+            await _check_pasted(service, invite.room)
+            return await _join_room(service, invite.room)
+        case invites.WebLink():
+            return await join(service, await websites.look_up(service.http_client, invite.url))
+        case invites.RoomInvite():
+            return await _claim(service, invite)
+        case invites.Alias():
+            return await _visit(service, invite)
+        case invites.SignIn():
+            await service.rooms.sign_in(invite)
+            return Joined("sign-in", invite.room, service.rooms.find(invite.room).name)
+        case invites.PeerAddress():
+            return await _connect(service, invite)
+
+
+async def open_invite(service: Service, invite: Invite) -> Invite:
+    """Return the friend link behind a short link, and any other invite as it is."""
+    if isinstance(invite, ShortLink):
+        return await websites.open_link(service.http_client, invite)
+    return invite
+
+
+async def befriend(
+    service: Service, link: invites.FriendLink, short: ShortLink | None, *, joins_circle: bool
+) -> Joined:
+    """Accept a friend link; ``short`` is the short link that led to it. Raises ApiError."""
+    friend, circle = link.friend, link.circle if joins_circle else None
+    if friend.peer == service.keyring.id:
+        raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
+    await _check_pasted(service, friend)
+    if circle is not None:
+        await CircleLinks.of(service).check(circle)
+    room_error = None
+    if link.room is not None:
+        try:
+            await _check_pasted(service, link.room)
+            if short is not None:
+                await websites.enter_with_link(service.http_client, short, service.keyring.id)
+            await service.rooms.join_invited(link.room, link.room_invite)
+        except ApiError as error:
+            room_error = error  # the friend may be reachable without the room
+    try:
+        if short is not None:
+            own = service.keyring.id
+            name = (await service.peer_for("").faces(()))[own].name or ""
+            code = await Approvals.of(service).ask(
+                msgspec.structs.replace(link, circle=circle), name
+            )
+            return Waiting("waiting", friend.peer, link.name, code)
+        hint = _offline_hint(service, link)
+        await redeem(service.context, _worth_dialling(service, link), link.seed, hint)
+    except ApiError as error:
+        raise (room_error if room_error and error.slug == "unreachable" else error) from None
+    is_followed = await follow_back(service.context, friend)
+    if circle is not None:
+        await CircleLinks.of(service).accept(circle, friend.peer)
+    return Joined("friend" if is_followed else "followed", friend.peer, link.name)
+
+
+def _worth_dialling(service: Service, link: invites.FriendLink) -> PeerAddress:
+    """Leave out tunnels through absent introducers, whose failure would hide that of the rest."""
+    present = {None, link.room.peer if link.room else None, *service.shell.core.introducers()}
+    parts = [part for part in link.friend.address.split(";") if room_of(part) in present]
+    return PeerAddress(";".join(parts), link.friend.peer) if parts else link.friend
+
+
+def _offline_hint(service: Service, link: invites.FriendLink) -> str:
+    """Return what the user can do if no address of a link answers."""
+    if needs := needs_of(link):
+        return needs
+    hosts = [part for part in parse_addresses(link.friend.address) if isinstance(part, NetAddress)]
+    if not all(map(service.route.reaches, hosts)):
+        return N_("The link may work through Tor. Start Tor and run: lichen reach onion")
+    if link.room:
+        return FRIEND_OFFLINE
+    return N_(
+        "Your friend's Lichen must be running. If it is, its address may have changed or be "
+        "blocked by a router: ask for a new link, or send one of your own."
+    )
+
+
+async def _join_pub(service: Service, invite: invites.PubInvite) -> Joined:
+    pub = invite.pub
+    await _check_pasted(service, pub)
+    hint = N_("The pub may be shut down. Try again later, or ask for an invite to another one.")
+    await redeem(service.context, pub, invite.seed, hint)
+    place = parse_net_address(pub.address)
+    contents: list[JsonValue] = [
+        {"type": "contact", "contact": pub.peer, "following": True, "autofollow": True},
+        {"type": "pub", "address": {"host": place.host, "port": place.port, "key": pub.peer}},
+    ]
+    is_followed = await follow_back(service.context, pub, *contents)
+    return Joined("pub" if is_followed else "followed", pub.peer, place.host)
+
+
+async def _claim(service: Service, invite: invites.RoomInvite) -> Joined:
+    room = await service.rooms.claim(invite)
+    try:
+        return await _join_room(service, room, websites.origin_of(invite.post_to))
+    except NoRoomError:
+        # Pubs issue such invites, too. A follow is public, so the user decides on it.
+        service.shell.deliver(events.PeerDismissed(room.peer))
+        return await _connect(service, room)
+
+
+async def _join_room(service: Service, room: PeerAddress, website: str = "") -> Joined:
+    joined = await service.rooms.join(room, website)
+    return Joined("room", joined.id, joined.name or joined.host)
+
+
+async def _visit(service: Service, alias: invites.Alias) -> Joined:
+    check_peer(service.context, alias.member)
+    await service.http_client.require_public(alias.room.address)
+    await service.rooms.join(alias.room)
+    await _connect(
+        service, PeerAddress(tunnel_address(alias.room.peer, alias.member), alias.member)
+    )
+    return Joined("peer", alias.member, alias.name)
+
+
+async def _connect(service: Service, target: PeerAddress) -> Joined:
+    room = room_of(target.address)
+    if room in service.shell.core.introducers():
+        room = None
+    elif room is not None:
+        await service.rooms.enter(service.rooms.find(room))
+    source = events.FROM_ROOM if room else events.FROM_ADDRESS
+    await reach(service.context, events.Address(target.address, target.peer, source=source))
+    if "tunnel:" not in target.address and await _is_room(service.context, target.peer):
+        return await _join_room(service, target)
+    return Joined("peer", target.peer)
+
+
+async def _is_room(context: Context, peer: FeedId) -> bool:
+    with suppress(OSError):
+        for name in (METADATA, IS_ROOM):
+            with suppress(RefusalError):
+                return bool(await context.shell.relays.ask(peer, name))
+    return False
+
+
+async def _check_pasted(service: Service, target: PeerAddress) -> None:
+    """Refuse a host name that resolves to a private address. A literal local IP is allowed."""
+    check_peer(service.context, target.peer)
+    for part in target.address.split(";"):
+        if room_of(part) is None and local_address(part, target.peer) is None:
+            await service.http_client.require_public(part)

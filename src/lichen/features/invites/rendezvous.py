@@ -1,0 +1,232 @@
+"""Chooses the room or address for a friend link, and finds rooms that friends use."""
+
+import asyncio
+import os
+from contextlib import suppress
+from functools import partial
+from ipaddress import IPv6Address, ip_address
+
+import msgspec
+
+from lichen.features.invites import friend_links
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.friend_links import FriendLinks, IssuedLink
+from lichen.features.reach.reach import Reach
+from lichen.feed.addresses import parse_net_address
+from lichen.feed.invites import FriendLink, LinkedCircle, PeerAddress, parse_direct_address
+from lichen.feed.message import FeedId
+from lichen.feed.rooms import tunnel_address
+from lichen.gossip.connections.attendance import Presence
+from lichen.node.errors import ApiError
+from lichen.node.interface.peer import Peer
+from lichen.node.invites.rooms import JoinedRoom
+from lichen.node.invites.websites import link_in
+from lichen.node.net.connect import require_running
+from lichen.node.net.transports.transport import EVERY_IPV6
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.service import Service
+from lichen.people.network import FOLLOWS
+from lichen.store.views.queries import LogPage
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+DAYS_MAX = 365
+NAME_CHARACTERS_MAX = friend_links.NAME_CHARACTERS_MAX
+TEXT_BYTES_MAX = 600
+"""Name and note together, in UTF-8. Escaped, they fill most of the largest QR code."""
+ALIAS_MESSAGES_MAX = 1_000
+"""How many of the latest ``room/alias`` messages are searched for the rooms of friends."""
+HISTORY_WARNING = N_(
+    "Whoever uses this link gets the key of the circle's group. They can read everything that was "
+    "ever written there, and nobody can take that back."
+)
+_ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
+"""A room with one of these is open, admits guests, or gives us invites."""
+
+
+class LinkOptions(msgspec.Struct, frozen=True):
+    """The user's choices for a friend link."""
+
+    name: str | None = None
+    """None means the name in the owner's profile."""
+    note: str = ""
+    days: int = 7
+    room: str = ""
+    address: str = ""
+    """``HOST:PORT`` at which this peer is reached from outside."""
+    local: bool = False
+    direct: bool = False
+    """Use no room, even if one is joined."""
+    circle: str = ""
+    share_history: bool = msgspec.field(default=False, name="shareHistory")
+    """The owner has seen ``HISTORY_WARNING``; a link to a private circle needs it."""
+
+
+class FriendsAlias(msgspec.Struct, frozen=True):
+    """An alias that a followed person has published."""
+
+    peer: FeedId
+    link: str
+
+
+async def invite_friend(service: Service, options: LinkOptions) -> IssuedLink:
+    """Create a friend link. Raises ApiError."""
+    require_running(service.context)
+    own, name = service.keyring.id, options.name
+    if name is None:
+        name = (await service.peer_for("").faces(()))[own].name or ""
+    name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(options.note, TEXT_BYTES_MAX)
+    check_link(service.context, options.days, name + note)
+    circle = await _linked_circle(service, options) if options.circle else None
+    place, invite = await _room_for(service, options)
+    if place is None:
+        address = _direct_address(service, options)
+    else:
+        offered = () if options.room else Reach.of(service).addresses.offered
+        address = ";".join((*offered, tunnel_address(place.peer, own)))
+    link = FriendLink(PeerAddress(address, own), os.urandom(32), place, invite, name, note, circle)
+    shorten = partial(service.rooms.store_link, place.peer, days=options.days) if place else None
+    return await FriendLinks.of(service).make(link, options.days, shorten)
+
+
+async def _room_for(service: Service, options: LinkOptions) -> tuple[PeerAddress | None, str]:
+    """Return the room of a link, if it has one, and an invite to that room."""
+    is_direct = options.local or options.direct or options.address
+    if not options.room and (is_direct or not service.rooms.joined):
+        return None, ""
+    room = service.rooms.find(options.room) if options.room else best_rooms(service)[0]
+    try:
+        await _enter_as_attendant(service, room)
+        return PeerAddress(room.address, room.id), await service.rooms.new_invite(room)
+    except ApiError:
+        if options.room or not Reach.of(service).addresses.offered:
+            raise
+        return None, ""
+
+
+async def _linked_circle(service: Service, options: LinkOptions) -> LinkedCircle:
+    circle = await CircleLinks.of(service).describe(options.circle)
+    if circle.group is not None and not options.share_history:
+        raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
+    return msgspec.structs.replace(circle, name=clean_line(circle.name, NAME_CHARACTERS_MAX))
+
+
+def check_link(context: Context, days: int, text: str) -> None:
+    """Raise ApiError if the lifetime or text is invalid, or the owner cannot publish."""
+    if not 1 <= days <= DAYS_MAX:
+        raise ApiError("usage", N_("A link lasts from 1 to {most} days.", most=DAYS_MAX))
+    if len(text.encode()) > TEXT_BYTES_MAX:
+        raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
+    if context.shell.is_guarded or context.store.pause:
+        raise ApiError(
+            "refused",
+            N_("You cannot publish yet, so you could not follow your friend."),
+            N_("Ask your friend for a link instead."),
+        )
+
+
+async def _enter_as_attendant(service: Service, room: JoinedRoom) -> None:
+    await service.rooms.enter(room)
+    if not _can_be_reached(service.context, room):
+        raise ApiError(
+            "refused",
+            N_("You are a guest in this room, so nobody can reach you through it."),
+            N_("Ask a member for an invite."),
+        )
+
+
+def _can_be_reached(context: Context, room: JoinedRoom) -> bool:
+    status = context.shell.core.room(room.id)
+    is_open = "room1" in (status.metadata.features or ())
+    return status.presence is Presence.PRESENT and (status.metadata.membership or is_open)
+
+
+def best_rooms(service: Service) -> list[JoinedRoom]:
+    """Return the joined rooms, first those in which a newcomer can reach this peer now."""
+
+    def rank(room: JoinedRoom) -> tuple[bool, bool]:
+        features = service.shell.core.room(room.id).metadata.features or ()
+        return not _can_be_reached(service.context, room), _ADMITTING_FEATURES.isdisjoint(features)
+
+    return sorted(service.rooms.joined.values(), key=rank)
+
+
+def own_addresses(service: Service, *, is_local: bool) -> list[str]:
+    """Return the public addresses of this peer, or those on the local network.
+
+    Behind a proxy only an onion is public: the others would reveal what the proxy hides.
+    """
+    found = [] if is_local else list(Reach.of(service).addresses.offered)
+    is_hidden = service.route.proxy is not None
+    for address in () if is_hidden else service.addresses():
+        try:
+            host = ip_address(parse_net_address(address).host)
+        except ValueError:
+            continue
+        if isinstance(host, IPv6Address) and service.settings.host in ("", EVERY_IPV6):
+            continue  # most homes have one, behind a firewall: it is offered only by choice
+        if host.is_global != is_local and (
+            service.settings.allows_loopback or not host.is_loopback
+        ):
+            found.append(address)
+    return list(dict.fromkeys(found))
+
+
+def _direct_address(service: Service, options: LinkOptions) -> str:
+    if options.address:
+        place = options.address.strip().replace("[", "").replace("]", "")
+        given = parse_direct_address(f"{place}:{service.keyring.id}")
+        if given is None:
+            raise ApiError("usage", N_("The address must have the form HOST:PORT."))
+        return given.address
+    if found := own_addresses(service, is_local=options.local):
+        return ";".join(found)
+    if options.local:
+        hint = N_("Connect to a Wi-Fi, without a proxy, or join a room.")
+        raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
+    raise ApiError(
+        "unreachable",
+        N_("Friends cannot reach your computer directly.")
+        if service.rooms.joined
+        else N_("There is no place to meet: you are in no room and have no public address."),
+        N_(
+            "Let friends reach you: lichen reach. Or find a room: lichen rooms find. "
+            "For a friend on the same Wi-Fi, add --local."
+        ),
+    )
+
+
+class _AliasContent(msgspec.Struct, frozen=True):
+    room: str
+    alias: str
+    action: str
+    link: str = msgspec.field(default="", name="aliasURL")
+
+
+class _AliasMessage(msgspec.Struct, frozen=True):
+    content: _AliasContent
+
+
+async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
+    """Return the links of aliases that were published and not revoked, by owner, room and name."""
+    await peer.folded()
+    page = LogPage(limit=ALIAS_MESSAGES_MAX)
+    found = await asyncio.to_thread(peer.views.by_type, "room/alias", page)
+    links = {}
+    for stored in sorted(found, key=lambda stored: stored.sequence):
+        with suppress(ValueError, RecursionError):
+            claim = msgspec.json.decode(stored.data, type=_AliasMessage).content
+            links[stored.author, claim.room, claim.alias] = (
+                claim.action == "registered" and claim.link
+            )
+    return {alias: link for alias, link in links.items() if link}
+
+
+async def friends_aliases(service: Service) -> list[FriendsAlias]:
+    """Return aliases of followed people in rooms that this peer has not joined."""
+    peer = service.peer_for("")
+    return [
+        FriendsAlias(feed, link)
+        for (feed, room, _), link in (await published_aliases(peer)).items()
+        if peer.relation(feed) == FOLLOWS and room not in service.rooms.joined and link_in(link)
+    ]

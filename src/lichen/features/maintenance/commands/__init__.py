@@ -1,0 +1,1 @@
+"""The commands for checks, backups and disk usage."""

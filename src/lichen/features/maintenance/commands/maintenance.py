@@ -1,0 +1,335 @@
+"""``fsck``, ``rebuild``, ``backup`` and ``restore``: maintenance of the data directory."""
+
+import time
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import DATA_EXITS, absolute_path, command, usage_error
+from lichen.cli.config import config_path
+from lichen.cli.exits import Exit
+from lichen.cli.members import (
+    count_member,
+    list_member,
+    member,
+    number_member,
+    text_member,
+    with_counts,
+)
+from lichen.cli.notices import GUARD_WAITS
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _, ngettext
+from lichen.features.recovery.commands.words import words_option
+from lichen.feed.canonical import JsonValue
+from lichen.words import parse_phrase
+
+ASIDE = "aside"
+"""The stage in which a running peer releases its folder."""
+RATE_S_MIN = 1.0
+"""A rate is shown once it has been measured for this long."""
+SHOWN_MAX = 20
+"""The most problems listed as text. ``--json`` lists all."""
+
+_STAGES = {
+    "structure": _("files"),
+    "messages": _("messages"),
+    "forks": _("forks"),
+    "blobs": _("pictures"),
+    "rescue": _("messages into a new log"),
+    "local.db": _("settings and drafts"),
+    "log.db": _("log"),
+    "check": _("files of the backup"),
+    "restore": _("files"),
+    "encrypt": _("KiB encrypted"),
+    "verify": _("KiB checked"),
+    "decrypt": _("KiB decrypted"),
+}
+_PLACES = {
+    "log": _("log.db"),
+    "local": _("local.db"),
+    "views": _("views.db"),
+    "private": _("private.db"),
+    "feed": _("feed"),
+    "fork": _("fork"),
+    "blob": _("picture"),
+}
+
+
+async def watch_progress(out: Output, records: AsyncIterator[JsonValue]) -> JsonValue:
+    """Show the progress of a job, or its records with ``--json``, and return the last record."""
+    out.is_progress_due()  # a short job shows none
+    record: JsonValue = None
+    current, started_at = "", 0.0
+    async for record in records:
+        stage, now = text_member(record, "stage"), time.monotonic()
+        if out.is_json:
+            out.line_of_json(record)
+            out.flush()
+        elif stage == ASIDE:
+            out.info(_("Damage found. The peer pauses while it is repaired."))
+        elif not member(record, "done"):
+            if stage != current:
+                current, started_at = stage, now
+            if stage and out.is_progress_due():
+                done, total = (int(number_member(record, name)) for name in ("count", "total"))
+                out.progress(format_progress(stage, done, total, now - started_at))
+    out.end_progress()
+    return record
+
+
+def format_progress(stage: str, done: int, total: int, elapsed_s: float) -> str:
+    """Return the progress of a stage as text: count, rate and time left."""
+    progress = _("{what}: {done} of {total}").format(
+        what=_STAGES.get(stage, stage), done=WORDS.number(done), total=WORDS.number(total)
+    )
+    if elapsed_s < RATE_S_MIN or done == 0:
+        return progress
+    rate = done / elapsed_s
+    return _("{progress}, {rate} per second, {left} left").format(
+        progress=progress,
+        rate=WORDS.number(round(rate)),
+        left=WORDS.duration((total - done) / rate),
+    )
+
+
+@command(
+    "fsck",
+    examples=(
+        "lichen fsck",
+        "lichen fsck --full                   # every signature and every picture, too",
+        "lichen fsck --heal                   # a running peer steps aside for it",
+        "lichen fsck --json | tail -n 1 | jq .report.damages",
+    ),
+    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NO_IDENTITY),
+)
+@click.option(
+    "--quick",
+    "depth",
+    flag_value="quick",
+    help=_("Check only the files, and for gaps; takes seconds."),
+)
+@click.option(
+    "--full", "depth", flag_value="full", help=_("Also check every signature and picture.")
+)
+@click.option(
+    "--blobs/--no-blobs", default=None, help=_("Read every picture; the default with --full.")
+)
+@click.option(
+    "--heal", is_flag=True, help=_("Keep valid data and set the rest aside; includes a full check.")
+)
+async def fsck_command(session: Session, depth: str | None, blobs: bool | None, heal: bool) -> int:
+    """Check the data on disk: files, text, id and position of every message, signatures, forks.
+
+    Works while the peer is running, without disturbing it, and while it is stopped. With --heal, a
+    damaged feed is cut off before its first damaged message, and peers send the rest again; what
+    was removed is kept in the folder "damaged", together with the old log. If anything is damaged,
+    a running peer pauses while it is repaired, and resumes by itself.
+
+    Exit code 0: everything is intact, or was repaired without loss; 14: something is damaged; 3:
+    repaired, and messages were set aside.
+    """
+    if heal and depth == "quick":
+        raise usage_error(_("Repairing requires a full check."), "lichen fsck --heal")
+    options: dict[str, JsonValue] = {"depth": depth or "chain", "heal": heal}
+    if blobs is not None:
+        options["blobs"] = blobs
+    async with session.maintenance_client(repairs=heal) as client:
+        last = await watch_progress(session.out, client.source("lichen.fsck", options))
+    report, healed = member(last, "report"), member(last, "healed")
+    if not session.out.is_json:
+        _show_report(session.out, report)
+        if healed is not None:
+            _show_healed(session.out, healed)
+        if member(last, "isPeerBack") is True:
+            session.out.info(_("The peer is running again."))
+        elif member(last, "isPeerBack") is False:
+            session.out.warning(_("The peer has not resumed. Start it: lichen start"))
+    if not list_member(report, "damages"):
+        return Exit.DONE
+    if healed is None:
+        session.out.info(_("To repair it: lichen fsck --heal"))
+        return Exit.DAMAGED
+    is_lossless = not number_member(healed, "aside") and not number_member(healed, "unread")
+    return Exit.DONE if is_lossless else Exit.PARTLY_DONE
+
+
+def _show_report(out: Output, report: JsonValue) -> None:
+    damages = list_member(report, "damages")
+    for damage in damages[:SHOWN_MAX]:
+        out.text(_damage_words(damage))
+    hidden = len(damages) - SHOWN_MAX + int(number_member(report, "omitted"))
+    if hidden > 0:
+        out.text(_("and {count} more problems").format(count=WORDS.number(hidden)))
+    words = _(
+        "Checked: messages {messages}, feeds {feeds}, signatures {signatures}, forks {forks}, "
+        "pictures {blobs}"
+    )
+    out.text(with_counts(words, report))
+    if not damages:
+        out.info(_("No damage found."))
+
+
+def _damage_words(damage: JsonValue) -> str:
+    words = WORDS.translate(parse_phrase(member(damage, "phrase")) or text_member(damage, "words"))
+    place = _PLACES.get(text_member(damage, "place"), "")
+    feed, blob = text_member(damage, "feed"), text_member(damage, "blob")
+    if feed and number_member(damage, "sequence"):
+        sequence = int(number_member(damage, "sequence"))
+        return _("{place} {feed}, from message {sequence} on: {words}").format(
+            place=place, feed=feed, sequence=sequence, words=words
+        )
+    return f"{place} {feed or blob}".strip() + f": {words}"
+
+
+def _show_healed(out: Output, healed: JsonValue) -> None:
+    for cut in list_member(healed, "cuts")[:SHOWN_MAX]:
+        words = _("{feed} now ends before message {sequence}; peers send the rest again.")
+        out.text(words.format(feed=member(cut, "feed"), sequence=member(cut, "sequence")))
+    if member(healed, "is_log_new"):
+        words = _("{kept} messages kept, {aside} set aside, {unread} could not be read.")
+        out.text(with_counts(words, healed, kept=count_member(healed, "messages")))
+    if member(healed, "are_views_dropped"):
+        out.info(_("The peer rebuilds the views."))
+    if text_member(healed, "kept"):
+        out.warning(_("Removed data is kept in {path}").format(path=text_member(healed, "kept")))
+    if member(healed, "is_guarded"):
+        out.warning(GUARD_WAITS)
+
+
+@command(
+    "rebuild",
+    examples=("lichen rebuild", "lichen rebuild contacts"),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+)
+@click.argument("views", nargs=-1, metavar="[VIEW]...")
+async def rebuild_command(session: Session, views: tuple[str, ...]) -> None:
+    """Rebuild views from the log: the tables that pages and searches use.
+
+    Rebuilds all of them if none is named. Nothing is lost, and a running peer keeps running.
+    """
+    async with session.client() as client:
+        began = time.monotonic()
+        async for record in client.source("lichen.rebuild", {"views": [*views]}):
+            if session.out.is_json:
+                session.out.line_of_json(record)
+                session.out.flush()
+            elif not member(record, "done") and session.out.is_progress_due():
+                done, total = _slowest(record)
+                elapsed_s = time.monotonic() - began
+                session.out.progress(format_progress("messages", done, total, elapsed_s))
+    session.out.info(_("The views are up to date."))
+
+
+def _slowest(record: JsonValue) -> tuple[int, int]:
+    found = [
+        (int(number_member(view, "folded")), int(number_member(view, "total")))
+        for view in list_member(record, "views")
+    ]
+    return min(found, default=(0, 0))
+
+
+@command(
+    "backup",
+    examples=(
+        "lichen backup /media/stick/lichen-2026-11-26",
+        "lichen backup ~/safe/lichen --with-secret    # the copy can write as you",
+    ),
+    exits=(*DATA_EXITS, Exit.NO_IDENTITY),
+)
+@click.argument("dest", type=click.Path(path_type=Path))
+@click.option("--with-secret", is_flag=True, help=_("Copy your secret key, too. Keep it safe."))
+async def backup_command(session: Session, dest: Path, with_secret: bool) -> None:
+    """Copy log, drafts, settings and pictures to a new folder, even while the peer is running.
+
+    The copy is a consistent snapshot, is checked, and has a manifest with counts and hashes. Views
+    are left out because they can be rebuilt. Your secret key is copied only with --with-secret.
+    """
+    options: dict[str, JsonValue] = {"path": absolute_path(dest), "withSecret": with_secret}
+    async with session.maintenance_client() as client:
+        last = await watch_progress(session.out, client.source("lichen.backup", options))
+    out = session.out
+    if out.is_json:
+        return
+    words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}")
+    out.text(with_counts(words, member(last, "manifest"), path=dest))
+    if (config := config_path(session.home.directory)).exists():
+        out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
+    if (members := session.home.directory / "pub.db").exists():
+        out.warning(_("The pub's members are not in it. Keep a copy: {path}").format(path=members))
+    if with_secret:
+        out.info(_("Your secret key is in it: whoever can read this backup can write as you."))
+    else:
+        words = _("Your secret key is not in it. Keep a copy elsewhere: {path}")
+        out.info(words.format(path=session.home.secret))
+
+
+@command(
+    "restore",
+    examples=(
+        "lichen restore /media/stick/lichen-2026-11-26",
+        "lichen restore ~/safe/lichen --home ~/lichen-restored",
+        "lichen restore /media/stick          # an encrypted backup; asks for your words",
+        "lichen restore /media/stick --words words.txt",
+    ),
+    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
+)
+@click.argument("src", type=click.Path(path_type=Path))
+@words_option
+async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
+    """Restore a backup into an empty or unused data directory.
+
+    The backup is refused if anything in it is damaged or newer than this version. Publishing waits
+    until two peers confirm that your newest message is here. One identity on one device:
+    never start the peer that the backup came from again, or your feed splits for good.
+
+    An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
+    with several backups, the one with most of your messages is taken.
+
+    Exit code 3: restored, except for pictures that were damaged in the backup, or missing from it.
+    """
+    from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
+
+    last = await restore_backup(session, Path(absolute_path(src)), words_file)
+    out, damaged = session.out, int(number_member(last, "blobsDamaged"))
+    missing = int(number_member(last, "blobsMissing"))
+    if not out.is_json:
+        words = _("Restored to {path}: messages {messages}, feeds {feeds}")
+        out.text(with_counts(words, member(last, "manifest"), path=text_member(last, "directory")))
+        if damaged:
+            words = ngettext(
+                "{n} damaged picture was left out; it will be fetched again.",
+                "{n} damaged pictures were left out; they will be fetched again.",
+                damaged,
+            )
+            out.warning(words.format(n=WORDS.number(damaged)))
+        if missing:
+            words = ngettext(
+                "{n} picture is missing from the backup; it will be fetched again.",
+                "{n} pictures are missing from the backup; they will be fetched again.",
+                missing,
+            )
+            out.warning(words.format(n=WORDS.number(missing)))
+            words = _(
+                "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
+            )
+            out.warning(words.format(path=src / "blobs"))
+        warn_if_links_closed(out, last)
+        if not session.home.secret.exists():
+            words = _("Your secret key was not in it. Put your copy here: {path}")
+            out.warning(words.format(path=text_member(last, "secret")))
+        out.warning(GUARD_WAITS)
+        out.warning(_("Never start the old peer again: one identity on one device."))
+    return Exit.PARTLY_DONE if damaged or missing else Exit.DONE
+
+
+def warn_if_links_closed(out: Output, restored: JsonValue) -> None:
+    """Say so if the last record of a restore counts closed friend links."""
+    if number_member(restored, "linksClosed"):
+        out.warning(
+            _(
+                "Your friend links are closed, since they may have been used or revoked after the "
+                "backup. Make new ones if you need them."
+            )
+        )

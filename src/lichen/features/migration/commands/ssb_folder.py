@@ -1,0 +1,163 @@
+"""Migration from ssb-server: the first steps of ``import FOLDER`` and ``start --as-ssb-server``.
+
+One key must have one log. So a folder in which Lichen already stores data is used in place, and is
+never imported into a second data directory.
+"""
+
+import os
+from pathlib import Path
+
+from lichen.api.ssb_server.folder import refuse_other_server
+from lichen.cli.command import usage_error
+from lichen.cli.config import change_config
+from lichen.cli.exits import Exit
+from lichen.cli.notices import GUARD_WAITS
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _
+from lichen.features.migration.commands.files import import_news, warn_or_log
+from lichen.features.recovery.comeback import read_key_file
+from lichen.features.recovery.commands.comeback import take_identity, warn_if_exposed
+from lichen.node.errors import ApiError
+from lichen.node.migration.config import read_config, served_folder
+from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
+from lichen.node.migration.predecessor import WAITING, fork_warning_for, owner_of
+from lichen.node.runtime.home import (
+    PORT_DEFAULT,
+    Home,
+    find_home,
+    load_identity,
+    make_private_directory,
+    write_secret,
+)
+from lichen.node.runtime.service import Service
+from lichen.store.binding import LOG_FILE
+from lichen.system import features, shell
+from lichen.system.drives import data_folder
+
+
+async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[Session, str | None]:
+    """Import what is new before a start; return the folder if it is to be served."""
+    folder = session.home.directory
+    if as_ssb_server:
+        require_unix_socket()
+        session, folder = _find_folder(session)
+    refuse_other_server(folder)
+    if as_ssb_server:
+        session = await _prepare(session, folder)
+    if can_import(folder):
+        try:
+            await import_news(session, folder)
+        except ApiError as error:
+            if as_ssb_server or error.slug == Exit.LOCKED.slug:
+                raise
+            # The user did not ask for this import, and publishing has its own check.
+            words = _("{path} was not imported: {reason}")
+            warn_or_log(session.out, words.format(path=folder, reason=WORDS.translate(error.words)))
+    return session, str(folder) if as_ssb_server else None
+
+
+def require_unix_socket() -> None:
+    """Raise ApiError on a system where Lichen cannot take the place of ssb-server."""
+    if not features.REPLACES_SSB_SERVER:
+        raise usage_error(_("Taking the place of ssb-server does not work on Windows."))
+
+
+def warn_at_start(out: Output, service: Service) -> None:
+    """Print the warnings for a user who migrates from ssb-server."""
+    served, home = service.settings.ssb_folder, service.home
+    first = service.predecessors.fork_warning()
+    # A served folder holds the secret even if ssb-server never ran there.
+    if warning := first or (served and fork_warning_for(served)):
+        warn_or_log(out, WORDS.translate(warning))
+    if service.shell.is_guarded:
+        words = GUARD_WAITS
+        warn_or_log(out, WORDS.translate(WAITING) if first else words)
+        if first and home != find_home():
+            command = shell.join(["lichen", "allow-publishing", "--home", str(home.directory)])
+            out.warning(f"  {command}")
+    if served and service.listeners:
+        folder = Path(served)
+        port = read_config(folder).listening.get("port", PORT_DEFAULT)
+        if port != service.listeners.port:
+            words = _("Programs will try port {port}. Set the port of this peer in {path}.")
+            warn_or_log(out, words.format(port=port, path=folder / "config"))
+
+
+def _find_folder(session: Session) -> tuple[Session, Path]:
+    home = session.home.directory
+    folder = home if is_ssb_folder(home) else served_folder()
+    usual, owner = data_folder(), owner_of(folder)
+    if not _has_log(home) and _has_log(usual) and owner and owner_of(usual) == owner:
+        raise _data_exists_error(usual, _start_in(usual))
+    if home == usual and _has_log(folder) and owner_of(home) != owner:
+        folder = folder.resolve()
+        words = _("Lichen already keeps its data in {path}.").format(path=folder)
+        session.out.warning(f"{words} {_('Other commands need that folder as --home.')}")
+        session = Session(session.out, session.given(Home(folder)) | {"home": folder})
+    return Session(session.out, {**read_config(folder).listening, **_all(session)}), folder
+
+
+def _has_log(folder: Path) -> bool:
+    return os.path.exists(folder / LOG_FILE)  # noqa: PTH110 (False without permission)
+
+
+def _start_in(home: Path) -> str:
+    return f"lichen start --home {shell.quote(str(home.resolve()))} --as-ssb-server"
+
+
+def _data_exists_error(home: Path, command: str) -> ApiError:
+    return ApiError(
+        Exit.REFUSED.slug,
+        _("Lichen already keeps its data in {path}.").format(path=home),
+        _("Run: {command}").format(command=command),
+    )
+
+
+def _refuse_second_log(home: Path, folder: Path) -> None:
+    if _has_log(folder) and folder.resolve() != home.resolve():
+        # A backup must not be started as it is: it lacks the owner's newest messages.
+        command = _start_in(folder) if is_ssb_folder(folder) else "lichen restore --help"
+        raise _data_exists_error(folder, command)
+
+
+def _all(session: Session) -> dict[str, object]:
+    return {**session.given(), "home": session.home.directory}
+
+
+async def _prepare(session: Session, folder: Path) -> Session:
+    """Import a folder's secret, and return a session with its network keys. Raises ApiError."""
+    _refuse_second_log(session.home.directory, folder)
+    caps, secret = read_config(folder).caps, Home(folder).secret
+    session = Session(session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _all(session))
+    with without_server(folder):
+        if secret.exists() or secret.is_symlink():  # a broken link must not give a new identity
+            arrival, ours = read_key_file(secret), load_identity(session.home)
+            theirs = arrival.identity
+            if ours is None or ours.id != theirs.id:
+                if ours or _has_log(session.home.directory):
+                    await take_identity(session, arrival)
+                else:  # nothing can conflict, so avoid opening the folder twice
+                    make_private_directory(session.home.directory)
+                    write_secret(session.home, theirs)
+                session.out.info(f"{_('You are')} {theirs.id}")
+                warn_if_exposed(session, secret)
+    return session
+
+
+async def prepare_import(session: Session, folder: Path) -> Session:
+    """Import a folder's secret, and save its server's host and port. Raises ApiError."""
+    if not can_import(folder):
+        named = read_config(folder).path
+        raise usage_error(
+            _("{path} has no file secret, flume/log.offset or db2/log.bipf.").format(path=folder),
+            f"lichen import {shell.quote(named) if named else '~/.ssb'}",
+        )
+    session = await _prepare(session, folder)
+    if Home(folder).secret.exists():
+        chosen, old = session.configured(session.home), read_config(folder).listening
+        change_config(session.home.directory, {key: old[key] for key in old if key not in chosen})
+    else:
+        words = _("{path} has no secret, so only its messages and blobs are imported.")
+        session.out.warning(words.format(path=folder))
+    return session

@@ -1,0 +1,345 @@
+"""Writes and reads bundles, and builds the clock that lists what a peer has and lacks."""
+
+import asyncio
+import hashlib
+import sys
+from collections.abc import AsyncGenerator, Generator, Iterator
+from contextlib import aclosing, closing
+from itertools import islice
+from pathlib import Path
+
+import msgspec
+
+from lichen.features.offline.formats import (
+    Blob,
+    BrokenBundleError,
+    Clock,
+    Head,
+    new_file,
+    read_pieces,
+    write_bundle,
+)
+from lichen.feed.boxes.texts import read_recps
+from lichen.feed.canonical import JsonValue
+from lichen.feed.content import Contact
+from lichen.feed.message import BlobId, FeedId, RawMessage
+from lichen.feed.refs import blob_id_from_bytes, msg_key_bytes
+from lichen.gossip import events
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW, FollowGraph
+from lichen.gossip.limits import INGEST_BATCH_MAX
+from lichen.node.errors import ApiError
+from lichen.node.net.blob_sharing import blobs_in
+from lichen.node.net.blobs import UNSENT
+from lichen.node.private.boxes import unseal
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.service import Service
+from lichen.node.runtime.shell import ELSEWHERE
+from lichen.node.tasks import in_threads
+from lichen.node.values import finish
+from lichen.store.binding import read_binding
+from lichen.store.errors import DAMAGED, BlobMissing, StoreReadFailed
+from lichen.store.log import Stored
+from lichen.store.views.rows import decode_value
+from lichen.words import N_
+
+BLOBS_ASKED_MAX = 10_000
+"""Missing blobs listed in a clock, newest first: half a megabyte."""
+REJECTIONS_LISTED_MAX = 100
+"""For how many feeds the first rejection is listed; all are counted."""
+_PAGE = 500
+
+
+async def replicated_feeds(service: Service) -> list[FeedId]:
+    """Return the replicated feeds, nearest first, after applying the whole log."""
+    memberships = service.groups.memberships
+    await memberships.private.folded()
+    memberships.refresh()
+    await memberships.caught_up()
+    # The core applies new contacts after a delay, but at once when the hops are set.
+    service.shell.deliver(events.HopsChanged(service.hops_max))
+    return service.shell.core.wanted()
+
+
+def missing_blobs(context: Context, feeds: frozenset[FeedId]) -> Iterator[BlobId]:
+    """Yield the missing blobs that these feeds link, newest first. Call it in a thread."""
+    log, seen = context.store.log, set()
+    before = log.last_no + 1
+    while page := log.before(before, _PAGE):
+        before = page[-1].received_no
+        for stored in (each for each in page if each.author in feeds):
+            opened = unseal(context.keyring, stored)
+            for blob in blobs_in(stored.data if opened is None else opened.content.data):
+                if blob not in seen and context.shell.blobs.size(blob) is None:
+                    seen.add(blob)
+                    yield blob
+
+
+def network_of(context: Context) -> str:
+    """Return a fingerprint of the network that does not reveal its keys."""
+    bound = read_binding(context.home.directory)
+    assert bound is not None, "an open data directory is bound"
+    keys = bound.network_key + (bound.hmac_key or b"")
+    return hashlib.sha256(b"lichen network " + keys).hexdigest()[:16]
+
+
+def refuse_other_network(context: Context, clock: Clock, path: Path) -> None:
+    """Raise ApiError if a file comes from a peer that could not connect to this one."""
+    if clock.network != network_of(context):
+        raise ApiError(
+            "wrong-key",
+            N_("{path} was made in another network.", path=path),
+            N_("Both sides need the same network key and HMAC key."),
+        )
+
+
+def own_clock(context: Context, feeds: list[FeedId]) -> Clock:
+    """Return the clock of this peer for some of its feeds. Call it in a thread."""
+    store, own = context.store, context.keyring.id
+    return Clock(
+        format="lichen-clock 1",
+        id=own,
+        network=network_of(context),
+        hops=context.hops_max,
+        feeds={feed: store.log.received(feed) for feed in feeds},
+        contacts={each.target: each.value for each in store.contacts() if each.source == own},
+        blobs=list(islice(missing_blobs(context, frozenset(feeds)), BLOBS_ASKED_MAX)),
+    )
+
+
+class WriteReport(msgspec.Struct):
+    """The progress of writing a bundle."""
+
+    file: str
+    recipient: FeedId
+    feeds: int = 0
+    messages: int = 0
+    blobs: int = 0
+    bytes: int = 0
+    done: bool = False
+
+
+class BundleWriter:
+    """Writes the messages that a friend would get over a connection, and their blobs.
+
+    A friend's clock names the feeds that they know of. The bundle also has those that they will
+    want after reading it; otherwise each hop would take another trip.
+    """
+
+    def __init__(
+        self, service: Service, path: Path, friend: Clock, replicated: list[FeedId]
+    ) -> None:
+        self._service = service
+        self._path = path
+        self._friend = friend
+        graph = service.shell.core.graph
+        self._shared = [feed for feed in replicated if graph.value(feed, friend.id) != BLOCK]
+        self._blobs: dict[BlobId, None] = {}
+        self._report = WriteReport(str(path), friend.id)
+
+    def run(self, *, has_blobs: bool, is_replacing: bool) -> Generator[WriteReport, None, None]:
+        """Write the file, yielding progress. Blocks. Raises ApiError, ``StoreError``."""
+        with new_file(self._path, is_replacing=is_replacing) as file:
+            head = Head(self._friend.id, own_clock(self._service.context, self._shared))
+            steps = write_bundle(file, head, self._pieces(has_blobs=has_blobs))
+            with closing(steps):
+                for _ in steps:
+                    yield self._report
+            self._report.bytes = file.tell()
+        self._report.done = True
+        yield self._report
+
+    def _feeds(self) -> list[FeedId]:
+        """Return the feeds that the friend wants or will want, and may have."""
+        friend, graph = self._friend, FollowGraph()
+        if not friend.feeds:  # without a clock, assume that they follow us unless a contact differs
+            graph.add(Contact(friend.id, self._service.keyring.id, FOLLOW, 0))
+        for contact in self._service.store.contacts():
+            graph.add(contact)
+        for target, value in friend.contacts.items():
+            graph.add(Contact(friend.id, target, value, sys.maxsize))
+        hops = graph.distances(friend.id, friend.hops)
+        # The friend may follow us only after receiving the bundle.
+        hops.setdefault(self._service.keyring.id, 0)
+        return [feed for feed in self._shared if feed in friend.feeds or hops.get(feed, -1) >= 0]
+
+    def _pieces(self, *, has_blobs: bool) -> Iterator[list[bytes] | Blob]:
+        for feed in self._feeds():
+            yield from self._runs(feed)
+        if has_blobs:
+            yield from self._read_blobs()
+
+    def _runs(self, feed: FeedId) -> Iterator[list[bytes]]:
+        store = self._service.store
+        first, last = self._friend.feeds.get(feed, 0) + 1, self._service.shell.sendable(feed)
+        self._report.feeds += first <= last
+        while first <= last:
+            run = store.log.run(feed, first, last, limits.RUN_BYTES_MAX)
+            has_key = self._service.format.has_key
+            if not run or not all(has_key(each.data, msg_key_bytes(each.key)) for each in run):
+                raise StoreReadFailed(DAMAGED)
+            for stored in run:
+                self._blobs |= dict.fromkeys(self._linked(stored))
+            first += len(run)
+            self._report.messages += len(run)
+            yield [stored.data for stored in run]
+        if feed == self._friend.id and (fork := store.log.fork(feed)):
+            self._report.messages += 2
+            yield [fork.first, fork.second]
+
+    def _linked(self, stored: Stored) -> list[BlobId]:
+        """Return the blobs of a message, of a private one only if the friend can read it."""
+        opened = unseal(self._service.keyring, stored)
+        if opened is None:
+            return blobs_in(stored.data)
+        blobs, friend = blobs_in(opened.content.data), self._friend.id
+        if blobs and opened.group is not None:
+            return blobs if friend in self._service.groups.memberships.members(opened.group) else []
+        return blobs if friend in read_recps(decode_value(opened.content.data).get("recps")) else []
+
+    def _read_blobs(self) -> Iterator[Blob]:
+        blobs = self._service.blobs
+        for blob in self._blobs | dict.fromkeys(self._friend.blobs):
+            if not 0 < (blobs.size(blob) or 0) <= blobs.bytes_max or blobs.mark(blob) == UNSENT:
+                continue
+            try:
+                data = self._service.store.blobs.read(blob)
+            except BlobMissing:
+                continue
+            self._report.blobs += 1
+            yield Blob(blob, data)
+
+
+class Rejection(msgspec.Struct, frozen=True):
+    """The first rejected message of a feed."""
+
+    author: FeedId | None
+    sequence: int
+    reason: str
+
+
+class ReadReport(msgspec.Struct, rename="camel"):
+    """The progress of reading a bundle; docs/guides/scripting.md explains the members."""
+
+    file: str
+    maker: FeedId
+    recipient: FeedId
+    accepted: int = 0
+    duplicates: int = 0
+    unwanted: int = 0
+    gaps: int = 0
+    refused: int = 0
+    forks: int = 0
+    rejected: list[Rejection] = []
+    blobs: int = 0
+    blobs_refused: int = 0
+    blobs_too_large: int = 0
+    is_broken: bool = False
+    done: bool = False
+    paused: JsonValue = None
+
+
+class BundleReader:
+    """Imports one bundle, which is trusted no more than a stranger on the network.
+
+    Every signature is verified before its message is stored. Only replicated feeds are imported,
+    with the blobs that their messages link. New contacts bring more feeds into range, so the
+    messages are read once more for each hop that this adds.
+    """
+
+    def __init__(self, service: Service, path: Path, head: Head) -> None:
+        self._service = service
+        self._path = path
+        self._taken: set[FeedId] = set()
+        self._rejected: set[FeedId | None] = set()
+        self._has_blobs = False
+        self.tally = ReadReport(str(path), head.clock.id, head.recipient)
+
+    async def run(self) -> AsyncGenerator[ReadReport, None]:
+        """Import what is valid and wanted, yielding progress. Raises ApiError, ``StoreError``."""
+        service = self._service
+        replicated = frozenset(await replicated_feeds(service))
+        while feeds := replicated - self._taken:
+            self._taken |= feeds
+            async with aclosing(in_threads(self._batches(feeds))) as batches:
+                async for batch in batches:
+                    if batch:
+                        await finish(self._ingest(batch))
+                    yield self.tally
+            replicated = frozenset(await replicated_feeds(service))
+            if not self.tally.unwanted:
+                break
+        if self._has_blobs:
+            async with aclosing(in_threads(self._store_blobs(replicated))) as blobs:
+                async for stored in blobs:
+                    service.blobs.report(stored)
+                    yield self.tally
+            await service.blob_quota.evict()
+        self.tally.done = True
+        yield self.tally
+
+    def _pieces(self) -> Generator[bytes | Blob, None, None]:
+        try:
+            yield from read_pieces(self._path)
+        except BrokenBundleError:
+            self.tally.is_broken = True
+
+    def _batches(self, feeds: frozenset[FeedId]) -> Generator[list[RawMessage], None, None]:
+        """Yield the messages of some feeds, unless earlier ones are missing."""
+        tally, log = self.tally, self._service.store.log
+        tally.unwanted = 0
+        fits: dict[FeedId, bool] = {}
+        batch: list[RawMessage] = []
+        with closing(self._pieces()) as pieces:
+            for number, piece in enumerate(pieces, 1):
+                if isinstance(piece, Blob):
+                    self._has_blobs = True
+                    break
+                raw = self._service.format.parse(piece)
+                if not isinstance(raw, RawMessage):
+                    tally.is_broken = True
+                elif raw.author not in feeds:
+                    tally.unwanted += raw.author not in self._taken
+                elif fits.setdefault(raw.author, raw.sequence <= log.received(raw.author) + 1):
+                    batch.append(raw)
+                else:
+                    tally.gaps += 1
+                if number % INGEST_BATCH_MAX == 0:
+                    yield batch
+                    batch = []
+        yield batch
+
+    async def _ingest(self, batch: list[RawMessage]) -> None:
+        tally = self.tally
+        result = await asyncio.wrap_future(self._service.store.ingest(batch))
+        self._service.shell.ingested(result, ELSEWHERE)
+        tally.accepted += sum(grown.last - grown.first + 1 for grown in result.progress)
+        tally.duplicates += len(result.duplicates)
+        tally.refused += len(result.rejected)
+        tally.forks += len(result.forks)
+        for each in result.rejected:
+            if each.author not in self._rejected and len(self._rejected) < REJECTIONS_LISTED_MAX:
+                self._rejected.add(each.author)
+                tally.rejected.append(Rejection(each.author, each.sequence, each.reason.value))
+
+    def _store_blobs(
+        self, replicated: frozenset[FeedId]
+    ) -> Generator[events.BlobStored, None, None]:
+        """Store the linked blobs, searching the log only as far back as needed."""
+        blobs, bytes_max = self._service.store.blobs, self._service.blobs.bytes_max
+        missing = missing_blobs(self._service.context, replicated)
+        linked: set[BlobId] = set()
+        with closing(self._pieces()) as pieces:
+            for piece in pieces:
+                if not isinstance(piece, Blob) or blobs.size(piece.id) is not None:
+                    continue
+                while piece.id not in linked and (blob := next(missing, None)) is not None:
+                    linked.add(blob)
+                if blob_id_from_bytes(hashlib.sha256(piece.data).digest()) != piece.id:
+                    self.tally.blobs_refused += 1
+                elif piece.id in linked and len(piece.data) > bytes_max:
+                    self.tally.blobs_too_large += 1
+                elif piece.id in linked:
+                    blobs.add(piece.data, bytes_max)
+                    self.tally.blobs += 1
+                    yield events.BlobStored(piece.id, len(piece.data))

@@ -1,0 +1,177 @@
+"""``sync``: exchange messages once, and report which peers have the owner's."""
+
+import time
+from typing import TYPE_CHECKING
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command
+from lichen.cli.exits import Exit
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.members import count_member, list_member, member, text_member, with_counts
+from lichen.cli.notices import pause_words, publishing_words
+from lichen.cli.output import Output
+from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.words import WORDS, _
+from lichen.features.maintenance.commands.storage import limited_words
+from lichen.features.recovery.commands.backups import back_up_if_due
+from lichen.feed.canonical import JsonValue
+from lichen.feed.pasted import clean_pasted, feed_in
+from lichen.node.errors import ApiError
+from lichen.words.words import DAY_S
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
+
+TIMEOUT_S_MAX = DAY_S
+"""To stay connected for longer, start a peer."""
+_STATES = {
+    "has-all": _("has all your messages"),
+    "behind": _("has not confirmed your newest message"),
+    "other-branch": _("has another version of your feed, and accepts no more of this one"),
+    "not-replicating": _("does not keep your messages; ask them to follow you"),
+    "no-feeds": _("keeps no messages, like a room"),
+}
+
+
+@command(
+    "sync",
+    examples=(
+        "lichen sync --once",
+        "lichen sync --once --timeout 60 --replicas 3 --json",
+        "lichen sync --once --peer NAME && echo delivered",
+    ),
+    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND, Exit.UNREACHABLE),
+)
+@click.option(
+    "--once",
+    is_flag=True,
+    expose_value=False,
+    help=_("End after one exchange, which is the default. To stay connected: lichen start"),
+)
+@click.option(
+    "--timeout",
+    "timeout_s",
+    type=click.FloatRange(0, TIMEOUT_S_MAX, min_open=True),
+    default=60,
+    show_default=True,
+    metavar="SECONDS",
+    help=_("End after this time at the latest."),
+)
+@click.option(
+    "--replicas",
+    type=click.IntRange(min=0),
+    default=1,
+    show_default=True,
+    metavar="N",
+    help=_("How many peers must have all your messages."),
+)
+@click.option(
+    "--peer",
+    "peers",
+    multiple=True,
+    metavar="NAME",
+    help=_("A peer that must have them: name, id or address. Can be repeated."),
+)
+async def sync_command(
+    session: Session, timeout_s: float, replicas: int, peers: tuple[str, ...]
+) -> None:
+    """Connect to the known peers, exchange messages, and say who has yours.
+
+    Works with and without a running peer, and ends when there is nothing more to exchange. The exit
+    code is 0 if you are up to date and enough peers have your newest message, 5 if no peer was
+    reached, and 3 otherwise.
+    """
+    from lichen.api.client import online_client  # noqa: PLC0415
+    from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
+
+    log_to_stderr("warning")
+    out, deadline = session.out, time.monotonic() + timeout_s
+    report: JsonValue = None
+    async with (
+        online_client(session.home, session.settings, all_apps(), timeout_s) as client,
+        session.checking(client),
+    ):
+        named: list[JsonValue] = [await _peer(client, text) for text in peers]
+        left_s = max(deadline - time.monotonic(), 0)
+        goal: JsonValue = {"timeout": left_s, "replicas": replicas, "peers": named}
+        async for report in client.source("lichen.sync", goal):
+            if out.is_error_tty:
+                out.progress(_summary(report))
+        names = Names(client)
+        await names.learn(text_member(peer, "id") for peer in list_member(report, "peers"))
+        await back_up_if_due(out, client)
+    out.end_progress()
+    if not out.is_json and list_member(report, "peers"):
+        _show_peers(out, report, names)
+    out.value(report, _summary(report))
+    out.flush()
+    if limited := limited_words(report):
+        out.warning(limited)
+    if text_member(report, "paused", "reason") == "fork":
+        raise ApiError(text_member(report, "outcome"), *pause_words(report))
+    for words in publishing_words(report):
+        out.warning(words)
+    if text_member(report, "outcome") != Exit.DONE.slug:
+        raise ApiError(text_member(report, "outcome"), *_shortfall(report, names))
+
+
+async def _peer(client: "Client", text: str) -> str:
+    """Return an address unchanged, and resolve anything else to an id."""
+    typed = clean_pasted(text)
+    return typed if feed_in(typed) else await resolve_id(client, text, FEED)
+
+
+def _summary(report: JsonValue) -> str:
+    if member(report, "sequence"):
+        words = _("New messages: {received}. Peers that have all of yours: {replicas}.")
+    elif member(report, "isGuarded"):
+        words = _("New messages: {received}. None of your own has come back yet.")
+    else:
+        words = _("New messages: {received}. You have published nothing yet.")
+    return with_counts(words, report)
+
+
+def _show_peers(out: Output, report: JsonValue, names: Names) -> None:
+    rows = [
+        [
+            names.name(text_member(peer, "id")),
+            f"{count_member(peer, 'sequence')}/{count_member(report, 'sequence')}",
+            count_member(peer, "received"),
+            count_member(peer, "sent"),
+            _STATES.get(text_member(peer, "state")) or _unreached(text_member(peer, "reason")),
+        ]
+        for peer in list_member(report, "peers")
+    ]
+    out.table([_("Peer"), _("Has of yours"), _("Received"), _("Sent"), _("State")], rows)
+
+
+def _unreached(reason: str) -> str:
+
+    from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (slow, and not for --help)
+
+    if reason == "no-address":
+        return _("not reached: no address is known")
+    return _("not reached: {reason}").format(reason=WORDS.translate(explain_failure(reason)))
+
+
+def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:
+    """Return the message and the hint for an incomplete sync."""
+    is_caught_up = member(report, "isCaughtUp")
+    if is_caught_up and member(report, "isGuarded"):
+        hint = _("Your messages are not sent while publishing waits. See: lichen identity status")
+    elif member(report, "isTimedOut") and not is_caught_up:
+        hint = _("Run it again, with a longer --timeout if you can: it continues where it ended.")
+    elif any(text_member(peer, "state") == "other-branch" for peer in list_member(report, "peers")):
+        hint = _("Only a new identity reaches those who saw another version: lichen identity move")
+    else:
+        hint = _("Try again later, or add a peer that follows you: lichen sync --peer ADDRESS")
+    if text_member(report, "outcome") == Exit.UNREACHABLE.slug:
+        return _("No peer that keeps messages was reached."), hint
+    if lacking := ", ".join(names.name(str(peer)) for peer in list_member(report, "lacking")):
+        return _("Your newest message was not confirmed by {names}.").format(names=lacking), hint
+    if not is_caught_up:
+        return _("The time ran out before everything was exchanged."), hint
+    words = _("Too few peers have your newest message: {count} of {wanted}.")
+    count, wanted = count_member(report, "replicas"), count_member(report, "replicasWanted")
+    return words.format(count=count, wanted=wanted), hint

@@ -1,0 +1,43 @@
+"""Messages over radio: modems, consent and the airtime ledger."""
+
+from typing import TYPE_CHECKING
+
+from lichen.node.later import later
+from lichen.node.runtime.feature import Feature
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.features.radio.radios import Radios
+    from lichen.node.runtime.service import Service
+
+SETTING = "radio"
+"""The list of modems. It stays when the last one is removed, as the sign that one was used."""
+
+
+def has_radio(service: "Service") -> bool:
+    """Return whether a modem is configured. Most peers have none, and import no radio code."""
+    return bool(service.store.local.setting(SETTING))
+
+
+def radios_of(service: "Service") -> "Radios":
+    """Return the modems of a peer, for modules that every peer imports."""
+    from lichen.features.radio.radios import Radios  # noqa: PLC0415 (most peers have no modem)
+
+    return Radios.of(service)
+
+
+FEATURE = Feature(
+    name="radio",
+    title="Radio",
+    methods=later("lichen.features.radio.service:METHODS"),
+    commands={
+        N_("Ways to meet"): {
+            "radio": ("commands", N_("Exchange messages over a radio modem.")),
+        }
+    },
+    pages=later("lichen.features.radio.pages:PAGES"),
+    watches=later("lichen.features.radio.pages:WATCHES"),
+    private_pages=later("lichen.features.radio.pages:PRIVATE_PAGES"),
+    parts=(later("lichen.features.radio.radios:Radios"),),
+    is_used=has_radio,
+)

@@ -1,0 +1,130 @@
+"""``radio``: add and remove modems, consent to radio, and show what the stations do."""
+
+import time
+from collections.abc import Iterator
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.ids import Names
+from lichen.cli.members import member, number_member, text_member
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.cli.terminal import safe_line
+from lichen.cli.words import WORDS, _
+from lichen.features.radio import status as texts
+from lichen.features.radio.status import ModemStatus, parse_status
+
+
+@command(
+    "add",
+    examples=(
+        "lichen radio add /dev/ttyUSB0 --bitrate 1200 --duty 10",
+        "lichen radio add localhost:8001 --bitrate 1200 --listen-only",
+    ),
+    exits=(*DATA_EXITS, Exit.NOT_INSTALLED),
+)
+@click.argument("device")
+@click.option("--bitrate", required=True, metavar="N", help=_("The speed on air, in bit/s."))
+@click.option("--duty", metavar="PERCENT", help=_("The share of any hour in which it may send."))
+@click.option("--listen-only", is_flag=True, help=_("Never send."))
+@click.option("--call", metavar="SIGN", help=_("Your call sign, on amateur radio bands."))
+@click.option(
+    "--baud",
+    metavar="N",
+    default=str(texts.BAUD),
+    show_default=True,
+    help=_("Speed of the serial port"),
+)
+@click.option(
+    "--keying-ms",
+    metavar="N",
+    default=str(texts.KEYING_MS),
+    show_default=True,
+    help=_("The milliseconds that each transmission takes besides its data."),
+)
+async def add_command(session: Session, listen_only: bool, keying_ms: str, **typed: str) -> None:
+    """Add a KISS modem, or change its settings. DEVICE is a serial port or HOST:PORT."""
+    async with session.client() as client:
+        options = {**typed, "listenOnly": listen_only, "keyingMs": keying_ms}
+        added = await client.call("lichen.addRadio", options)  # type: ignore[arg-type]
+        status = parse_status(await client.call("lichen.radio"))
+    out = session.out
+    out.value(added, text_member(added, "device"))
+    out.flush()
+    if member(added, "duty"):
+        out.info(WORDS.translate(texts.CARRIES))
+        if member(added, "call"):
+            count = texts.count_encrypted(int(number_member(added, "encrypted")))
+            out.alert(f"{WORDS.translate(texts.WAITS_BEHIND)} {WORDS.translate(count)}")
+        if not status.is_allowed:
+            out.info(_not_allowed())
+    out.info(_("To see whether the modem works: lichen radio status"))
+
+
+@command("remove", examples=("lichen radio remove",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@click.argument("device", default="")
+async def remove_command(session: Session, device: str) -> None:
+    """Remove a modem. Your consent stays, so other stations still send your messages."""
+    removed = await session.call("lichen.removeRadio", device)
+    session.out.value(removed, text_member(removed, "device"))
+
+
+@command("allow", examples=("lichen radio allow", "lichen radio allow --withdraw"))
+@click.option("--withdraw", is_flag=True, help=_("Withdraw your consent for later messages."))
+@click.option("--yes", is_flag=True, help=_("Do not ask."))
+async def allow_command(session: Session, withdraw: bool, yes: bool) -> Exit:
+    """Publish your consent that any station may send your messages. You need no modem."""
+    out = session.out
+    if not withdraw:
+        (out.info if yes else out.warning)("\n".join(map(WORDS.translate, texts.DISCLOSURES)))
+        if not yes and not out.can_ask():
+            raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
+        if not yes and not out.confirm(_("Allow your messages on air?")):
+            out.info(_("Nothing was published."))
+            return Exit.REFUSED
+    answer = await session.call("lichen.allowRadio", not withdraw)
+    out.value(answer, WORDS.translate(texts.WITHDRAWAL if withdraw else texts.ALLOWED))
+    return Exit.DONE
+
+
+@command("status", examples=("lichen radio status", "lichen radio status --json"))
+async def status_command(session: Session) -> None:
+    """Show each modem, the stations heard, the airtime used, and what is waiting."""
+    async with session.client() as client:
+        answer, names = await client.call("lichen.radio"), Names(client)
+        status, out = parse_status(answer), session.out
+        if out.is_json:
+            out.line_of_json(answer)
+            return
+        await names.learn(w.feed for each in status.modems for w in each.outgoing + each.incoming)
+    out.text(WORDS.translate(texts.ALLOWED) if status.is_allowed else _not_allowed())
+    for modem in status.modems:
+        out.text("\n" + "\n  ".join(_lines(modem, names, out)))
+    if not status.modems:
+        out.text(_("No modem. To add one: lichen radio add"))
+
+
+def _not_allowed() -> str:
+    return f"{WORDS.translate(texts.NOT_ALLOWED)} {_('See: lichen radio allow')}"
+
+
+def _lines(modem: ModemStatus, names: Names, out: Output) -> Iterator[str]:
+    now = time.time()
+    title = safe_line(f"{modem.device} {modem.call}")
+    yield f"{out.style(title, 'bold')}  {modem.bitrate} bit/s  {modem.describe(WORDS)}"
+    if modem.duty:
+        yield modem.describe_airtime(WORDS)
+    if modem.state != "stopped":
+        heard = [f"{each.name} ({WORDS.ago(each.heard_at, now)})" for each in modem.stations]
+        yield f"{_('Stations heard')}: {safe_line(', '.join(heard)) or '-'}"
+    for title, waiting in (_("To send"), modem.outgoing), (_("To receive"), modem.incoming):
+        yield from (f"{title}: {names.name(w.feed)}: {w.describe(WORDS, now)}" for w in waiting)
+
+
+radio_command = command_group(
+    "radio",
+    _("Exchange messages over a radio modem."),
+    *(add_command, remove_command, allow_command, status_command),
+)

@@ -1,0 +1,198 @@
+"""The radio modems of a peer: their settings, their stations, and the owner's consent."""
+
+import asyncio
+import time
+from contextlib import suppress
+from functools import cached_property, partial
+
+import msgspec
+
+from lichen.features.radio import SETTING
+from lichen.features.radio.consent import TYPE, Consents
+from lichen.features.radio.feeds import Replicated, is_encrypted
+from lichen.features.radio.ledger import Ledger, Spent
+from lichen.features.radio.modem import parse_device
+from lichen.features.radio.status import ModemStatus, RadioStatus, Setup
+from lichen.features.radio.transceiver import Transceiver
+from lichen.gossip.radio.budget import HOUR_S, Budget
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.logs import log
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.limits import RUN_BYTES_MAX
+from lichen.node.runtime.service import Service
+from lichen.node.values import to_json
+from lichen.store.errors import StoreError
+from lichen.store.origin import ORIGIN_FILE
+from lichen.store.views.queries import EVERYTHING
+from lichen.words import N_
+
+REST_S_MIN, REST_S_MAX = 0.02, 2.0
+REST_FACTOR = 20
+"""After looking for changes, the pause is so many times as long, to leave a large sync its time."""
+
+
+class Radios(Part):
+    """The modems. Only a listening peer opens them."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self._consents = Consents(self._context.store)
+        self._replicated = Replicated(self._context, self._consents)
+        self._running: dict[str, Transceiver] = {}
+        self._watching: asyncio.Task[None] | None = None
+        self._lock = asyncio.Lock()
+        self._counted = 0, 0
+        """Up to which sequence the own feed has how many encrypted messages."""
+
+    @cached_property
+    def _ledger(self) -> Ledger:
+        return Ledger(self._context.home.directory)
+
+    def setups(self) -> dict[str, Setup]:
+        """Return the settings of each modem, by device."""
+        saved = msgspec.convert(self._context.store.local.setting(SETTING) or [], list[Setup])
+        return {setup.device: setup for setup in saved}
+
+    def is_open(self) -> bool:
+        """Return whether any modem works."""
+        return any(each.state in {"ready", "listening"} for each in self._running.values())
+
+    def senders(self) -> list[Setup]:
+        """Return the modems that send the owner's messages."""
+        is_allowed = self._consents.is_allowed(self._context.keyring.id)
+        return [setup for setup in self.setups().values() if setup.duty and is_allowed]
+
+    async def add(self, setup: Setup) -> None:
+        """Add a modem, or change its settings."""
+        if self._context.store.local.setting(SETTING) is None and not self._was_just_restored():
+            self._ledger.begin()
+            with suppress(OSError):  # the status reports it
+                await self._save(setup.device, self._spent(setup))
+        await self._change({**self.setups(), setup.device: setup})
+
+    async def remove(self, device: str) -> Setup:
+        """Remove a modem, or the only one if ``device`` is empty. Raises ApiError."""
+        setups = self.setups()
+        if not device and len(setups) > 1:
+            raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(setups)))
+        with suppress(ApiError):
+            device = parse_device(device)
+        removed = setups.pop(device or next(iter(setups), ""), None)
+        if removed is None:
+            raise ApiError("not-found", N_("There is no such modem."))
+        await self._change(setups)
+        return removed
+
+    async def is_allowed(self) -> bool:
+        """Return whether the owner's latest choice is consent. Raises ApiError."""
+        if not self._consents.is_current:
+            with store_errors():
+                await asyncio.to_thread(self._consents.read)
+        return self._consents.is_allowed(self._context.keyring.id)
+
+    async def allow(self, is_allowed: bool) -> None:
+        """Publish consent or its withdrawal, unless nothing would change. Raises ApiError."""
+        async with self._context.lock(SETTING):
+            # While the guard is up, a choice may be missing from the log; publishing says so.
+            if self._context.shell.is_guarded or await self.is_allowed() != is_allowed:
+                await self._context.publish([{"type": TYPE, "allowed": is_allowed}])
+
+    async def count_encrypted(self) -> int:
+        """Return how many own messages cannot be sent with a call sign."""
+        own, (last, count) = self._context.keyring.id, self._counted
+        run = partial(self._context.store.log.run, own, last=EVERYTHING, bytes_max=RUN_BYTES_MAX)
+        while found := await asyncio.to_thread(run, last + 1):
+            last, count = found[-1].sequence, count + sum(map(is_encrypted, found))
+        self._counted = last, count
+        return count
+
+    def modems(self) -> tuple[ModemStatus, ...]:
+        """Return the status of each modem."""
+        return tuple(map(self._status_of, self.setups().values()))
+
+    async def status(self) -> RadioStatus:
+        """Return consent and modems. Raises ApiError."""
+        return RadioStatus(await self.is_allowed(), self.modems())
+
+    async def start(self) -> None:
+        """Open the modems, unless the peer runs for one command only."""
+        if not self._context.is_brief:
+            await self.apply()
+
+    async def apply(self) -> None:
+        """Open and close modems as the settings say."""
+        async with self._lock:
+            setups = self.setups() if self._context.is_listening else {}
+            await self._stop(but=setups)
+            if setups and self._watching is None:
+                self._watching = asyncio.create_task(self._watch(), name="radio-feeds")
+            for device in setups.keys() - self._running.keys():
+                setup, save = setups[device], partial(self._save, device)
+                self._running[device] = Transceiver(
+                    self._context, setup, self._replicated, self._spent(setup), save
+                )
+
+    async def close(self) -> None:
+        """Close all modems."""
+        async with self._lock:
+            await self._stop(but={})
+
+    async def _stop(self, but: dict[str, Setup]) -> None:
+        for device, each in list(self._running.items()):
+            if each.setup != but.get(device):
+                await self._running.pop(device).close()
+        if self._watching is not None and not but:
+            self._watching.cancel()
+            await asyncio.wait([self._watching])
+            self._watching, self._context.shell.on_handled = None, lambda: None
+
+    async def _change(self, setups: dict[str, Setup]) -> None:
+        saved = to_json([*setups.values()])
+        self._context.store.local.set_setting(SETTING, saved, is_durable=True)
+        await self.apply()
+
+    async def _watch(self) -> None:
+        """Tell the stations which feeds have changed, whenever the core has been active."""
+        handled = asyncio.Event()
+        self._context.shell.on_handled = handled.set
+        while True:
+            handled.clear()
+            began = time.monotonic()
+            try:
+                changed = await self._replicated.changes()
+            except StoreError as error:
+                log.warning("radio-feeds", reason=str(error))
+            else:
+                for each in self._running.values():
+                    each.report(changed)
+            rest_s = REST_FACTOR * (time.monotonic() - began)
+            await asyncio.sleep(min(max(rest_s, REST_S_MIN), REST_S_MAX))
+            await handled.wait()
+
+    def _spent(self, setup: Setup) -> Spent:
+        return self._ledger.spent(setup.device, self.setups(), HOUR_S * setup.duty / 100)
+
+    async def _save(self, device: str, spent: Spent) -> None:
+        await asyncio.to_thread(self._ledger.save, device, [*self.setups()], spent)
+
+    def _status_of(self, setup: Setup) -> ModemStatus:
+        now, unknown_at = asyncio.get_running_loop().time(), self._ledger.unknown_at
+        budget = Budget(setup.duty, self._spent(setup))
+        unknown = Budget(setup.duty, [] if unknown_at is None else [(unknown_at, setup.duty)])
+        stopped = ModemStatus(
+            **msgspec.structs.asdict(setup),
+            state="stopped",
+            airtime_s=budget.used(now),
+            airtime_s_max=budget.airtime_s_max,
+            is_airtime_unknown=unknown.used(now) > 0,
+        )
+        running = self._running.get(setup.device)
+        return running.status(stopped) if running else stopped
+
+    def _was_just_restored(self) -> bool:
+        """Return whether the folder was made in the last hour, for messages that are older."""
+        with suppress(OSError):
+            made_s = (self._context.home.directory / ORIGIN_FILE).stat().st_mtime
+            is_recent = time.time() - made_s < HOUR_S
+            return is_recent and self._context.store.log.last_no_at(made_s * 1000) > 0
+        return False

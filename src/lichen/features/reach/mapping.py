@@ -1,0 +1,180 @@
+"""The way through the home router: a forwarded IPv4 port, and the global IPv6 address.
+
+Each renewal is a whole request, so it also restores what a restarted router has forgotten, and
+shows a new outer address. Nothing is sent with a proxy, or for an address on which the peer does
+not listen.
+"""
+
+import asyncio
+import secrets
+from contextlib import suppress
+from functools import partial
+
+from lichen.features.reach import routers
+from lichen.features.reach.gateway import find_gateway
+from lichen.features.reach.routers import Client, RefusalError, Target
+from lichen.features.reach.way import Report, WayState
+from lichen.feed.addresses import NetAddress, encode_address, is_public
+from lichen.node.logs import log
+from lichen.node.net.monitor import WORLD, global_ipv6, source_address
+from lichen.node.net.transports.transport import EVERY_IPV4, EVERY_IPV6
+from lichen.node.runtime.context import Context
+from lichen.node.tasks import wait_at_most
+from lichen.wire import pcp
+from lichen.words import N_
+
+HEAD_START_S = 0.3  # of each protocol before the next; a router at home answers within 0.05 s
+RETRY_S = 60.0  # after a failure: a router needs about as long to restart
+RENEW_S_MIN = 2.0  # whatever lifetime the router grants
+REMOVE_S_MAX = 1.0  # the exit waits for this; what is not removed expires
+
+PORT_SETTING, NONCE_SETTING = "mapping-port", "mapping-nonce"
+
+_EXPLANATIONS = {
+    "proxy": N_("With a proxy, your router is not asked: that would reveal where you are."),
+    "not-listening": N_(
+        "Your Lichen does not listen on the network that leads to the internet. "
+        "Start it without --host."
+    ),
+    "no-gateway": N_("No router was found. This computer is offline, or uses a VPN."),
+    "no-answer": N_("Your router does not answer. Switch on UPnP or PCP in its settings."),
+    routers.REFUSED: N_(
+        "Your router refuses to open a port. Allow that for this computer in its settings."
+    ),
+    routers.SECOND_NAT: N_(
+        "Your router reports no public address. It is probably behind a second router, at your "
+        "home or at your provider, which Lichen cannot ask for a port."
+    ),
+}
+
+
+async def keep_mapped(context: Context, port: int, report: Report) -> None:
+    """Keep the port open to the internet until cancelled.
+
+    The cause is that of IPv4: ``pcp``, ``nat-pmp``, ``upnp``, ``public`` for a machine that needs
+    no mapping, or why there is none. An IPv6 address comes last, and alone makes the way ready.
+    """
+    states = [WayState("trying"), WayState("trying")]
+    report(states[0])
+
+    def update(is_ipv6: bool, state: WayState) -> None:
+        before = _join(*states)
+        states[is_ipv6] = state
+        if (joined := _join(*states)) != before:
+            report(joined)
+
+    async with asyncio.TaskGroup() as tasks:
+        for is_ipv6 in (False, True):
+            tasks.create_task(_Lease(context, port, is_ipv6, partial(update, is_ipv6)).keep())
+
+
+def _join(ipv4: WayState, ipv6: WayState) -> WayState:
+    state = "ready" if ipv4.state == "failed" and ipv6.addresses else ipv4.state
+    return WayState(state, ipv4.addresses + ipv6.addresses, ipv4.cause, ipv4.explanation)
+
+
+class _Lease:
+    """The open port of one IP version."""
+
+    def __init__(self, context: Context, port: int, is_ipv6: bool, report: Report) -> None:
+        self._context = context
+        self._port = port
+        self._is_ipv6 = is_ipv6
+        self._report = report
+        self._client: Client | None = None
+        """The client whose mapping may exist."""
+
+    async def keep(self) -> None:
+        try:
+            while True:
+                try:
+                    wait_s = await self._refresh()
+                except RefusalError as error:
+                    self._report(WayState("failed", (), str(error), _EXPLANATIONS[str(error)]))
+                    wait_s = None
+                if wait_s is None:
+                    await self._remove()
+                await asyncio.sleep(wait_s or RETRY_S)
+        finally:
+            await self._remove()
+
+    async def _refresh(self) -> float | None:
+        """Make or renew the mapping. Return the seconds until its renewal; None if it has none."""
+        host = global_ipv6() if self._is_ipv6 else source_address(WORLD[0])
+        if self._context.route.proxy is not None:
+            raise RefusalError("proxy")
+        if self._context.settings.host not in {"", host, (EVERY_IPV4, EVERY_IPV6)[self._is_ipv6]}:
+            raise RefusalError("not-listening")
+        if not host:
+            raise RefusalError("no-gateway")
+        if not self._is_ipv6 and not is_public(host, set()):
+            return await self._map(host)
+        self._report_ready(host, self._port, "public")
+        with suppress(RefusalError):  # whether a firewall is in the way, only a friend can tell
+            return await self._map(host) if self._is_ipv6 else None
+        return None
+
+    async def _map(self, host: str) -> float:
+        """Renew, or else try the protocols in the order in which they answer."""
+        if not (gateway := await find_gateway(is_ipv6=self._is_ipv6)):
+            raise RefusalError("no-gateway")
+        target = Target(gateway, host, self._port, self._nonce())
+        if self._client is not None and self._client.target == target:
+            with suppress(OSError):
+                return await self._ask(self._client)
+        await self._remove()
+        others = () if self._is_ipv6 else (routers.NatPmp(target), routers.Upnp(target))
+        probes = [
+            asyncio.create_task(_probe(client, place * HEAD_START_S))
+            for place, client in enumerate((routers.Pcp(target), *others))
+        ]
+        refusal = RefusalError("no-answer")
+        try:
+            for probe in asyncio.as_completed(probes):
+                try:
+                    return await self._ask(await probe)
+                except OSError as error:
+                    log.info("mapping-failed", ipv6=self._is_ipv6, reason=repr(error))
+                    refusal = error if isinstance(error, RefusalError) else refusal
+                    await self._remove()
+        finally:
+            for task in probes:
+                task.cancel()
+            await asyncio.gather(*probes, return_exceptions=True)
+        raise refusal
+
+    async def _ask(self, client: Client) -> float:
+        local = self._context.store.local
+        saved = None if self._is_ipv6 else local.setting(PORT_SETTING)
+        self._client = client
+        answer = await client.map(saved if isinstance(saved, int) else self._port)
+        if not answer.port or not answer.lifetime_s or (":" in answer.host) != self._is_ipv6:
+            raise RefusalError(routers.REFUSED)
+        if not self._is_ipv6:
+            if answer.port != saved:  # friends know this port
+                local.set_setting(PORT_SETTING, answer.port)
+            self._report_ready(answer.host, answer.port, client.name)
+        return max(min(answer.lifetime_s, routers.LIFETIME_S) / 2, RENEW_S_MIN)
+
+    async def _remove(self) -> None:
+        if self._client is not None:
+            with suppress(OSError):
+                await wait_at_most(REMOVE_S_MAX, self._client.unmap())
+            self._client = None
+
+    def _nonce(self) -> bytes:
+        """Return the saved nonce: a mapping that outlasted a crash is renewed only with it."""
+        local = self._context.store.local
+        if local.setting(NONCE_SETTING) is None:
+            local.set_setting(NONCE_SETTING, secrets.token_hex(pcp.NONCE_BYTES))
+        return bytes.fromhex(str(local.setting(NONCE_SETTING)))
+
+    def _report_ready(self, host: str, port: int, cause: str) -> None:
+        address = encode_address(NetAddress(host, port, self._context.keyring.id))
+        self._report(WayState("ready", (address,), cause))
+
+
+async def _probe(client: Client, delay_s: float) -> Client:
+    await asyncio.sleep(delay_s)
+    await client.probe()
+    return client

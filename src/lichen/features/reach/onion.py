@@ -1,0 +1,226 @@
+"""An onion service, kept through the control port of a Tor on this machine.
+
+The service belongs to the control connection, so it ends with the peer, even after a kill. Its key
+is a file that no backup contains: a restored peer gets a new address. A copied folder has the key,
+and does not use it before its owner says that it is the only copy.
+"""
+
+import asyncio
+import re
+from collections.abc import AsyncGenerator
+from contextlib import aclosing, closing, suppress
+from pathlib import Path
+
+from lichen.features.reach.tor_control import Control, TorError, find_in, not_permitted, not_tor
+from lichen.features.reach.way import Report, WayState
+from lichen.feed.addresses import PORT_DEFAULT, NetAddress, encode_address, join_host
+from lichen.gossip import events
+from lichen.node.errors import ApiError
+from lichen.node.neighbours.public import is_loopback
+from lichen.node.net.links import Link
+from lichen.node.net.transports.route import FROM_ONION
+from lichen.node.net.transports.socks import Proxy
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.home import ONION_KEY_FILE
+from lichen.store.errors import DataDirCopied
+from lichen.system.files import write_file
+from lichen.system.sockets import connect_unix
+from lichen.words import N_
+
+CONTROL = "onion-control"
+"""The setting with the address of the control port; without it, ``USUAL_CONTROLS`` are tried."""
+PASSWORD_FILE = "onion-password-file"  # noqa: S105 (the name of a setting)
+"""The setting with the path of the password. The password itself is never stored."""
+USUAL_CONTROLS = ("/run/tor/control", "127.0.0.1:9051", "127.0.0.1:9151")
+"""Debian's socket, the usual port, and that of Tor Browser."""
+
+RETRY_S_MIN = 1.0  # the first wait after a failure; each next one is twice as long
+RETRY_S_MAX = 15.0  # a Tor that is started later is found this soon
+STREAMS_MAX = 8  # connections on one circuit: a friend needs two, and a flood must build circuits
+HANDSHAKES_MAX = limits.HANDSHAKES_MAX // 2  # through the onion, so that others keep the rest
+
+_HERE = "127.0.0.1"
+_KEY = rb"(ED25519-V3:[A-Za-z0-9+/]{86}==)"
+
+
+def parse_control(text: str) -> str:
+    """Return the normal form of ``PORT``, ``HOST:PORT`` or a socket's path. Raises ApiError."""
+    text = text.strip().removeprefix("unix:")
+    if text.startswith("/") and text.isprintable():
+        return text
+    host, _, port = text.rpartition(":")
+    host = _HERE if host.lower() in {"", "localhost"} else host.strip("[]")
+    # A Tor elsewhere would get password and key unencrypted, and could not reach our listener.
+    if not (is_loopback(host) and re.fullmatch("[0-9]{1,5}", port) and 0 < int(port) < 1 << 16):
+        raise ApiError(
+            "usage",
+            N_("This is not the address of a control port on this computer."),
+            N_("Examples: 9051, 127.0.0.1:9151, /run/tor/control"),
+        )
+    return join_host(host, int(port))
+
+
+async def keep_onion(context: Context, _port: int, report: Report) -> None:
+    """Keep an onion service, and let the peer dial onion addresses through the same Tor."""
+    report(WayState("trying"))
+    wait_s = RETRY_S_MIN
+    with closing(_OnionListener(context)) as listener:
+        while True:
+            try:
+                async with aclosing(_serve(context, listener)) as states:
+                    async for state in states:
+                        wait_s = RETRY_S_MIN
+                        report(state)
+            except (TorError, OSError) as error:
+                fault = _explain(error)
+                report(WayState("failed", (), fault.cause, fault.explanation))
+            await asyncio.sleep(wait_s)
+            wait_s = min(2 * wait_s, RETRY_S_MAX)
+
+
+class _OnionListener:
+    """The port on loopback to which Tor passes connections, which tells them from all others."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._links: list[Link] = []
+        self._server: asyncio.Server | None = None
+
+    async def open(self) -> int:
+        """Listen, unless that is done already, and return the port."""
+        if self._server is None:
+            self._server = await asyncio.get_running_loop().create_server(self._accept, _HERE, 0)
+        return int(self._server.sockets[0].getsockname()[1])
+
+    def close(self) -> None:
+        """Stop listening, and close the links: Tor keeps those of a removed service."""
+        if self._server is not None:
+            self._server.close()
+        for link in self._links:
+            link.close("stopping")
+
+    def _accept(self) -> Link:
+        shell = self._context.shell
+        self._links = [each for each in self._links if each.is_open]
+        waiting = [each for each in self._links if each.peer is None]
+        if len(waiting) >= HANDSHAKES_MAX:
+            shell.handshakes.fail(waiting[0], "too-many-handshakes")
+            waiting[0].abort("too-many-handshakes")
+        link = Link(shell, self._context.keyring.open_connection(None), is_client=False)
+        link.address = FROM_ONION
+        if shell.is_crowded:
+            shell.handshakes.count("too-many-connections")
+            link.abort("too-many-connections")
+        else:
+            shell.handshakes.begin(link)
+            self._links.append(link)
+        return link
+
+
+async def _serve(context: Context, listener: _OnionListener) -> AsyncGenerator[WayState, None]:
+    """Add the service and yield its states, until ``TorError`` or OSError is raised."""
+    if isinstance(context.store.pause, DataDirCopied):
+        words = N_(
+            "This data folder is a copy, and two computers cannot share an onion address. "
+            "If it is the only one in use, allow publishing."
+        )
+        raise TorError("copy", words)
+    with closing(await _find_tor(context)) as control:
+        try:
+            await control.ask("SETEVENTS HS_DESC")
+            name = await _add_service(control, context.home.directory / ONION_KEY_FILE, listener)
+            place = NetAddress(f"{name}.onion", PORT_DEFAULT, context.keyring.id, None, "onion")
+            addresses = (encode_address(place),)
+            await _use_socks(context, control)
+            words = N_("Tor is publishing your address. If this lasts, check that Tor is online.")
+            yield WayState("trying", addresses, "publishing", words)
+            while f" UPLOADED {name} ".encode() not in await control.read_line():
+                pass
+            await control.ask("SETEVENTS")
+            await _use_socks(context, control)  # Tor opens that port only when it goes online
+            words = N_("To reach the onion addresses of others, give Tor a SocksPort on 127.0.0.1.")
+            yield WayState("ready", addresses, "tor", None if context.route.tor else words)
+            await control.read_line()  # Tor says nothing more, until it hangs up
+            raise not_tor()
+        finally:
+            context.route.tor = None
+
+
+async def _find_tor(context: Context) -> Control:
+    """Return the first control connection that lets us in, or raise the most telling error."""
+    chosen, file = (context.store.local.setting(each) for each in (CONTROL, PASSWORD_FILE))
+    faults = []
+    for place in [chosen] if isinstance(chosen, str) else USUAL_CONTROLS:
+        try:
+            return await _log_in(place, Path(file) if isinstance(file, str) else None)
+        except (TorError, OSError) as error:
+            faults.append(_explain(error))
+    raise min(faults, key=lambda fault: fault.cause == "no-tor")
+
+
+async def _log_in(place: str, password_file: Path | None) -> Control:
+    if place.startswith("/"):
+        control = Control(*await asyncio.open_connection(sock=await connect_unix(place)))
+    else:
+        host, _, port = place.rpartition(":")
+        control = Control(*await asyncio.open_connection(host.strip("[]"), int(port)))
+    try:
+        await control.authenticate(password_file)
+    except BaseException:
+        control.close()
+        raise
+    return control
+
+
+def _explain(error: TorError | OSError) -> TorError:
+    if isinstance(error, TorError):
+        return error
+    if isinstance(error, PermissionError):
+        return not_permitted()
+    words = N_(
+        "Tor is not running, or its control port is closed. Start Tor Browser, or Tor with "
+        "ControlPort 9051 and CookieAuthentication 1."
+    )
+    return TorError("no-tor", words)
+
+
+async def _add_service(control: Control, path: Path, listener: _OnionListener) -> str:
+    """Add the service, and return its name once its key is durable."""
+    key = _load_key(path)
+    reply = await control.ask(
+        f"ADD_ONION {key or 'NEW:ED25519-V3'} Flags=MaxStreamsCloseCircuit "
+        f"MaxStreams={STREAMS_MAX} Port={PORT_DEFAULT},{_HERE}:{await listener.open()}"
+    )
+    name = find_in(reply, rb"ServiceID=([a-z2-7]{56})\b").decode()
+    if not key:
+        _save_key(path, find_in(reply, b"PrivateKey=" + _KEY))
+    return name
+
+
+def _load_key(path: Path) -> str:
+    """Return the saved key; empty if there is none."""
+    with suppress(OSError):
+        if not path.exists():
+            return ""
+        if found := re.fullmatch(_KEY, path.read_bytes().strip()):
+            return found[1].decode()
+    words = N_("{path} is damaged or unreadable. Delete it to get a new onion address.", path=path)
+    raise TorError("key-unreadable", words)
+
+
+def _save_key(path: Path, key: bytes) -> None:
+    try:
+        write_file(path, key + b"\n")
+    except OSError as error:
+        words = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
+        raise TorError("key-unsaved", words) from error
+
+
+async def _use_socks(context: Context, control: Control) -> None:
+    """Dial onion addresses through Tor's SOCKS port on loopback, starting with those that wait."""
+    reply = await control.ask("GETINFO net/listeners/socks")
+    found = re.search(rb'"(?:127\.0\.0\.1|0\.0\.0\.0):([0-9]{1,5})"', reply)
+    if found and int(found[1]) < 1 << 16:
+        context.route.tor = Proxy(_HERE, int(found[1]))
+        context.shell.deliver(events.Resumed())

@@ -1,0 +1,23 @@
+"""Keeping an identity: recovery words, automatic backups, shares, and moving to a new key."""
+
+from lichen.node.later import later
+from lichen.node.runtime.feature import Feature
+from lichen.words import N_
+
+FEATURE = Feature(
+    name="recovery",
+    title="Recovery",
+    methods=later("lichen.features.recovery.service:METHODS"),
+    commands={
+        N_("Identity and data"): {
+            "identity": ("commands.identity", N_("Protect or recover your identity, or move.")),
+            "shares": ("commands.shares", N_("Let friends keep shares of your key.")),
+        }
+    },
+    pages=later("lichen.features.recovery.pages:PAGES"),
+    watches=later("lichen.features.recovery.pages:WATCHES"),
+    private_pages=later("lichen.features.recovery.pages:PRIVATE_PAGES"),
+    parts=(later("lichen.features.recovery.backups:Backups"),),
+    work=later("lichen.features.recovery.shares:answering"),
+    duties=later("lichen.features.recovery.shares:drill_duties"),
+)

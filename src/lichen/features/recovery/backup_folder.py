@@ -1,0 +1,131 @@
+"""The folder of automatic backups: its marker, a new backup in it, and pruning. Everything blocks.
+
+The marker is a file with a random text. It tells the chosen disk from an empty mount point and from
+another disk. Identities that use one folder share its marker.
+"""
+
+import secrets
+import shutil
+from collections.abc import Generator, Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from lichen.features.maintenance.folders import parse_folder
+from lichen.feed.identity import Identity
+from lichen.node.errors import ApiError, cannot_write
+from lichen.node.logs import log
+from lichen.store.errors import DISK_FULL, BackupDamaged, StoreError, StoreWriteFailed
+from lichen.store.maintenance.backup import OTHER_PLACE_HINT
+from lichen.store.maintenance.encrypted import (
+    EncryptedBackup,
+    Verification,
+    find_backups,
+    remove_backup,
+)
+from lichen.store.maintenance.manifest import Manifest
+from lichen.store.maintenance.report import Progress
+from lichen.system.drives import find_drives
+from lichen.system.files import flush_folder, new_file, remove_file
+from lichen.version import __version__
+from lichen.words import N_
+
+MARKER_FILE = "lichen-backups.txt"
+MARKER_BYTES_MAX = 1024
+KEPT_MAX = 3
+GROWTH = 1.25
+"""The room that pruning tries to leave for the next backup, relative to the newest."""
+BEGUN = Progress("local.db", 0, 0)
+
+
+def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
+    """Mark a folder. Return it, its marker, and whether the data directory is on the same disk."""
+    folder = parse_folder(typed)
+    if folder.resolve().is_relative_to(directory.resolve()):
+        message = N_("A backup inside {path} would be lost with it.", path=directory)
+        raise ApiError("refused", message, OTHER_PLACE_HINT)
+    try:
+        if not (marker := _read_marker(folder)):
+            marker = secrets.token_hex(16)
+            remove_file(folder / MARKER_FILE)  # a full disk leaves an empty one
+            with new_file(folder / MARKER_FILE, 0o644) as file:
+                file.write(f"Lichen finds its backup folder by this file.\n{marker}\n".encode())
+            flush_folder(folder)
+        return folder, marker, folder.stat().st_dev == directory.stat().st_dev
+    except OSError as error:
+        raise cannot_write(folder, error, "refused") from error
+
+
+def _read_marker(folder: Path) -> str:
+    """Return the last word of the marker, or "" if there is none."""
+    with suppress(OSError, IndexError), (folder / MARKER_FILE).open("rb") as file:
+        return file.read(MARKER_BYTES_MAX).split()[-1].decode("latin-1")
+    return ""
+
+
+def locate(folder: Path, marker: str) -> Path:
+    """Return the folder with this marker, also if its disk is mounted elsewhere, or raise."""
+    for place in _places(folder):
+        if _read_marker(place) == marker:
+            return place
+    raise _absent()
+
+
+def _absent() -> ApiError:
+    hint = N_("Connect it, or choose another folder.")
+    return ApiError("not-found", N_("The disk with your backup folder is not there."), hint)
+
+
+def _places(folder: Path) -> Iterator[Path]:
+    yield folder
+    for drive in find_drives():
+        for depth in range(len(folder.parts)):
+            yield drive.joinpath(*folder.parts[depth + 1 :])
+
+
+def back_up(
+    directory: Path, folder: Path, marker: str, identity: Identity, now_ms: float
+) -> Generator[Progress, None, None]:
+    """Make and verify a backup, and then prune. Raises ApiError or ``StoreError``."""
+    program = f"Lichen {__version__}"
+    work = EncryptedBackup(directory, folder, identity, program=program, now_ms=now_ms)
+    try:
+        yield from work.run()
+    except StoreError as error:
+        if _read_marker(folder) != marker:
+            raise _absent() from error
+        is_full = isinstance(error, StoreWriteFailed) and error.reason == DISK_FULL
+        if is_full and shutil.disk_usage(folder).free <= shutil.disk_usage(directory).free:
+            hint = N_("Free up space there, or choose a larger one: two backups must fit.")
+            raise ApiError(
+                "limit", N_("The disk with your backup folder is full."), hint
+            ) from error
+        raise
+    assert work.manifest is not None
+    try:
+        yield from _prune(work.path, work.manifest, identity)
+    except (OSError, StoreError) as error:  # the backup is good, and the next one prunes again
+        log.warning("backup-not-pruned", reason=str(error))
+
+
+def _prune(new: Path, manifest: Manifest, identity: Identity) -> Iterator[Progress]:
+    """Delete the identity's oldest backups, until few are left and the next one has room.
+
+    One that the owner has renamed or copied is neither counted nor deleted.
+    """
+    older = [
+        each
+        for each in find_backups(new.parent)
+        if each.path not in (new, new.parent) and each.has_given_name and each.belongs_to(identity)
+    ]
+    # A date after the new one's means that a clock was wrong; such a backup must not stay for ever.
+    older.sort(key=lambda each: (each.created_ms <= manifest.created_ms, each.created_ms))
+    needed_bytes = GROWTH * sum(part.stat().st_size for part in new.iterdir())
+    for number, each in enumerate(older):
+        if len(older) - number < KEPT_MAX and shutil.disk_usage(new).free >= needed_bytes:
+            return
+        check = Verification(each.path, identity)
+        with suppress(BackupDamaged):
+            yield from check.run()
+            if check.manifest.own_sequence > manifest.own_sequence:
+                continue  # it has own messages that this log lacks
+        remove_backup(each.path, identity)

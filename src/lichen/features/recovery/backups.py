@@ -1,0 +1,271 @@
+"""Automatic backups: the owner's schedule, and the timer that follows it.
+
+The timer compares the date with that of the last backup once a minute. So it needs no notice of
+sleep, of a clock that was set, or of a stick that was plugged in.
+"""
+
+import asyncio
+import time
+from collections.abc import Callable
+from contextlib import aclosing
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError, parse_error, store_errors
+from lichen.node.later import later
+from lichen.node.logs import log
+from lichen.node.recovery.checked_words import is_checked
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import in_threads
+from lichen.node.values import to_json
+from lichen.store.errors import DataDirCopied
+from lichen.words import N_, moment_at
+from lichen.words.words import DAY_S, HOUR_S
+
+if TYPE_CHECKING:
+    from lichen.features.recovery import backup_folder, words
+    from lichen.store.maintenance.report import Progress
+else:
+    backup_folder = later("lichen.features.recovery.backup_folder")
+    words = later("lichen.features.recovery.words")
+
+SETTING = "backups"
+DAYS = {"daily": 1, "weekly": 7}
+GRACE_DAYS = 3
+"""How long a backup is due before it is overdue: a long weekend without the stick."""
+REMINDER_S = 7 * DAY_S
+"""How long a dismissed reminder stays away."""
+CHECK_S = 60.0
+RETRY_S = HOUR_S
+"""The pause after a backup that began and failed, unless the disk is plugged in again."""
+OFF = N_("Automatic backups are off.")
+OVERDUE = N_("A backup is overdue.")
+
+
+class Schedule(msgspec.Struct, frozen=True):
+    """The owner's choice, and what came of it. Times are Unix times."""
+
+    folder: str
+    marker: str
+    every: Literal["daily", "weekly"]
+    is_same_disk: bool
+    since_s: float
+    """The time of the last backup, or else of the choice."""
+    saved: str = ""
+    """The id that the last backup in this folder belongs to."""
+    fault: tuple[str, str, str] | None = None
+    """Why the last attempt failed, as the arguments of ``parse_error``."""
+    dismissed_s: float = 0
+
+
+class Status(msgspec.Struct, frozen=True):
+    """The state of automatic backups. ``folder`` is empty while they are off."""
+
+    problem: ApiError | None
+    progress: "Progress | None" = None
+    folder: str = ""
+    every: str = ""
+    last_s: float | None = None
+    is_overdue: bool = False
+    is_same_disk: bool = False
+
+    @property
+    def needs_attention(self) -> bool:
+        """Whether to warn. An absent disk is normal for a while, once there is a backup."""
+        if self.problem is None or not self.folder or self.is_overdue:
+            return self.is_overdue
+        return self.problem.slug != "not-found" or self.last_s is None
+
+    def describe(self, moment: Callable[[float], str]) -> str:
+        """Return a phrase that says when the last backup succeeded."""
+        if self.last_s is not None:
+            return N_("Last automatic backup: {time}.", time=moment(self.last_s))
+        return N_("No automatic backup has been made yet.") if self.folder else OFF
+
+
+class Backups(Part):
+    """The automatic backups of one peer. At most one is made at a time."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self.progress: Progress | None = None
+        self._timer: asyncio.Task[None] | None = None
+        self._task: asyncio.Task[ApiError | None] | None = None
+        self._failed_s = 0.0
+
+    @property
+    def schedule(self) -> Schedule | None:
+        """Return the owner's choice, or None if backups are off."""
+        try:
+            return msgspec.convert(self._context.store.local.setting(SETTING), Schedule)
+        except msgspec.ValidationError:
+            return None
+
+    def status(self) -> Status:
+        """Return the state, without touching the disk of the backups."""
+        schedule, problem = self.schedule, self.obstacle()
+        if schedule is None:
+            return Status(problem)
+        if problem is None and schedule.fault and self.progress is None:
+            slug, text, details = schedule.fault
+            problem = parse_error(slug, text, details.encode())
+        age_s = abs(time.time() - schedule.since_s)
+        return Status(
+            problem,
+            self.progress,
+            schedule.folder,
+            schedule.every,
+            schedule.since_s if schedule.saved == self._context.keyring.id else None,
+            age_s > (DAYS[schedule.every] + GRACE_DAYS) * DAY_S,
+            schedule.is_same_disk,
+        )
+
+    def obstacle(self) -> ApiError | None:
+        """Return why no backup may be made now, whatever the folder."""
+        if not is_checked(self._context.store.local, self._context.keyring.id):
+            message = N_("Backups wait until you have checked the recovery words that open them.")
+            return ApiError("refused", message, N_("In a terminal: lichen identity check"))
+        if self._context.store.is_copy:  # its backups would push out those of the original
+            message = N_("Backups wait until you confirm that this is the only copy of your data.")
+            return ApiError("refused", message, DataDirCopied(self._context.home.directory).hint)
+        if self._context.shell.is_guarded:
+            message = N_("Backups wait until your own messages are back and you can publish.")
+            hint = N_("Connect to people who know you, or: lichen allow-publishing")
+            return ApiError("refused", message, hint)
+        return None
+
+    def needs_reminder(self) -> bool:
+        """Return whether a backup is overdue and will not be made without the owner."""
+        schedule = self.schedule
+        if schedule is None or abs(time.time() - schedule.dismissed_s) < REMINDER_S:
+            return False
+        status = self.status()
+        return status.is_overdue and status.problem is not None
+
+    def dismiss_reminder(self) -> None:
+        """Have no reminder for a while."""
+        self._change(dismissed_s=time.time())
+
+    async def choose(self, folder: str | None, every: JsonValue) -> None:
+        """Turn backups on, or change them; None keeps a choice. Raises ApiError.
+
+        Only a folder that is named gets a marker, so that the interval can change without the disk.
+        """
+        schedule = self.schedule
+        every = every or (schedule.every if schedule else "daily")
+        if every not in ("daily", "weekly"):
+            raise ApiError("usage", N_("Backups are made daily or weekly."))
+        if folder is not None or schedule is None:
+            if obstacle := self.obstacle():
+                raise obstacle
+            directory = self._context.home.directory
+            marked = await asyncio.to_thread(backup_folder.mark, folder or "", directory)
+            path, marker, is_same_disk = marked
+            if schedule is None or schedule.marker != marker:
+                self._save(Schedule(str(path), marker, "daily", is_same_disk, time.time()))
+                await _cancel(self._task)
+            self._change(folder=str(path), is_same_disk=is_same_disk, fault=None)
+            self._failed_s = 0
+        self._change(every=every)
+
+    async def turn_off(self) -> None:
+        """Make no more backups. Those that exist stay."""
+        self._save(None)
+        await _cancel(self._task)
+
+    async def start(self) -> None:
+        """Start the timer, unless the peer runs for one command only."""
+        if not self._context.is_brief:
+            self._timer = asyncio.create_task(self._watch())
+
+    async def close(self) -> None:
+        """Stop the timer, and give up a backup that is being made."""
+        await _cancel(self._timer)
+        await _cancel(self._task)
+
+    async def _watch(self) -> None:
+        while True:
+            await asyncio.sleep(CHECK_S)
+            await self.begin_if_due()
+
+    async def begin_if_due(self) -> asyncio.Task[ApiError | None] | None:
+        """Begin a backup if one is due and can be made, and return its task."""
+        schedule = self.schedule
+        if schedule is None or not self._is_due(schedule) or self.obstacle():
+            return None
+        try:
+            await asyncio.to_thread(backup_folder.locate, Path(schedule.folder), schedule.marker)
+        except ApiError as error:
+            if schedule == self.schedule:
+                self._note_fault(error)
+                self._failed_s = 0
+            return None
+        is_waiting = schedule != self.schedule or abs(time.time() - self._failed_s) < RETRY_S
+        return None if is_waiting else self.begin()
+
+    def _is_due(self, schedule: Schedule) -> bool:
+        """Count calendar days, so that a computer that runs an hour a day skips no day."""
+        days = _local_day(time.time()) - _local_day(schedule.since_s)
+        return schedule.saved != self._context.keyring.id or abs(days) >= DAYS[schedule.every]
+
+    def begin(self) -> asyncio.Task[ApiError | None]:
+        """Begin a backup unless one is being made. The task's result is its error, if any."""
+        schedule = self.schedule
+        if schedule is None:
+            raise ApiError(
+                "refused", OFF, N_("To turn them on: lichen identity backups set FOLDER")
+            )
+        if obstacle := self.obstacle():
+            raise obstacle
+        if self._task is None or self._task.done():
+            self.progress = backup_folder.BEGUN
+            self._task = asyncio.create_task(self._back_up(schedule))
+            self._task.add_done_callback(lambda _task: setattr(self, "progress", None))
+        return self._task
+
+    async def _back_up(self, schedule: Schedule) -> ApiError | None:
+        directory, identity = self._context.home.directory, self._context.keyring.identity
+        self._failed_s = began_s = time.time()
+        try:
+            marker = schedule.marker
+            folder = await asyncio.to_thread(backup_folder.locate, Path(schedule.folder), marker)
+            work = backup_folder.back_up(directory, folder, marker, identity, began_s * 1000)
+            with store_errors():
+                async with aclosing(in_threads(work, is_throttled=bool(self._timer))) as steps:
+                    async for self.progress in steps:
+                        pass
+        except ApiError as error:
+            self._note_fault(error)
+            return error
+        self._failed_s = 0
+        self._change(folder=str(folder), since_s=began_s, saved=identity.id, fault=None)
+        return None
+
+    def _note_fault(self, error: ApiError) -> None:
+        fault = (error.slug, error.words, error.details.decode())
+        if (schedule := self.schedule) and schedule.fault != fault:
+            if self._timer:  # a command shows the error itself
+                log.warning("backup-failed", reason=str(error.message))
+            self._change(fault=fault)
+
+    def _change(self, **changes: object) -> None:
+        if schedule := self.schedule:
+            self._save(replace(schedule, **changes))
+
+    def _save(self, schedule: Schedule | None) -> None:
+        self._context.store.local.set_setting(SETTING, to_json(schedule))
+
+
+def _local_day(at_s: float) -> float:
+    return moment_at(at_s).toordinal()
+
+
+async def _cancel(task: asyncio.Task[object] | None) -> None:
+    if task is not None:
+        task.cancel()
+        await asyncio.wait([task])

@@ -1,0 +1,257 @@
+"""``identity import`` and ``identity status``: take in an identity, and see it come back."""
+
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.ids import Names
+from lichen.cli.members import list_member, member, number_member, text_member, with_counts
+from lichen.cli.notices import GUARD_WAITS, newest_words, publishing_words
+from lichen.cli.session import Session
+from lichen.cli.terminal import safe_line
+from lichen.cli.words import WORDS, _
+from lichen.features.recovery.commands.handover import wait_for_identity
+from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.later import later
+from lichen.system.files import remove_file
+from lichen.system.permissions import is_exposed
+
+if TYPE_CHECKING:
+    from lichen.features.recovery import comeback
+else:
+    comeback = later("lichen.features.recovery.comeback")
+
+YES = click.option(
+    "--yes",
+    "is_confirmed",
+    is_flag=True,
+    help=_("Confirm that the identity is yours and runs nowhere else."),
+)
+_WALLET = _("The words of a wallet also give an id, but one that has never written anything.")
+
+
+@command(
+    "import",
+    examples=(
+        "lichen identity import",
+        "lichen identity import ~/.ssb/secret",
+        "lichen identity import /media/stick --words words.txt --yes",
+    ),
+    exits=(*DATA_EXITS, Exit.WRONG_KEY, Exit.NOT_FOUND),
+)
+@click.argument("secret_file", metavar="[PATH]", required=False, type=click.Path(path_type=Path))
+@words_option
+@YES
+async def import_command(
+    session: Session, secret_file: Path | None, words_file: Path | None, is_confirmed: bool
+) -> None:
+    """Import an identity from its recovery words, its secret file or a backup.
+
+    PATH is a secret file, a file with the words, or a folder with backups, of which the one with
+    most of your messages is restored. It is only read, never changed. Without PATH, the words are
+    asked for.
+
+    First, stop the program that used the identity for good, Manyverse included: two programs
+    publishing with one secret key destroy its feed. Publishing waits until two peers confirm
+    that its newest message is here. An identity that has no message here is replaced;
+    the messages of others stay, unless a backup replaces them.
+    """
+    arrival = _read_arrival(session, secret_file, words_file)
+    feed = arrival.identity.id
+    if arrival.has_words or arrival.backup:  # released scripts import a secret file unasked
+        await confirm_identity(
+            session, feed, is_confirmed=is_confirmed, has_words=arrival.has_words
+        )
+        is_confirmed = True
+    await take_identity(session, arrival, replaces_guarded=is_confirmed)
+    key_file = words_file or (None if arrival.backup else secret_file)
+    is_exposed = key_file is not None and warn_if_exposed(session, key_file)
+    await finish_import(session, feed, is_exposed=is_exposed)
+
+
+def _read_arrival(session: Session, path: Path | None, file: Path | None) -> "comeback.Arrival":
+    def ask() -> "comeback.Arrival":
+        return comeback.Arrival(ask_identity(session, file), has_words=True)
+
+    if path is None:
+        return ask()
+    if os.path.isdir(path):  # noqa: PTH112 (never raises)
+        from lichen.features.recovery.commands.choice import choose_backup  # noqa: PLC0415 (slow)
+        from lichen.features.recovery.unused_folder import refuse_server  # noqa: PLC0415
+
+        refuse_server(session.home)
+        try:
+            return choose_backup(session.out, ask() if file else None, path.absolute())
+        except comeback.KeyNeeded as error:
+            if error.message == comeback.SEVERAL_IDENTITIES:
+                session.out.info(error.translate(WORDS)[0])
+        return choose_backup(session.out, ask(), path.absolute())
+    if file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
+        raise usage_error(_("With --words, PATH must be the folder of a backup."))
+    with reading_words(session, path):
+        return comeback.read_key_file(path)
+
+
+async def confirm_identity(
+    session: Session, feed: str, *, is_confirmed: bool, has_words: bool = False
+) -> None:
+    """Show whose identity a key gives, and ask whether it runs elsewhere. Raises ApiError."""
+    out, name = session.out, ""
+    if session.home.secret.exists() and not _is_empty(session):
+        name = text_member(await session.call("social.names", {"ids": [feed]}), feed)
+    out.warning(_("This is the identity {id}").format(id=f"{feed} {safe_line(name, 60)}".rstrip()))
+    if is_confirmed:
+        return
+    if has_words and not name:
+        out.warning(_WALLET)
+    out.warning(_("If it still runs elsewhere, Manyverse included, stop it there for good first."))
+    if not out.confirm(_("Is it yours, and used nowhere else?")):
+        message = _("The identity {id} was not imported.").format(id=feed)
+        raise ApiError(Exit.REFUSED.slug, message, _("To confirm without being asked, add: --yes"))
+
+
+async def take_identity(
+    session: Session, arrival: "comeback.Arrival", *, replaces_guarded: bool = False
+) -> None:
+    """Make an identity that of the data directory, whether or not a peer runs. Raises ApiError."""
+    from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
+        warn_if_links_closed,
+        watch_progress,
+    )
+    from lichen.features.maintenance.service import restore  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.feed.identity import encode_secret_file  # noqa: PLC0415
+    from lichen.node.runtime.home import make_private_directory, write_secret  # noqa: PLC0415
+
+    home, identity, backup = session.home, arrival.identity, arrival.backup
+    if backup is not None and _is_empty(session):
+        work = comeback.restore_of(identity, backup, home.directory)
+        warn_if_links_closed(session.out, await watch_progress(session.out, restore(work, home)))
+        backup = None
+    is_first = not home.secret.exists()
+    if is_first:
+        make_private_directory(home.directory)
+        write_secret(home, identity)
+    try:
+        status = await session.call("status")
+    except ApiError:
+        if is_first:
+            remove_file(home.secret)
+        raise
+    is_here = text_member(status, "id") == identity.id and member(status, "isGuarded")
+    needs_backup = backup and not number_member(status, "ownSequence")
+    if is_here and (is_first or replaces_guarded) and not needs_backup:
+        if backup:
+            session.out.warning(_("Your messages are here already, so the backup was not used."))
+        if arrival.has_words:
+            await session.call("lichen.noteWordsChecked", identity.id)
+        return
+    options: JsonValue = {
+        "secret": encode_secret_file(identity),
+        "backup": str(backup or ""),
+        "hasWords": arrival.has_words,
+        "replacesGuarded": replaces_guarded,
+    }
+    async with session.client() as client:
+        last = await watch_progress(session.out, client.source("lichen.importIdentity", options))
+    warn_if_links_closed(session.out, last)
+    await wait_for_identity(session, identity.id)
+
+
+def _is_empty(session: Session) -> bool:
+    """Return whether the data directory has no data, or only that of an interrupted restore."""
+    from lichen.store.maintenance.files import RESTORING_FILE  # noqa: PLC0415 (not for --help)
+
+    home = session.home
+    has_data = any(map(os.path.exists, (home.secret, home.directory / "log.db")))
+    return not has_data or os.path.exists(home.directory / RESTORING_FILE)  # noqa: PTH110 (never raises)
+
+
+async def finish_import(session: Session, feed: str, *, is_exposed: bool = False) -> None:
+    """Wait until the data directory has an imported identity, and print the next steps."""
+    await wait_for_identity(session, feed)
+    status, secret, out = await session.call("status"), session.home.secret, session.out
+    is_guarded = bool(member(status, "isGuarded"))
+    out.value(
+        {"id": feed, "secret": str(secret), "isGuarded": is_guarded, "isExposed": is_exposed}, feed
+    )
+    out.info(_("Imported into {path}.").format(path=secret))
+    if is_guarded:
+        out.info(GUARD_WAITS)
+    if not member(status, "isRunning"):
+        out.info(_("Next: lichen start, then lichen connect ADDRESS"))
+    out.info(_("To see what has come back: lichen identity status"))
+
+
+def warn_if_exposed(session: Session, secret: Path) -> bool:
+    """Warn if other users can read an imported secret file, and return whether they can."""
+    with suppress(OSError):
+        if is_exposed(secret):
+            session.out.warning(_("{path} can be read by other users.").format(path=secret))
+            session.out.warning(
+                _("Whoever reads it can write in your name. Keep it where only you can reach it.")
+            )
+            return True
+    return False
+
+
+@command("status", examples=("lichen identity status", "lichen identity status --json"))
+async def status_command(session: Session) -> None:
+    """Show what has come back after an import, and what publishing still waits for."""
+    async with session.client() as client:
+        back = await client.call("lichen.identityStatus", {"private": not session.out.is_json})
+        names = Names(client)
+        asked, unaware = ([*map(str, list_member(back, name))] for name in ("asked", "unaware"))
+        await names.learn([*asked, *unaware])
+        status = await client.call("status")
+    counts = _(
+        "Own messages: {sequence}, follows: {follows}, circles: {circles}, private messages: "
+        "{private}, own files: {blobs} of {blobsNamed}"
+    )
+    lines = [text_member(back, "id"), with_counts(counts, back)]
+    if newest := member(back, "newest"):
+        lines += newest_words(newest)
+    lines += [f"{names.name(peer)}: {_answer_of(peer, back)}" for peer in asked]
+    lines += [f"{names.name(peer)}: {_('does not keep your messages')}" for peer in unaware]
+    session.out.value(back, "\n".join(lines))
+    session.out.flush()
+    for words in publishing_words(status) or [_("You can publish.")]:
+        session.out.info(words)
+    for advice in _advice(back, is_running=bool(member(status, "isRunning"))):
+        session.out.info(advice)
+
+
+def _answer_of(peer: str, back: JsonValue) -> str:
+    if peer in list_member(back, "holders"):
+        return _("has your newest message")
+    if member(back, "isGuarded") and member(back, "newest") and member(back, "holders") is not None:
+        return _("lacks your newest message")
+    return _("has answered")
+
+
+def _advice(back: JsonValue, *, is_running: bool) -> list[str]:
+    advice = []
+    if member(back, "isUnknown"):
+        advice += [
+            _("Nobody who was asked knows this identity."),
+            _("If you have written with it, do not publish yet: ask somebody who followed you."),
+            _WALLET,
+            _("To try other words: lichen identity import"),
+        ]
+    if not member(back, "isGuarded"):
+        return advice
+    if not is_running:
+        advice.append(_("Next: lichen start, then lichen connect ADDRESS"))
+    advice.append(_("To use a friend's link or a pub's invite: lichen join LINK"))
+    if isinstance(pubs := member(back, "pubs"), dict):
+        advice += [f"  lichen connect '{safe_line(str(address))}'" for address in pubs.values()]
+    return advice
+
+
+COMMANDS: tuple[click.Command, ...] = (import_command, status_command)

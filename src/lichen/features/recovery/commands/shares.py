@@ -1,0 +1,259 @@
+"""``shares``: give shares of the key to friends, check them, answer a request, and come back.
+
+Shares are made and opened in this process, with the secret file. No method handles one in clear.
+"""
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from lichen.cli.command import DATA_EXITS, command, command_group
+from lichen.cli.exits import Exit
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.members import list_member, member, number_member
+from lichen.cli.prompt import hidden_input
+from lichen.cli.session import Session
+from lichen.cli.terminal import safe_line
+from lichen.cli.words import WORDS, _
+from lichen.features.recovery.commands.comeback import (
+    YES,
+    confirm_identity,
+    finish_import,
+    take_identity,
+)
+from lichen.features.recovery.commands.words import own_identity
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.feed.texts import find_encoding
+from lichen.node.errors import ApiError, cannot_read
+from lichen.node.later import later
+
+if TYPE_CHECKING:
+    from lichen.features.recovery import comeback, share_messages, share_requests, shares
+else:
+    comeback, share_messages, share_requests, shares = (
+        later(f"lichen.node.recovery.{name}")
+        for name in ("comeback", "share_messages", "share_requests", "shares")
+    )
+
+TEXT_BYTES_MAX = 1 << 20
+"""What is read of a saved mail."""
+_FILE = click.argument("file", required=False, type=click.Path(path_type=Path))
+_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.WRONG_KEY)
+
+
+@command("status", examples=("lichen shares status", "lichen shares status --json"))
+async def status_command(session: Session) -> None:
+    """Show which friends have confirmed your shares, and whose shares you keep."""
+    async with session.client() as client:
+        answer, names = await client.call("lichen.shares"), Names(client)
+        found = msgspec.convert(answer, shares.Shares)
+        keepers = found.given.keepers if found.given else []
+        await names.learn([*(each.id for each in keepers), *(each.owner for each in found.kept)])
+    given = found.given
+    lines = [WORDS.translate(given.describe()) if given else _("You have not given any shares.")]
+    for each in keepers:
+        lines.append(f"  {names.name(each.id)}: {WORDS.translate(shares.STATES[each.state])}")
+        if each.answered_at:
+            lines[-1] += (
+                f" ({_('Last answer: {time}').format(time=WORDS.moment(each.answered_at))})"
+            )
+    if found.kept:
+        lines += [_("Shares that you keep"), *(f"  {names.name(k.owner)}" for k in found.kept)]
+    kept: JsonValue = [{"owner": each.owner, "hasMoved": each.has_moved} for each in found.kept]
+    session.out.value({"given": member(answer, "given"), "kept": kept}, "\n".join(lines))
+
+
+@command("give", examples=("lichen shares give ada ben cem dora eli --threshold 3",), exits=_EXITS)
+@click.argument("friends", nargs=-1, required=True)
+@click.option(
+    "--threshold",
+    type=int,
+    metavar="N",
+    help=_("How many friends are needed. Without it, more than half."),
+)
+@click.option("--yes", is_flag=True, help=_("Do not ask."))
+async def give_command(
+    session: Session, friends: tuple[str, ...], threshold: int | None, yes: bool
+) -> None:
+    """Give each of these friends a share of your key, in a private message."""
+    identity, out = await own_identity(session), session.out
+    async with session.client() as client:
+        ids = [FeedId(await resolve_id(client, each, FEED)) for each in friends]
+        found = msgspec.convert(await client.call("lichen.shares"), shares.Shares)
+        await (names := Names(client)).learn(keepers := [*dict.fromkeys(ids)])
+    threshold = share_messages.choose_threshold(keepers, found.friends, threshold)
+    lines = [_("Any {count} of these friends can bring you back:").format(count=threshold)]
+    lines += [f"  {names.name(each)}" for each in keepers]
+    (out.info if yes else out.warning)(
+        "\n".join([*lines, *map(WORDS.translate, share_messages.WARNINGS)])
+    )
+    _agree(session, _("Give the shares?"), _("Nothing was published."), is_agreed=yes)
+    contents = share_messages.make_shares(identity, keepers, threshold)
+    await session.call("lichen.publishMany", contents)
+    done = _("The shares are given. To check that they arrive: lichen shares drill")
+    out.value({"threshold": threshold, "keepers": [*keepers]}, done)
+
+
+@command("drill", examples=("lichen shares drill",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+async def drill_command(session: Session) -> None:
+    """Ask your friends to prove that they can open their shares. No share is revealed.
+
+    Their peers answer by themselves when they are online. A friend is asked at most every three
+    days, and not while a question is open.
+    """
+    answer = await session.call("lichen.drill")
+    words = _("Friends asked: {count}. To see who has answered: lichen shares status")
+    session.out.value(answer, words.format(count=len(list_member(answer, "asked"))))
+
+
+@command(
+    "answer",
+    examples=("lichen shares answer ada", "lichen shares answer ada request.txt"),
+    exits=_EXITS,
+)
+@click.argument("friend")
+@_FILE
+@click.option("--yes", is_flag=True, help=_("Confirm that you have compared the six words."))
+async def answer_command(session: Session, friend: str, file: Path | None, yes: bool) -> None:
+    """Answer the request of a friend who has lost their key, and print the text to send back.
+
+    The request is read from FILE, from a pipe, or as you paste it.
+    """
+    from lichen.node.runtime.keyring import Keyring  # noqa: PLC0415 (slow, and not for --help)
+
+    keyring, out = Keyring(await own_identity(session), b""), session.out
+    async with session.client() as client:
+        owner = await resolve_id(client, friend, FEED)
+        answer = await client.call("lichen.shares")
+        await (names := Names(client)).learn([owner])
+    keyring.add_earlier(member(answer, "earlierKeys"))
+    found = msgspec.convert(answer, shares.Shares)
+    if (kept := next((each for each in found.kept if each.owner == owner), None)) is None:
+        words = _("You keep no share of {name}.").format(name=names.name(owner))
+        raise ApiError(Exit.NOT_FOUND.slug, words)
+    request = share_requests.Request.parse(_read_text(session, file))
+    if kept.has_moved:
+        out.alert(WORDS.translate(share_requests.MOVED))
+    out.alert(f"{WORDS.translate(share_requests.IMPOSTOR)}\n  {' '.join(request.words)}")
+    question = _("Has {name} read these six words to you?").format(name=names.name(owner))
+    _agree(session, question, _("No answer was made."), is_agreed=yes)
+    text = request.answer(keyring, kept, found.name)
+    out.value({"owner": owner, "words": [*request.words], "answer": text}, text)
+
+
+@command("ask", examples=("lichen shares ask", "lichen shares ask --cancel"))
+@click.option("--cancel", is_flag=True, help=_("Erase the request and its answers."))
+async def ask_command(session: Session, cancel: bool) -> None:
+    """Print the request to send to your friends after you have lost your key.
+
+    Nothing is published. The request stays the same until you are back, or cancel it.
+    """
+    from lichen.node.runtime.home import identity_exists, make_private_directory  # noqa: PLC0415 (slow)
+
+    home, out = session.home, session.out
+    make_private_directory(home.directory)
+    if cancel:
+        share_requests.OwnRequest(home).erase()
+        out.value({"request": None}, _("The answers are erased, and later ones cannot be opened."))
+        return
+    if home.secret.exists() and number_member(await session.call("status"), "ownSequence"):
+        raise identity_exists(home)
+    request = share_requests.OwnRequest(home).open()
+    out.value({"request": request.text, "words": [*request.words]}, request.text)
+    out.flush()
+    out.info(_("Send this text to each friend, by mail or any messenger."))
+    out.info(_("Then call or meet each friend, and read these six words to them."))
+    out.info(f"  {' '.join(request.words)}")
+    out.info(_("For each answer, run: lichen shares collect"))
+
+
+@command(
+    "collect",
+    examples=("lichen shares collect", "lichen shares collect answer.txt"),
+    exits=(*_EXITS, Exit.PARTLY_DONE),
+)
+@_FILE
+@click.option("--id", "expected", metavar="ID", help=_("Accept only the identity with this id."))
+@YES
+async def collect_command(
+    session: Session, file: Path | None, expected: str | None, is_confirmed: bool
+) -> Exit:
+    """Add a friend's answer to your request, and import your identity once there are enough.
+
+    The answer is read from FILE, from a pipe, or as you paste it. An empty text adds nothing.
+    The exit code is 3 while answers are missing.
+    """
+    own, out = share_requests.OwnRequest(session.home), session.out
+    if own.request is None:
+        raise ApiError(
+            Exit.NOT_FOUND.slug,
+            _("No request is open."),
+            _("Make a request") + ": lichen shares ask",
+        )
+    try:
+        if (text := _read_text(session, file)).strip():
+            own.add(text)
+    except ApiError as error:
+        if error.slug != Exit.UNCHANGED.slug:
+            raise
+        out.alert(error.translate(WORDS)[0])  # go on, so that the same command can be repeated
+    collected = [each for each in own.collected() if expected in (None, each.owner)]
+    for each in collected:
+        out.info(f"{each.owner} {safe_line(each.name, 60)}")
+        for helper in each.helpers:
+            fault = f": {WORDS.translate(helper.fault)}" if helper.fault else ""
+            out.info(f"  {helper.number}. {safe_line(helper.name, 60)}{fault}")
+        out.info(WORDS.translate(each.describe()))
+    if len(collected) > 1:
+        out.alert(f"{WORDS.translate(share_requests.MIXED)} (--id ID)")
+    if len(collected) != 1 or (identity := collected[0].identity) is None:
+        shown: list[JsonValue] = [
+            {"id": each.owner, "count": each.count, "threshold": each.threshold}
+            for each in collected
+        ]
+        out.value({"collected": shown}, _("For each answer, run: lichen shares collect"))
+        return Exit.PARTLY_DONE
+    await confirm_identity(session, identity.id, is_confirmed=is_confirmed)
+    await take_identity(session, comeback.Arrival(identity), replaces_guarded=True)
+    own.erase()
+    await finish_import(session, identity.id)
+    return Exit.DONE
+
+
+def _agree(session: Session, question: str, refusal: str, *, is_agreed: bool) -> None:
+    if not (is_agreed or session.out.confirm(question)):
+        hint = _("To confirm without being asked, add: --yes")
+        raise ApiError(Exit.REFUSED.slug, refusal, "" if session.out.can_ask() else hint)
+
+
+def _read_text(session: Session, file: Path | None) -> str:
+    if file is not None and file != Path("-"):
+        try:
+            with file.open("rb") as opened:
+                return _decode(opened.read(TEXT_BYTES_MAX))
+        except OSError as error:
+            raise cannot_read(file, error) from error
+    if not sys.stdin.isatty():
+        return _decode(sys.stdin.buffer.read(TEXT_BYTES_MAX))
+    with hidden_input() as ask:
+        text = line = ask(_("Paste the text; it stays hidden. An empty line ends:"))
+        while line.strip():
+            text += (line := ask("…"))
+    return text
+
+
+def _decode(data: bytes) -> str:
+    """Decode a request or an answer. Only their ASCII counts, so other characters may be lost."""
+    return data.decode(find_encoding(data), "replace")
+
+
+shares_command = command_group(
+    "shares",
+    _("Let friends keep shares of your key."),
+    *(status_command, give_command, drill_command, answer_command, ask_command, collect_command),
+    default="status",
+)

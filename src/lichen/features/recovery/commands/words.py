@@ -1,0 +1,172 @@
+"""``identity words`` and ``identity check``, and reading recovery words for other commands.
+
+Words come from a file, a pipe or a hidden prompt. They are never an argument, which other users and
+the shell's history would see, and never pass through the local API.
+"""
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.prompt import hidden_input
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _
+from lichen.node.errors import ApiError, cannot_read, no_data
+from lichen.node.later import later
+
+if TYPE_CHECKING:
+    from lichen.features.recovery import words
+    from lichen.feed.identity import Identity
+else:
+    words = later("lichen.features.recovery.words")
+
+ROWS = 6
+
+words_option = click.option(
+    "--words",
+    "words_file",
+    metavar="FILE",
+    type=click.Path(path_type=Path, readable=False),
+    help=_("Read the recovery words from this file; - is standard input."),
+)
+
+
+@command(
+    "words",
+    examples=("lichen identity words", "lichen identity words --reveal | lpr"),
+    exits=(Exit.NO_IDENTITY, Exit.REFUSED, Exit.WRONG_KEY),
+)
+@click.option("--reveal", is_flag=True, help=_("Write the words even to a file or a pipe."))
+async def words_command(session: Session, reveal: bool) -> None:
+    """Show the 24 recovery words of your identity, to write them down.
+
+    Whoever has the words can read your private messages and write as you. They are the same as in
+    Manyverse. Output that is not a terminal may end up in a log, so it needs --reveal.
+    """
+    identity, out = await own_identity(session), session.out
+    if not reveal and not sys.stdout.isatty():
+        raise ApiError(
+            Exit.REFUSED.slug,
+            _("The words are shown only on a terminal."),
+            _("To write them to a file or a pipe, add --reveal."),
+        )
+    own = words.words_of(identity)
+    cells = [f"{place:2}. {word:10}" for place, word in enumerate(own, 1)]
+    rows = ["".join(cells[row::ROWS]).rstrip() for row in range(ROWS)]
+    out.value({"id": identity.id, "words": list(own)}, "\n".join([identity.id, "", *rows]))
+    out.flush()
+    out.info("\n" + _("Whoever has these words can read your private messages and write as you."))
+    out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
+
+
+@command(
+    "check",
+    examples=("lichen identity check", "lichen identity check --words words.txt"),
+    exits=(*DATA_EXITS, Exit.NO_IDENTITY, Exit.NOT_FOUND),
+)
+@words_option
+async def check_command(session: Session, words_file: Path | None) -> None:
+    """Check that you have your recovery words.
+
+    On a terminal, it asks for three of them. From a file or a pipe, it checks all 24.
+    """
+    own = await own_identity(session)
+    if words_file is None and session.out.can_ask():
+        with hidden_input() as ask:
+            words.check_answers(own, {at: ask(_word_prompt(at)) for at in words.draw_places()})
+    elif (other := ask_identity(session, words_file)).id != own.id:
+        message = _("These words belong to another identity: {id}").format(id=other.id)
+        raise ApiError(Exit.WRONG_KEY.slug, message, _("To see yours: lichen identity words"))
+    await session.call("lichen.noteWordsChecked", own.id)
+    session.out.value({"id": own.id, "isChecked": True}, _("Your words are correct."))
+
+
+async def own_identity(session: Session) -> "Identity":
+    """Return the identity in the secret file, and create none. Raises ApiError."""
+    from lichen.node.runtime.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.store.handover import is_staged  # noqa: PLC0415
+
+    if is_staged(session.home.directory):
+        await session.call("status")  # finishes an interrupted change of identity
+    identity = load_identity(session.home)
+    if identity is None:
+        raise no_data(session.home.directory)
+    return identity
+
+
+def ask_identity(session: Session, file: Path | None) -> "Identity":
+    """Return the identity of the words in a file, or else on standard input. Raises ApiError."""
+    with reading_words(session, file):
+        if file is not None and file != Path("-"):
+            return words.read_words(_read_file(file))
+        if not sys.stdin.isatty():
+            return words.read_words(sys.stdin.buffer.read(words.TYPED_MAX))
+        return _prompt(session)
+
+
+@contextmanager
+def reading_words(session: Session, file: Path | None) -> Iterator[None]:
+    """Refuse words in place of a file name, and add suggestions to an error about a typo."""
+    is_phrase = file and len(words.split_words(file.name)) >= min(words.WALLET_COUNTS)
+    if is_phrase and not os.path.exists(str(file)):  # noqa: PTH110 (never raises)
+        raise usage_error(
+            _("Do not give the words as an argument: other programs can read it."),
+            _("Remove the command from your shell's history, and run it without the words."),
+        )
+    try:
+        yield
+    except words.Mistyped as error:
+        if session.out.is_json:  # scripts log their errors
+            raise
+        raise ApiError(error.slug, error.message, _advice(error)) from None
+
+
+def _read_file(file: Path) -> bytes:
+    try:
+        with file.open("rb") as opened:
+            return opened.read(words.TYPED_MAX)
+    except OSError as error:
+        raise cannot_read(file, error) from error
+
+
+def _prompt(session: Session) -> "Identity":
+    """Read lines until there are enough words or a line is empty, then have typos corrected."""
+    if not session.out.can_ask():
+        raise usage_error(_("The recovery words are needed, from a file or a pipe."))
+    session.out.warning(_("Type or paste the words; they stay hidden. An empty line ends."))
+    with hidden_input() as ask:
+        typed, found = "", list[str]()
+        while (count := sum(map(bool, found))) < words.COUNT:
+            if not (line := ask(_word_prompt(count + 1))).strip():
+                break
+            typed += line
+            found = words.split_words(typed)
+        while True:
+            try:
+                return words.read_words(typed)
+            except words.Mistyped as error:
+                session.out.warning(f"{error.translate(WORDS)[0]}\n{_advice(error)}")
+                for place in error.places:
+                    found[place - 1] = ask(_word_prompt(place)).strip()
+                    if not found[place - 1]:
+                        raise
+                typed = " ".join(found)
+                found = words.split_words(typed)
+
+
+def _word_prompt(place: int) -> str:
+    return _("Word {place}:").format(place=place)
+
+
+def _advice(error: "words.Mistyped") -> str:
+    return "\n".join(map(WORDS.translate, error.suggestions)) or WORDS.translate(error.hint)
+
+
+COMMANDS: tuple[click.Command, ...] = (words_command, check_command)

@@ -1,0 +1,272 @@
+"""Moving to a new identity: the preview, and the step that publishes exactly that.
+
+With the old key, a new one is made and the peer restarts with it. Without the old key, the present
+identity is the new one, and takes over what it has not decided itself.
+"""
+
+import asyncio
+import math
+import os
+import time
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.features.invites import friend_links, own_requests
+from lichen.features.recovery import move_texts as texts
+from lichen.features.recovery.handover import hand_over
+from lichen.features.recovery.move_entries import Content, Decisions, Entry, encode_fact
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.formats import ContentError, FeedFormat
+from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
+from lichen.feed.identity import Identity, generate_identity
+from lichen.feed.message import FeedId, FeedState
+from lichen.feed.moves import encode_move
+from lichen.feed.pasted import clean_pasted, feed_in
+from lichen.feed.refs import is_feed_id, msg_id_from_bytes
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.interface.page import digest_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.invites import pending_circles, rooms
+from lichen.node.migration import predecessor
+from lichen.node.recovery import earlier_keys, move_state
+from lichen.node.recovery.move_state import Move, Plan, Task
+from lichen.node.runtime import receipts
+from lichen.node.values import to_json
+from lichen.people.moves import successions
+from lichen.people.network import MOVE_FACT, network_of
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.runtime.service import Service
+
+_DROPPED = (
+    friend_links.SETTING,
+    own_requests.SETTING,
+    pending_circles.SETTING,
+    predecessor.SETTING,
+    receipts.SETTING,
+    receipts.COMPARED,
+    move_state.LOST,
+    "web_backup",
+)
+"""The settings that are true only of the old identity."""
+_MIRROR = "mirror.choices"
+_LATE_PLACE = FeedState(9_999_999, msg_id_from_bytes(bytes(32)))
+"""A place in a feed at which a message is at least as long as at any real one."""
+
+
+class Choices(msgspec.Struct, frozen=True, rename="camel"):
+    """What the owner asks for. ``sequence`` and ``digest`` are those of an earlier preview."""
+
+    lost: str = ""
+    """The id of an identity whose key is lost. Empty: the present one is the old one."""
+    as_of_ms: float | None = None
+    without: tuple[str, ...] = ()
+    """The entries to leave out, each by its id or subject."""
+    claim: bool = True
+    sequence: int | None = None
+    digest: str = ""
+
+
+class Preview(msgspec.Struct, frozen=True, rename="camel"):
+    """What a move would do, from the messages of ``old`` up to ``sequence``; newest first."""
+
+    old: FeedId
+    is_lost: bool
+    is_guarded: bool
+    is_claimed: bool
+    sequence: int
+    at_ms: float
+    ignored: int
+    """How many later messages there are."""
+    digest: str
+    entries: list[Entry]
+    tasks: list[Task]
+
+    def without(self, names: Sequence[str]) -> list[Entry]:
+        """Return the entries that are not named. Raises ApiError for an unknown name."""
+        named = set(names)
+        for name in named.difference(*((each.id, each.subject) for each in self.entries)):
+            raise ApiError("usage", N_("The preview has no entry {name}.", name=name))
+        return [each for each in self.entries if named.isdisjoint((each.id, each.subject))]
+
+
+async def preview_move(service: "Service", choices: Choices) -> Preview:
+    """Return what a move would take over, and start to fetch a lost feed. Raises ApiError."""
+    context, keyring, log = service.context, service.keyring, service.store.log
+    old = _seek(service, choices.lost) if choices.lost else keyring.id
+    last = min(log.audited(old), keyring.earlier.get(old, log.received(old)))
+    last = last if choices.sequence is None else min(last, choices.sequence)
+    until_ms = math.inf if choices.as_of_ms is None else choices.as_of_ms
+    own = Decisions(keyring.id)
+    with store_errors():
+        state = await asyncio.to_thread(Decisions(old).read, context, last, until_ms)
+        if old != keyring.id:
+            await asyncio.to_thread(own.read, context, log.received(keyring.id))
+        await service.peer_for("").private.folded()
+        await context.folded()
+        ties = await service.feed_limit.ties_of(old)
+    entries = [
+        entry
+        for key, entry in reversed(state.entries.items())
+        if entry and key not in own.entries
+        if key[0] != "contact" or entry.subject not in (old, keyring.id, *keyring.earlier)
+    ]
+    tasks = [Task(tie.kind, str(tie.label), tie.name, tie.path, tie.people) for tie in ties]
+    return Preview(
+        old,
+        is_lost=old != keyring.id,
+        is_guarded=service.shell.is_guarded and service.store.pause is None,
+        is_claimed=await _is_claimed(service, old),
+        sequence=state.sequence,
+        at_ms=state.at_ms,
+        ignored=log.audited(old) - state.sequence,
+        digest=digest_of([old, *(each.content_for(old) for each in entries)]),
+        entries=entries,
+        tasks=[*tasks, *_own_tasks(service, state)],
+    )
+
+
+def _seek(service: "Service", typed: str) -> FeedId:
+    text = clean_pasted(typed)
+    lost = feed_in(text) or text
+    if not is_feed_id(lost) or lost == service.keyring.id:
+        raise ApiError(
+            "usage",
+            N_("This is not the id of another identity."),
+            N_("A friend can copy it from your old profile. It begins with @."),
+        )
+    if service.store.local.setting(move_state.LOST) != lost:
+        service.store.local.set_setting(move_state.LOST, lost)
+        move_state.seek_lost_feed(service.context)
+    return lost
+
+
+def _own_tasks(service: "Service", state: Decisions) -> Iterator[Task]:
+    """Yield what is bound to the old identity and belongs to no app."""
+    for pub, host in state.pubs.items():
+        if (contact := state.entries.get(("contact", pub))) and contact.kind == "follow":
+            yield Task("server", str(N_("Server")), host, "/network")
+    if state.allows_radio:
+        yield Task("radio", str(N_("Your messages on air")), "", "/network/radio")
+    if state.feed != service.keyring.id:
+        return
+    for room in service.rooms.joined.values():
+        name = ", ".join([room.name or room.host, *room.aliases.values()])
+        yield Task("room", str(N_("Room")), name, f"/network/room/{segment_of(room.id)}")
+    for device in service.devices.all():
+        yield Task("device", str(N_("Device")), device.name, "/settings/devices")
+    if service.settings.ssb_folder or service.store.local.setting("web_script_tokens"):
+        name = service.settings.ssb_folder or ""
+        yield Task("programs", str(N_("Access for programs")), name, "/settings/data")
+
+
+async def move(service: "Service", choices: Choices) -> Move:
+    """Do what a preview showed; the peer restarts if the old key is its own. Raises ApiError."""
+    async with service.lock(move_state.RESULT):
+        preview = await preview_move(service, choices)
+        if preview.digest != choices.digest:
+            raise ApiError(
+                "refused", N_("Something has changed since the preview."), N_("Look at it again.")
+            )
+        entries = preview.without(choices.without)[::-1]
+        step = _take_over if preview.is_lost else _change_key
+        with store_errors():
+            return await step(service, choices, preview, entries)
+
+
+async def _change_key(
+    service: "Service", choices: Choices, preview: Preview, entries: list[Entry]
+) -> Move:
+    keyring, local = service.keyring, service.store.local
+    new, now_ms = generate_identity(os.urandom(32)), float(int(time.time() * 1000))
+    claim = encode_move(keyring.identity, new.id)
+    result = Move(keyring.id, new.id, now_ms, choices.claim, claim, preview.tasks)
+    last = service.store.log.received(keyring.id) if choices.as_of_ms is None else preview.sequence
+    keys = earlier_keys.earlier_settings(keyring, new, last)
+    contents = {"claim": claim} if choices.claim else {}
+    contents |= {each.id: each.content_for(new.id) for each in entries}
+    for fact in (earlier_keys.KIND, "", keys[earlier_keys.SETTING]), _acceptance(result):
+        contents[fact[0]] = {**encode_fact(*fact), "recps": [new.id]}
+    sealed = await asyncio.to_thread(_seal, service.format, new, contents, now_ms)
+    joined = [replace(room, aliases={}) for room in service.rooms.joined.values()]
+    settings: dict[str, JsonValue] = {
+        **dict.fromkeys(_DROPPED),
+        **keys,
+        rooms.SETTING: to_json(joined),
+        move_state.PLAN: to_json(Plan(new.id, now_ms, sealed)),
+        move_state.RESULT: move_state.seal_move(result, new),
+    }
+    if isinstance(mirror := local.setting(_MIRROR), dict):  # its list was not in the preview
+        settings[_MIRROR] = {**mirror, "is_daily": False}
+    await hand_over(service, new, is_new=True, settings=settings)
+    return result
+
+
+def _acceptance(result: Move) -> tuple[str, str, JsonValue]:
+    """Return the fact by which the owner's pages know the old identity as their own."""
+    return MOVE_FACT, f"{result.old} {result.new}", {"state": "accepted"}
+
+
+def _seal(
+    form: FeedFormat, new: Identity, contents: dict[str, Content], now_ms: float
+) -> list[str]:
+    """Return the texts to sign. Each is tried, since a refused one would keep the peer closed."""
+    sealed = []
+    for name, content in contents.items():
+        try:
+            text = seal_content(encode_compact(content).encode(), new.id, os.urandom(SEAL_BYTES))
+            form.create(text, new, _LATE_PLACE, now_ms + 0.001)
+        except ContentError as error:
+            words = N_("The entry {name} cannot be published again.", name=name)
+            raise ApiError("invalid", words, N_("Leave it out.")) from error
+        sealed.append(text.decode())
+    return sealed
+
+
+async def _take_over(
+    service: "Service", choices: Choices, preview: Preview, entries: list[Entry]
+) -> Move:
+    if not preview.sequence:
+        raise ApiError("not-found", texts.NOT_HERE, texts.HOW_TO_FETCH)
+    own, old = service.keyring.id, preview.old
+    result = move_state.saved_move(service.context)
+    if result is None or result.old != old:
+        result = Move(old, own, time.time() * 1000, False, encode_move(old, own), preview.tasks)
+    claims = [result.claim] if choices.claim and not preview.is_claimed else []
+    await service.publish([*claims, *(each.content_for(own) for each in entries)])
+    await service.peer_for("").private.facts.set(*_acceptance(result))
+    local, sealed = service.store.local, move_state.seal_move(result, service.keyring.identity)
+    local.set_setting(move_state.LOST, None)
+    await asyncio.wrap_future(local.set_setting(move_state.RESULT, sealed, is_durable=True))
+    return replace(result, is_claimed=choices.claim or preview.is_claimed)
+
+
+async def last_move(service: "Service") -> Move | None:
+    """Return the move that led to this identity, if any. Raises ApiError."""
+    result = move_state.saved_move(service.context)
+    return result and replace(result, is_claimed=await _is_claimed(service, result.old))
+
+
+async def publish_claim(service: "Service") -> Move:
+    """Publish the claim of the last move, if it was left out or withdrawn. Raises ApiError."""
+    async with service.lock(move_state.RESULT):
+        if (result := await last_move(service)) is None:
+            raise ApiError("not-found", N_("This identity does not come from a move."))
+        if not result.is_claimed:
+            await service.publish([result.claim])
+        return replace(result, is_claimed=True)
+
+
+async def _is_claimed(service: "Service", old: FeedId) -> bool:
+    peer = service.peer_for("")
+    with store_errors():
+        await peer.folded()
+        network = await asyncio.to_thread(network_of, peer, peer.id)
+        found = await asyncio.to_thread(
+            successions, service.store, network, [old], with_new=peer.id
+        )
+    return any(claim.key and claim.new == peer.id for each in found for claim in each.claims)

@@ -1,0 +1,73 @@
+"""Automatic backups: their folder and interval, their state, and a backup on request."""
+
+import asyncio
+from pathlib import Path
+
+from lichen.features.maintenance.folders import spell_path
+from lichen.features.recovery.backups import Backups, Status
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.recovery.checked_words import is_checked
+from lichen.system.drives import find_drives
+
+PATH = "/recovery/backups"
+
+
+async def card(visit: OwnVisit) -> Status:
+    """Return the data of the card on the overview."""
+    return Backups.of(visit.service).status()
+
+
+async def show_backups(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show the state and the forms."""
+    status, drives = Backups.of(visit.service).status(), await _drives()
+    data = {
+        "status": status,
+        "is_checked": is_checked(visit.service.store.local, visit.peer.id),
+        "drives": {spell_path(each): each.name for each in drives},
+        "version": _version(status, drives),
+        "fault": error,
+        "typed": visit.form,
+    }
+    return Shown("web/recovery/backups.html", data, 400 if error else 200)
+
+
+async def _drives() -> list[Path]:
+    return await asyncio.to_thread(find_drives, is_writable=True)
+
+
+def _version(status: Status, drives: list[Path]) -> str:
+    problem = status.problem and status.problem.words
+    return digest_of((status.progress, status.last_s, status.folder, problem, [*map(str, drives)]))
+
+
+async def watch_backups(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes when the page does."""
+    return {"version": _version(Backups.of(visit.service).status(), await _drives())}
+
+
+async def act_on_backups(visit: OwnVisit) -> Answer:
+    """Do what the form's button says."""
+    backups, form = Backups.of(visit.service), visit.form
+    try:
+        match form.get("act"):
+            case "choose":
+                await backups.choose(form.get("drive") or form.get("folder", ""), form.get("every"))
+                backups.begin()
+            case "every":
+                await backups.choose(None, form.get("every"))
+            case "now":
+                backups.begin()
+            case "off":
+                await backups.turn_off()
+            case "later":
+                backups.dismiss_reminder()
+                return Moved("/")
+    except ApiError as error:
+        return await show_backups(visit, error)
+    return Moved(PATH)
+
+
+PAGES = (Page(PATH, show_backups), Page(PATH, act_on_backups, "POST"))
+WATCHES = (Watch("web.backups", watch_backups, is_polled=True),)

@@ -1,0 +1,179 @@
+"""The pages for coming back: take a key, confirm whose it is, and watch the own feed return.
+
+Between the first two, the key is only in the peer's memory. The forms carry its id.
+"""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from lichen.features.maintenance.folders import parse_folder, spell_path
+from lichen.features.recovery.handover import refuse_if_used
+from lichen.feed.canonical import JsonValue
+from lichen.feed.identity import Identity
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.interface.peer import Peer
+from lichen.node.later import later
+from lichen.node.runtime.service import Service
+from lichen.store.maintenance.report import Progress
+from lichen.system.drives import find_drives
+from lichen.web.pages.status import PROGRESS, read_comeback, show_publishing
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.features.recovery import comeback, words
+else:
+    comeback, words = (
+        later("lichen.features.recovery.comeback"),
+        later("lichen.features.recovery.words"),
+    )
+
+RETURN = "/recovery/return"
+CONFIRM = "/recovery/return/confirm"
+KEPT_S_MAX = 1800.0
+"""How long a key waits for the owner's answer."""
+PATIENCE_S = 3.0
+"""How long the form waits for a restore before the page shows its progress."""
+
+
+class _Pending:
+    """The key that waits for an answer, and then the work of taking it in."""
+
+    def __init__(self, _peer: Peer) -> None:
+        self.arrival: comeback.Arrival | None = None
+        self.fault: ApiError | None = None
+        self.progress = Progress("", 0, 1)
+        self.task: asyncio.Task[None] | None = None
+        self._expiry: asyncio.TimerHandle | None = None
+
+    @property
+    def is_working(self) -> bool:
+        return self.task is not None and not self.task.done()
+
+    def keep(self, arrival: "comeback.Arrival | None") -> None:
+        if self._expiry is not None:
+            self._expiry.cancel()
+        self.arrival, self.fault = arrival, None
+        if arrival is not None:
+            self._expiry = asyncio.get_running_loop().call_later(KEPT_S_MAX, self.keep, None)
+
+    async def take_in(self, service: Service, arrival: "comeback.Arrival") -> None:
+        self.keep(arrival)
+        try:
+            async for progress in comeback.take_in(service, arrival):
+                self.progress = progress
+        except ApiError as error:
+            self.fault = error
+
+
+async def show_return(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show the ways back, or why this folder cannot take another identity."""
+    data = {
+        "is_used": visit.peer.log.received(visit.peer.id) > 0,
+        "typed": dict(visit.form),
+        "drives": [*map(spell_path, await asyncio.to_thread(find_drives))],
+        "fault": error,
+    }
+    return Shown("web/recovery/return.html", data, 400 if error else 200)
+
+
+async def read_key(visit: OwnVisit) -> Answer:
+    """Read the words or the secret file, and find the backup."""
+    typed, folder = visit.form.get("words", "").strip(), visit.form.get("folder", "")
+    arrival = None
+    try:
+        if typed:
+            identity = await asyncio.to_thread(words.read_words, typed)
+            arrival = comeback.Arrival(identity, has_words=True)
+        elif file := visit.uploads.get("secret"):
+            arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
+        if folder.strip():
+            path = await asyncio.to_thread(parse_folder, folder)
+            arrival = await asyncio.to_thread(comeback.add_backup, arrival, path)
+        if arrival is not None:
+            return _ask(visit, arrival)
+    except ApiError as error:
+        return await show_return(visit, error)
+    nothing = N_("Enter your recovery words, or choose a secret file or a backup.")
+    return await show_return(visit, ApiError("usage", nothing))
+
+
+def ask_to_confirm(visit: OwnVisit, identity: Identity) -> Answer:
+    """Keep a key in memory, and lead to the question whether to use it. Raises ApiError."""
+    return _ask(visit, comeback.Arrival(identity))
+
+
+def _ask(visit: OwnVisit, arrival: "comeback.Arrival") -> Answer:
+    refuse_if_used(visit.service, replaces_guarded=True)
+    if not (pending := visit.peer.shared(_Pending)).is_working:
+        pending.keep(arrival)
+    return Moved(CONFIRM)
+
+
+async def show_confirm(visit: OwnVisit) -> Answer:
+    """Show whose identity waits and ask whether it runs elsewhere, or show the restore."""
+    pending = visit.peer.shared(_Pending)
+    if (arrival := pending.arrival) is None:
+        return Moved(PROGRESS if visit.service.shell.is_guarded else RETURN)
+    feed = arrival.identity.id
+    data = {
+        "feed": feed,
+        "has_words": arrival.has_words,
+        "backup": arrival.backup and {"path": arrival.backup, "at_s": arrival.created_ms / 1000},
+        "others": arrival.candidates[1:],
+        "is_replacing": visit.service.shell.is_guarded and feed != visit.peer.id,
+        "restoring": await watch_restore(visit),
+        "fault": pending.fault,
+        "faces": await visit.peer.faces([feed]),
+    }
+    return Shown("web/recovery/confirm.html", data)
+
+
+async def answer_confirm(visit: OwnVisit) -> Answer:
+    """Use the key that waits, or forget it. A long restore goes on in the background."""
+    pending = visit.peer.shared(_Pending)
+    arrival = pending.arrival
+    if visit.form.get("act") == "cancel":
+        if pending.task is not None:
+            pending.task.cancel()
+            await asyncio.wait([pending.task])
+        pending.keep(None)
+        return Moved(RETURN)
+    if arrival and visit.form.get("only-here") == arrival.identity.id and not pending.is_working:
+        pending.task = asyncio.create_task(pending.take_in(visit.service, arrival))
+        await asyncio.wait([pending.task], timeout=PATIENCE_S if arrival.backup else None)
+    return Moved(PROGRESS if visit.service.is_handing_over else CONFIRM)
+
+
+async def watch_restore(visit: OwnVisit) -> JsonValue:
+    """Return the progress of the restore, or null if none is running."""
+    pending = visit.peer.shared(_Pending)
+    if not pending.is_working:
+        return None
+    progress = pending.progress
+    is_checking = progress.stage in {"", "check", "verify"}
+    text = N_("Checking the backup…") if is_checking else N_("Restoring the backup…")
+    return {"text": visit.words.translate(text), "value": progress.count, "max": progress.total}
+
+
+async def show_progress(visit: OwnVisit) -> Answer:
+    """Show the page Publishing with what has come back, even once publishing is allowed."""
+    return await show_publishing(visit, is_returning=True)
+
+
+async def watch_progress(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes with the page."""
+    return {"version": digest_of(await read_comeback(visit))}
+
+
+PAGES = (
+    Page(RETURN, show_return),
+    Page(RETURN, read_key, "POST"),
+    Page(CONFIRM, show_confirm),
+    Page(CONFIRM, answer_confirm, "POST"),
+    Page(PROGRESS, show_progress),
+)
+WATCHES = (
+    Watch("web.restore", watch_restore, is_polled=True),
+    Watch("web.comeback", watch_progress, is_polled=True),
+)

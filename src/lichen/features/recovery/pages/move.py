@@ -1,0 +1,131 @@
+"""Moving to a new identity: the preview with its form, and what is left to do afterwards."""
+
+from msgspec import convert
+from msgspec.structs import replace
+
+from lichen.features.recovery import move_texts as texts
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId
+from lichen.feed.refs import is_feed_id
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch
+from lichen.node.later import later
+from lichen.node.recovery.checked_words import is_checked
+from lichen.node.recovery.move_state import LOST, Move, saved_move
+from lichen.words import N_, moment_at
+
+PATH = "/recovery/move"
+DONE = f"{PATH}/done"
+_WITHOUT = "without-"
+_moves = later("lichen.features.recovery.move")
+_times = later("lichen.node.times")
+
+
+async def card(visit: OwnVisit) -> Move | None:
+    """Return the last move, for the overview."""
+    return saved_move(visit.service.context)
+
+
+def _parse_choices(visit: OwnVisit) -> JsonValue:
+    """Return the options in the query or the form. Raises ApiError."""
+    typed, moment = visit.form or visit.query, None
+    if as_of := typed.get("as-of", "").strip():
+        now = moment_at(visit.now, _times.local_zone().rules)
+        if (moment := _times.parse_past(as_of, now)) is None:
+            raise ApiError("usage", N_("“{text}” is not a date with a time of day.", text=as_of))
+    sequence = visit.form.get("sequence", "")
+    return {
+        "lost": typed.get("lost", ""),
+        "asOfMs": moment and moment.timestamp() * 1000,
+        "without": [name.removeprefix(_WITHOUT) for name in typed if name.startswith(_WITHOUT)],
+        "claim": "claim" in visit.form,
+        "sequence": int(sequence) if sequence.isdecimal() else None,
+        "digest": visit.form.get("digest", ""),
+    }
+
+
+async def show_preview(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
+    """Show everything that a move would take over."""
+    typed = visit.form or visit.query
+    try:
+        choices = convert(_parse_choices(visit), _moves.Choices)
+    except ApiError as error:
+        choices, fault = _moves.Choices(typed.get("lost", "")), error
+    try:
+        preview = await _moves.preview_move(visit.service, replace(choices, sequence=None))
+    except ApiError as error:
+        if error.slug != "usage":
+            raise
+        return await show_lost(visit, error)
+    image = next((each.text for each in preview.entries if each.id == "image"), None)
+    has_image = image and visit.peer.blobs.size(BlobId(image)) is not None
+    if image and not has_image:
+        visit.peer.blobs.want(BlobId(image))
+    people = {each.subject for each in preview.entries if is_feed_id(each.subject)}
+    people |= {feed for task in preview.tasks for feed in task.people}
+    data = {
+        "preview": preview,
+        "texts": texts,
+        "typed": typed,
+        "fault": fault,
+        "people": people,
+        "has_image": has_image,
+        "faces": await visit.peer.faces({preview.old, *people}, unpictured=people),
+    }
+    return Shown("web/recovery/move.html", data, 400 if fault else 200)
+
+
+async def show_lost(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
+    """Ask for the id of an identity whose key is lost."""
+    lost = visit.query.get("lost") or visit.service.store.local.setting(LOST) or ""
+    return Shown(
+        "web/recovery/move_lost.html", {"lost": lost, "fault": fault}, 400 if fault else 200
+    )
+
+
+async def watch_lost_feed(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes when messages of the lost identity arrive."""
+    lost = visit.service.store.local.setting(LOST)
+    return {"version": str(visit.service.store.log.audited(lost) if is_feed_id(lost) else 0)}
+
+
+async def submit_move(visit: OwnVisit) -> Answer:
+    """Move as previewed. The form of a move that has happened leads to its result."""
+    last = saved_move(visit.service.context)
+    if last and not visit.form.get("lost") and visit.form.get("old") == last.old:
+        return Moved(DONE)
+    try:
+        await _moves.move(visit.service, convert(_parse_choices(visit), _moves.Choices))
+    except ApiError as error:
+        return await show_preview(visit, error)
+    return Moved(DONE)
+
+
+async def show_done(visit: OwnVisit) -> Answer:
+    """Show the steps after a move."""
+    service = visit.service
+    if (last := await _moves.last_move(service)) is None:
+        return Moved(PATH)
+    data = {
+        "move": last,
+        "texts": texts,
+        "is_checked": is_checked(service.store.local, service.keyring.id),
+        "faces": await visit.peer.faces({feed for task in last.tasks for feed in task.people}),
+    }
+    return Shown("web/recovery/move_done.html", data)
+
+
+async def submit_claim(visit: OwnVisit) -> Answer:
+    """Publish the claim that was left out."""
+    await _moves.publish_claim(visit.service)
+    return Moved(DONE)
+
+
+PAGES = (
+    Page(PATH, show_preview),
+    Page(PATH, submit_move, "POST"),
+    Page(f"{PATH}/lost", show_lost),
+    Page(DONE, show_done),
+    Page(DONE, submit_claim, "POST"),
+)
+WATCHES = (Watch("web.lost-feed", watch_lost_feed, is_polled=True),)

@@ -1,0 +1,159 @@
+"""The pages for shares: give and check them, ask for them, and help a friend."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from lichen.features.recovery.handover import refuse_if_used
+from lichen.features.recovery.pages.comeback import ask_to_confirm
+from lichen.features.recovery.share_messages import WARNINGS, choose_threshold, make_shares
+from lichen.features.recovery.shares import STATES, Given, Shares, read_shares, start_drill
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.later import later
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.features.recovery import share_requests
+else:
+    share_requests = later("lichen.features.recovery.share_requests")
+
+PATH = "/recovery/shares"
+RECOVER = "/recovery/shares/recover"
+HELP = "/recovery/shares/help"
+_FRIEND = "friend "
+"""Starts the name of a friend's checkbox, since a form has one value for each name."""
+
+
+async def _read(visit: OwnVisit) -> Shares:
+    return await read_shares(visit.service.context, visit.peer)
+
+
+async def card(visit: OwnVisit) -> Given | None:
+    """Return the newest set, for the overview."""
+    return (await _read(visit)).given
+
+
+async def show_shares(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show who has the owner's shares, the form to give new ones, and those kept for others."""
+    shares = await _read(visit)
+    keepers = [each.id for each in shares.given.keepers] if shares.given else []
+    faces = await visit.peer.faces({*shares.friends, *keepers, *(k.owner for k in shares.kept)})
+    data = {
+        "shares": shares,
+        "friends": sorted(shares.friends, key=lambda feed: (faces[feed].name or feed).casefold()),
+        "faces": faces,
+        "states": STATES,
+        "warnings": WARNINGS,
+        "version": digest_of(shares.given),
+        "typed": visit.form,
+        "fault": error,
+    }
+    return Shown("web/recovery/shares.html", data, 400 if error else 200)
+
+
+async def watch_shares(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes with the state of the keepers."""
+    return {"version": digest_of(await card(visit))}
+
+
+async def act_on_shares(visit: OwnVisit) -> Answer:
+    """Give shares, or start a drill."""
+    try:
+        if visit.form.get("act") == "give":
+            await _give(visit)
+        else:
+            await start_drill(visit.service.context, visit.peer)
+    except ApiError as error:
+        return await show_shares(visit, error)
+    return Moved(PATH)
+
+
+async def _give(visit: OwnVisit) -> None:
+    form = visit.form
+    keepers = [FeedId(name.removeprefix(_FRIEND)) for name in form if name.startswith(_FRIEND)]
+    wanted = {str(count): count for count in range(100)}.get(form.get("threshold", ""))
+    async with visit.peer.lock("shares"):
+        shares = await _read(visit)
+        threshold = choose_threshold(keepers, shares.friends, wanted)
+        if "understood" not in form:
+            raise ApiError("usage", N_("Tick the box to confirm."))
+        # A form that is sent twice gives one set.
+        if form.get("after", "") == (shares.given.keepers[0].share if shares.given else ""):
+            await visit.peer.publish(
+                make_shares(visit.service.keyring.identity, keepers, threshold)
+            )
+
+
+async def show_recover(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show the own request and what the answers give."""
+    own = await asyncio.to_thread(share_requests.OwnRequest, visit.service.home)
+    data = {
+        "request": own.request,
+        "collected": await asyncio.to_thread(own.collected),
+        "texts": share_requests,
+        "fault": error,
+    }
+    return Shown("web/recovery/shares_recover.html", data, 400 if error else 200)
+
+
+async def act_on_recover(visit: OwnVisit) -> Answer:
+    """Make or cancel the request, add an answer, or go on with the identity that they give."""
+    try:
+        async with visit.peer.lock("share request"):
+            own = await asyncio.to_thread(share_requests.OwnRequest, visit.service.home)
+            match visit.form.get("act"):
+                case "ask":
+                    refuse_if_used(visit.service, replaces_guarded=True)
+                    await asyncio.to_thread(own.open)
+                case "cancel":
+                    await asyncio.to_thread(own.erase)
+                case "add":
+                    await asyncio.to_thread(own.add, visit.form.get("answer", ""))
+                    return Moved(f"{RECOVER}#answers")
+                case "use":
+                    for each in await asyncio.to_thread(own.collected):
+                        if each.identity and each.owner == visit.form.get("owner"):
+                            return ask_to_confirm(visit, each.identity)
+    except ApiError as error:
+        return await show_recover(visit, error)
+    return Moved(RECOVER)
+
+
+async def help_friend(visit: OwnVisit) -> Answer:
+    """Read a request and show its words; once they were compared, show the answer."""
+    shares, form = await _read(visit), visit.form
+    kept = next((each for each in shares.kept if each.owner == form.get("owner")), None)
+    request = answer = error = None
+    try:
+        if form and kept is None:
+            raise ApiError("usage", N_("Choose who is asking."))  # noqa: TRY301 (shown like the rest)
+        if kept is not None:
+            request = share_requests.Request.parse(form.get("request", ""))
+            if form.get("compared") == " ".join(request.words):
+                answer = request.answer(visit.service.keyring, kept, shares.name)
+    except ApiError as refusal:
+        error = refusal
+    data = {
+        "all_kept": shares.kept,
+        "kept": kept,
+        "request": request,
+        "answer": answer,
+        "texts": share_requests,
+        "faces": await visit.peer.faces(each.owner for each in shares.kept),
+        "typed": form,
+        "fault": error,
+    }
+    return Shown("web/recovery/shares_help.html", data, 400 if error else 200)
+
+
+PAGES = (
+    Page(PATH, show_shares),
+    Page(PATH, act_on_shares, "POST"),
+    Page(RECOVER, show_recover),
+    Page(RECOVER, act_on_recover, "POST"),
+    Page(HELP, help_friend),
+    Page(HELP, help_friend, "POST"),
+)
+WATCHES = (Watch("web.shares", watch_shares),)

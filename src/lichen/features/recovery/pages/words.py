@@ -1,0 +1,60 @@
+"""The recovery words: shown on request as a printable sheet, and checked by asking for three."""
+
+from lichen.features.recovery import words
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown
+from lichen.node.recovery.checked_words import CHECKED
+from lichen.words import moment_at
+
+PATH = "/recovery/words"
+
+
+async def card(visit: OwnVisit) -> object:
+    """Return the path of the secret file, which is the other form of the words."""
+    return visit.service.home.secret
+
+
+async def explain_words(_visit: OwnVisit) -> Answer:
+    """Say what the words are. Only a form shows them, so that no link or prefetch does."""
+    return Shown("web/recovery/words.html", {"sheet": None})
+
+
+async def show_words(visit: OwnVisit) -> Answer:
+    """Show the words with the id and the date."""
+    identity = visit.service.keyring.identity
+    # Without the name of a month: "3 August" would be read as the third word.
+    date = moment_at(visit.now).strftime("%Y-%m-%d")
+    data = {"sheet": words.words_of(identity), "own": identity.id, "date": date}
+    return Shown("web/recovery/words.html", data)
+
+
+async def ask_for_words(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Ask for three words; after an error, for the same ones."""
+    asked = list(_answers(visit))
+    places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
+    data = {"places": places, "fault": error}
+    return Shown("web/recovery/words_check.html", data, 400 if error else 200)
+
+
+async def check_words(visit: OwnVisit) -> Answer:
+    """Note that the owner has the words, if the three are right."""
+    identity = visit.service.keyring.identity
+    try:
+        words.check_answers(identity, _answers(visit))
+    except ApiError as error:
+        return await ask_for_words(visit, error)
+    visit.service.store.local.set_setting(CHECKED, identity.id)
+    return Moved("/recovery?checked")
+
+
+def _answers(visit: OwnVisit) -> dict[int, str]:
+    fields = {place: f"word-{place}" for place in range(1, words.COUNT + 1)}
+    return {place: visit.form[name] for place, name in fields.items() if name in visit.form}
+
+
+PAGES = (
+    Page(PATH, explain_words),
+    Page(PATH, show_words, "POST"),
+    Page(f"{PATH}/check", ask_for_words),
+    Page(f"{PATH}/check", check_words, "POST"),
+)

@@ -1,0 +1,153 @@
+"""How much of an identity has come back: who was asked for its feed, and what has arrived."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.addresses import encode_address
+from lichen.feed.canonical import parse_json
+from lichen.feed.content import pub_address_of
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.gossip.limits import GUARD_PEERS_MIN, WANTS_OWN_MAX
+from lichen.node.interface.peer import Peer
+from lichen.node.net.blob_sharing import named_in
+from lichen.node.runtime import limits
+from lichen.node.runtime.hub import content_of
+from lichen.node.runtime.publishing import publishing_of
+from lichen.people.network import FOLLOWS
+from lichen.store.views.queries import LogPage
+from lichen.text.chat import chat_words
+from lichen.text.excerpts import first_words
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.runtime.service import Service
+
+PUBS_MAX = 5
+"""The latest pubs of the own feed that are offered."""
+_KINDS = {
+    "post": N_("A post"),
+    "contact": N_("A change of whom you follow or block"),
+    "vote": N_("A like or reaction"),
+    "about": N_("A name, picture or description"),
+}
+
+
+class Newest(msgspec.Struct, frozen=True):
+    """The newest own message. ``text`` is the beginning of its text, if it has one."""
+
+    key: MsgId
+    timestamp: float
+    text: str
+    kind: str = ""
+    """What it is, in English words; for an uncommon message, its type."""
+
+
+class Returned(msgspec.Struct, frozen=True, rename="camel"):
+    """The answer of ``lichen.identityStatus``, which explains the members."""
+
+    id: FeedId
+    is_guarded: bool
+    is_unknown: bool
+    asked: list[FeedId]
+    unaware: list[FeedId]
+    pubs: dict[FeedId, str]
+    sequence: int
+    newest: Newest | None
+    follows: int
+    circles: int
+    private: int
+    blobs: int
+    blobs_named: int
+    holders: list[FeedId]
+
+
+class _OwnBlobs:
+    """The blobs that the newest own messages name. Each message is read once in a run."""
+
+    def __init__(self, _peer: Peer) -> None:
+        self._named: list[BlobId] = []
+        self._read_to = 0
+
+    def read(self, service: "Service", last: int) -> list[BlobId]:
+        keyring, log = service.keyring, service.store.log
+        while run := log.run(keyring.id, self._read_to + 1, last, limits.RUN_BYTES_MAX):
+            named = named_in(keyring, run)
+            blobs = dict.fromkeys([*self._named, *named.public, *named.private])
+            self._named, self._read_to = [*blobs][-WANTS_OWN_MAX:], run[-1].sequence
+        return self._named
+
+
+async def read_returned(service: "Service", *, decrypts: bool = False) -> Returned:
+    """Return what has come back, and ask peers for the own blobs that have not.
+
+    ``decrypts`` applies to the newest message, and only while the owner has to judge it.
+    """
+    decrypts = decrypts and publishing_of(service.context).state != "allowed"
+    peer, core, own = service.peer_for(""), service.shell.core, service.keyring.id
+    await peer.folded()
+    await peer.private.folded()
+    sequence, asked = peer.log.received(own), core.snapshot().asked_peers
+    async with service.lock("own-blobs"):
+        blobs = await asyncio.to_thread(peer.shared(_OwnBlobs).read, service, sequence)
+    is_guarded = service.shell.is_guarded
+    others = [each for each in core.exchanges() if each.peer not in asked and is_guarded]
+    unaware = {
+        each.peer for each in others if each.has_begun and each.keeps_feeds and not each.wants_own
+    }
+    is_fetching = any(each.wants_own for each in others)
+    relations, connected = peer.relations(), peer.neighbours()
+    pubs = await asyncio.to_thread(_pubs, peer)
+    return Returned(
+        id=own,
+        is_guarded=is_guarded,
+        is_unknown=not (sequence or is_fetching) and len(asked) + len(unaware) >= GUARD_PEERS_MIN,
+        asked=[*asked],
+        unaware=sorted(unaware),
+        pubs={
+            pub: address
+            for pub, address in pubs.items()
+            if relations.get(pub) == FOLLOWS and pub not in connected
+        },
+        sequence=sequence,
+        newest=newest_own(peer, decrypts=decrypts),
+        follows=sum(relation == FOLLOWS for relation in relations.values()),
+        circles=len(await asyncio.to_thread(peer.circles.joined)),
+        private=await asyncio.to_thread(_count_private, peer),
+        blobs=sum(map(service.blobs.want, blobs)),
+        blobs_named=len(blobs),
+        holders=core.own_feed.holders,
+    )
+
+
+def newest_own(peer: Peer, *, decrypts: bool = False) -> Newest | None:
+    """Return the newest own message, by which the owner can tell whether any is missing."""
+    if (stored := peer.log.at(peer.id, peer.log.received(peer.id))) is None:
+        return None
+    value = parse_json(stored.signed.data)
+    claimed = value.get("timestamp") if isinstance(value, dict) else None
+    timestamp = claimed if isinstance(claimed, int | float) else 0
+    opened = peer.private.get(stored.key) if decrypts else None
+    content = opened.content if opened else content_of(stored)
+    if not isinstance(content, dict):
+        return Newest(stored.key, timestamp, "", str(N_("Something private")))
+    labels = {kind.type: kind.label for app, _ in peer.apps() for kind in app.kinds} | _KINDS
+    text, kind = content.get("text"), str(content.get("type"))
+    excerpt = (chat_words if opened else first_words)(text) if isinstance(text, str) else ""
+    return Newest(stored.key, timestamp, excerpt, str(labels.get(kind, kind)))
+
+
+def _pubs(peer: Peer) -> dict[FeedId, str]:
+    """Return the pubs that own messages name, which are not dialled while publishing waits."""
+    contents = map(content_of, peer.views.by_author(peer.id, LogPage(PUBS_MAX), kind="pub"))
+    found = [pub_address_of(content) for content in contents if isinstance(content, dict)]
+    return {each.key: encode_address(each) for each in reversed(found) if each}
+
+
+def _count_private(peer: Peer) -> int:
+    rows = peer.private.views.read(
+        "SELECT count(*) FROM private_messages WHERE received_no > 0"
+        " AND received_no NOT IN (SELECT received_no FROM private_shares)"
+    )
+    return int(str(rows[0][0]))

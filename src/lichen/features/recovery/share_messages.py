@@ -1,0 +1,120 @@
+"""The private messages that carry a share, ask whether a friend has it, and prove that.
+
+The author of a private message can read it, so the share is in a sealed box for the friend alone.
+A proof is a signature by a key that is derived from the share. The owner knows only its public
+half, the ``verifier``, and so checks a share without seeing it.
+"""
+
+import hmac
+from base64 import b64decode, b64encode
+from collections.abc import Collection, Sequence
+from secrets import token_hex
+from typing import Annotated, Final
+
+import msgspec
+from nacl.bindings import crypto_box_seal
+
+from lichen.feed.boxes.curves import curve_public
+from lichen.feed.canonical import JsonValue
+from lichen.feed.identity import Identity, generate_identity
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id
+from lichen.feed.rooms import encode_signature, is_signed
+from lichen.node.errors import ApiError
+from lichen.node.runtime.keyring import Keyring
+from lichen.store.views.shares import DRILL, PROOF, SHARE
+from lichen.words import N_
+
+KEEPERS_MAX: Final = 10
+"""Friends in one set. Recovery tries every subset of their answers."""
+WARNINGS: Final = (
+    N_("Shares cannot be taken back, even if a friendship ends."),
+    N_("Enough of these friends together could act as you and read your private messages."),
+    N_("New shares do not replace earlier ones: those still work."),
+    N_("Your friends need a current version of Lichen to help you."),
+)
+
+
+class Share(msgspec.Struct, frozen=True, tag=SHARE):
+    """A share for one friend. The messages that were given together have the same ``set``."""
+
+    set: str
+    threshold: Annotated[int, msgspec.Meta(ge=2, le=16)]
+    box: str
+    verifier: FeedId
+
+
+class Drill(msgspec.Struct, frozen=True, tag=DRILL):
+    """The owner's question whether the friend can open the share in a message."""
+
+    share: MsgId
+
+
+class Proof(msgspec.Struct, frozen=True, tag=PROOF):
+    """The answer to a drill. It signs the drill's id, so it cannot be made in advance."""
+
+    drill: MsgId
+    signature: str
+
+    def fits(self, share: Share) -> bool:
+        """Return whether its author had this share in clear."""
+        verifier = share.verifier
+        return is_feed_id(verifier) and is_signed(_statement(self.drill), verifier, self.signature)
+
+
+def encode_letter(content: Share | Drill | Proof, author: FeedId, reader: FeedId) -> JsonValue:
+    """Return the content of a private message for one reader."""
+    return {**msgspec.to_builtins(content), "recps": [reader, author]}
+
+
+def choose_threshold(keepers: Collection[str], friends: Collection[str], wanted: int | None) -> int:
+    """Check a choice of friends, and return the threshold: a majority unless given."""
+    if not 2 <= len(keepers) <= KEEPERS_MAX:
+        raise ApiError("usage", N_("Choose between 2 and {most} friends.", most=KEEPERS_MAX))
+    for keeper in set(keepers).difference(friends):
+        raise ApiError("refused", N_("You and {id} must follow each other.", id=keeper))
+    threshold = len(keepers) // 2 + 1 if wanted is None else wanted
+    if not 2 <= threshold <= len(keepers):
+        words = N_("The number of friends needed must be from 2 to {most}.", most=len(keepers))
+        raise ApiError("usage", words)
+    return threshold
+
+
+def make_shares(identity: Identity, keepers: Sequence[FeedId], threshold: int) -> list[JsonValue]:
+    """Return the contents of a new set, to be published together."""
+    from lichen.features.recovery.slip39 import split  # noqa: PLC0415 (not at the peer's start)
+
+    contents, name = [], token_hex(8)
+    for keeper, clear in zip(keepers, split(identity, threshold, len(keepers)), strict=True):
+        public = curve_public(keeper)
+        assert public is not None, "a friend has signed a follow, so the key is valid"
+        box = crypto_box_seal(_label(identity.id) + clear.encode(), public)
+        share = Share(name, threshold, b64encode(box).decode(), _prover(clear).id)
+        contents.append(encode_letter(share, identity.id, keeper))
+    return contents
+
+
+def open_share(keyring: Keyring, owner: FeedId, box: str) -> str | None:
+    """Return a share in clear; None if it is sealed for others, or is not this owner's."""
+    try:
+        plain = keyring.open_sealed(b64decode(box)) or b""
+        return plain[len(label) :].decode() if plain.startswith(label := _label(owner)) else None
+    except ValueError:
+        return None
+
+
+def prove(clear: str, drill: MsgId) -> Proof:
+    """Return the answer to a drill."""
+    return Proof(drill, encode_signature(_prover(clear).sign(_statement(drill))))
+
+
+def _label(owner: FeedId) -> bytes:
+    return f"=lichen-share:{owner}:".encode()
+
+
+def _statement(drill: MsgId) -> bytes:
+    return f"=lichen-share-proof:{drill}".encode()
+
+
+def _prover(clear: str) -> Identity:
+    return generate_identity(hmac.digest(clear.encode(), b"lichen key for proofs", "sha256"))

@@ -1,0 +1,310 @@
+"""The shares that the owner has given and those that the owner keeps, and their drills.
+
+All of it is read from private messages, so it returns with the feeds after a restore. Only the
+newest few messages of people whom the owner follows or followed are ever decrypted here.
+"""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager, suppress
+from typing import Final, Generic, Literal, TypeVar
+
+import msgspec
+
+from lichen.features.recovery.share_messages import (
+    Drill,
+    Proof,
+    Share,
+    encode_letter,
+    open_share,
+    prove,
+)
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.interface.hooks import ActivityItem, Duty
+from lichen.node.interface.peer import Peer
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.people.moves import successions
+from lichen.people.network import as_marks, feeds_marked, network_of
+from lichen.store.log import Stored, feed_mark
+from lichen.store.views.rows import decode_row
+from lichen.store.views.shares import SHARE, SharesView
+from lichen.words import N_
+
+SETS_MAX: Final = 4
+"""The newest shares of one person that are used. An answer carries them all."""
+DRILL_PAUSE_S: Final = 3 * 86_400
+"""Between two drills of one share, so that the next limit delays no honest owner."""
+PROOFS_PER_WEEK_MAX: Final = 3
+"""Automatic answers to one person. Each stays in the own feed for good."""
+RETRY_S: Final = 60.0
+"""How often an answer is tried again while it cannot be published."""
+
+State = Literal["unchecked", "asked", "confirmed", "failed", "moved", "blocked"]
+STATES: Final = {
+    "unchecked": N_("Not checked yet"),
+    "asked": N_("Has not answered yet"),
+    "confirmed": N_("Has the share"),
+    "failed": N_("Could not show that they have the share"),
+    "moved": N_("Seems to have moved to a new identity. Give new shares."),
+    "blocked": N_("One of you blocks the other. Give new shares."),
+}
+Content = TypeVar("Content", Share, Drill, Proof)
+
+
+class Keeper(msgspec.Struct, frozen=True, rename="camel"):
+    """A friend with a share. ``is_due``: a drill would ask them now."""
+
+    id: FeedId
+    share: MsgId
+    state: State
+    answered_at: float | None
+    is_due: bool
+
+
+class Given(msgspec.Struct, frozen=True, rename="camel"):
+    """The owner's newest set. ``confirmed`` counts the keepers in that state."""
+
+    threshold: int
+    given_at: float
+    keepers: list[Keeper]
+    confirmed: int
+
+    def describe(self) -> str:
+        """Return a phrase that says whether enough friends have answered."""
+        counts = {"count": self.confirmed, "all": len(self.keepers), "needed": self.threshold}
+        if self.confirmed >= self.threshold:
+            return N_("Enough shares are confirmed: {count} of {all}, {needed} needed.", **counts)
+        return N_("Too few shares are confirmed: {count} of {all}, {needed} needed.", **counts)
+
+
+class Kept(msgspec.Struct, frozen=True, rename="camel"):
+    """The sealed shares of somebody else, newest first, and that person's public name."""
+
+    owner: FeedId
+    name: str
+    boxes: list[str]
+    has_moved: bool
+
+
+class Shares(msgspec.Struct, frozen=True):
+    """What was given and is kept, who could be given a share, and the owner's public name."""
+
+    given: Given | None
+    kept: list[Kept]
+    friends: list[FeedId]
+    name: str
+
+
+class _Letter(msgspec.Struct, Generic[Content], frozen=True):
+    stored: Stored
+    content: Content
+
+    @property
+    def at_s(self) -> float:
+        """When it was written. After a restore, the time of receipt is much later."""
+        return max(0, min(decode_row(self.stored).timestamp, self.stored.received_ms)) / 1000
+
+
+def _newest(
+    peer: Peer, kind: type[Content], author: FeedId, reader: FeedId, count: int = 1
+) -> list[_Letter[Content]]:
+    """Return the well-formed ones among the newest messages of a kind, newest first."""
+    rows = peer.private.views.read(
+        "SELECT received_no FROM private_shares WHERE type = ? AND author = ? AND reader = ?"
+        " ORDER BY sequence DESC LIMIT ?",
+        (str(kind.__struct_config__.tag), feed_mark(author), feed_mark(reader), count),
+    )
+    letters = []
+    for stored in peer.log.at_numbers([int(str(number)) for (number,) in rows]):
+        if opened := peer.private.get(stored.key):
+            with suppress(msgspec.ValidationError):
+                letters.append(_Letter(stored, msgspec.convert(opened.content, kind)))
+    return sorted(letters, key=lambda each: -each.stored.sequence)
+
+
+def _owners(peer: Peer, feeds: Iterable[FeedId]) -> list[FeedId]:
+    """Return those of some feeds that have sent a share."""
+    rows = peer.private.views.read(
+        "SELECT value FROM json_each(?)"
+        " WHERE EXISTS (SELECT 1 FROM private_shares WHERE type = ? AND author = value)",
+        (as_marks([*feeds]), SHARE),
+    )
+    return sorted(feeds_marked(peer, (mark for (mark,) in rows)))
+
+
+def _moved(peer: Peer, feeds: list[FeedId]) -> set[FeedId]:
+    """Return the feeds with a successor that is credible, and that the owner has not dismissed."""
+    network = network_of(peer, peer.id)
+    return {feed for feed in feeds if feed in network.successors} | {
+        each.old
+        for each in successions(peer, network, feeds)
+        for claim in each.claims
+        if claim.state != "dismissed" and (claim.is_signed or claim.is_near)
+    }
+
+
+async def read_shares(context: Context, peer: Peer) -> Shares:
+    """Return the state of all shares."""
+    await peer.folded()
+    await peer.private.folded(SharesView.name)
+    own, graph = peer.id, context.shell.core.graph
+    edges = {feed: (value, graph.value(feed, own)) for feed, value in peer.relations().items()}
+    for feed in peer.private.own_ids:
+        edges.pop(feed, None)
+    blocked = {feed for feed, values in edges.items() if BLOCK in values}
+    given = await asyncio.to_thread(_given, peer, [*edges], blocked)
+    known = [feed for feed, values in edges.items() if values[0] != BLOCK]
+    owners = await asyncio.to_thread(_owners, peer, known)
+    moved, faces = await asyncio.to_thread(_moved, peer, owners), await peer.faces(owners)
+    kept = [
+        Kept(owner, faces[owner].public_name or "", boxes, owner in moved)
+        for owner in owners
+        if (boxes := await asyncio.to_thread(_boxes, peer, owner))
+    ]
+    friends = [feed for feed, values in edges.items() if values == (FOLLOW, FOLLOW)]
+    return Shares(given, kept, friends, faces[own].public_name or "")
+
+
+def _boxes(peer: Peer, owner: FeedId) -> list[str]:
+    found = (_newest(peer, Share, owner, own, SETS_MAX) for own in peer.private.own_ids)
+    return [share.content.box for shares in found for share in shares][:SETS_MAX]
+
+
+def _given(peer: Peer, feeds: list[FeedId], blocked: set[FeedId]) -> Given | None:
+    rows = peer.private.views.read(
+        "SELECT DISTINCT reader FROM private_shares WHERE type = ? AND author = ?",
+        (SHARE, feed_mark(peer.id)),
+    )
+    readers = [feed for feed in feeds if (feed_mark(feed),) in rows]
+    shares = {feed: each for feed in readers for each in _newest(peer, Share, peer.id, feed)}
+    if not shares:
+        return None
+    last = max(shares.values(), key=lambda each: each.stored.sequence)
+    gone: dict[FeedId, State] = dict.fromkeys(blocked, "blocked")
+    gone |= dict.fromkeys(_moved(peer, readers), "moved")
+    keepers = [
+        _keeper(peer, feed, share, gone.get(feed))
+        for feed, share in sorted(shares.items(), key=lambda item: item[1].stored.sequence)
+        if share.content.set == last.content.set
+    ]
+    confirmed = sum(each.state == "confirmed" for each in keepers)
+    return Given(last.content.threshold, last.at_s, keepers, confirmed)
+
+
+def _keeper(peer: Peer, feed: FeedId, share: _Letter[Share], gone: State | None) -> Keeper:
+    state: State = "unchecked"
+    proof = next(iter(_newest(peer, Proof, feed, peer.id)), None)
+    answered_at = proof.at_s if proof and proof.content.fits(share.content) else None
+    key, is_due = share.stored.key, True
+    for drill in _newest(peer, Drill, peer.id, feed):
+        if drill.content.share != key:
+            continue
+        if proof is None or proof.content.drill != drill.stored.key:
+            state, is_due = "asked", False  # the question stays open, so asking again adds nothing
+        else:
+            state = "failed" if answered_at is None else "confirmed"
+            is_due = time.time() >= drill.at_s + DRILL_PAUSE_S
+    return Keeper(feed, key, gone or state, answered_at, is_due and not gone)
+
+
+async def start_drill(context: Context, peer: Peer) -> list[FeedId]:
+    """Ask the keepers who are due, and return them. Raises ApiError."""
+    async with context.lock("drill"):
+        if (given := (await read_shares(context, peer)).given) is None:
+            raise ApiError("not-found", N_("You have not given any shares."))
+        due = [each for each in given.keepers if each.is_due]
+        if due:
+            await peer.publish([encode_letter(Drill(each.share), peer.id, each.id) for each in due])
+    return [each.id for each in due]
+
+
+async def answer_drills(context: Context, peer: Peer) -> bool:
+    """Answer the newest drill of each followed owner; return False if something must wait."""
+    async with context.lock("proofs"):
+        with suppress(ApiError), store_errors():  # publishing waits, or the disk is full
+            last_no = peer.log.last_no
+            await peer.private.folded(SharesView.name)
+            if not peer.private.views.shows(SharesView.name, last_no):
+                return False  # the own earlier answers may be missing
+            proofs, is_all = await _read_due(context, peer)
+            if proofs:
+                await peer.publish(proofs)
+            return is_all
+    return False
+
+
+async def drill_duties(service: Service) -> list[Duty]:
+    """Return a duty if any drill is unanswered."""
+    peer = service.peer_for("")
+    await peer.private.folded(SharesView.name)
+    proofs, _ = await _read_due(service.context, peer)
+    sentence = N_("Tell a friend that you still keep a share of their key")
+    return [Duty(sentence, "/recovery/shares#kept")] if proofs else []
+
+
+async def _read_due(context: Context, peer: Peer) -> tuple[list[JsonValue], bool]:
+    follows = [feed for feed, value in peer.relations().items() if value == FOLLOW]
+    return await asyncio.to_thread(_due_proofs, context.keyring, peer, follows)
+
+
+def _due_proofs(keys: Keyring, peer: Peer, follows: list[FeedId]) -> tuple[list[JsonValue], bool]:
+    proofs, is_all = [], True
+    for owner in _owners(peer, follows):
+        for drill in _newest(peer, Drill, owner, peer.id):
+            earlier = _newest(peer, Proof, peer.id, owner, PROOFS_PER_WEEK_MAX)
+            if any(each.content.drill == drill.stored.key for each in earlier):
+                continue
+            if sum(each.at_s > time.time() - 7 * 86_400 for each in earlier) == PROOFS_PER_WEEK_MAX:
+                is_all = False
+                continue
+            proofs += [
+                encode_letter(prove(clear, drill.stored.key), peer.id, owner)
+                for share in _newest(peer, Share, owner, peer.id, SETS_MAX)
+                if share.stored.key == drill.content.share
+                and (clear := open_share(keys, owner, share.content.box))
+            ]
+    return proofs, is_all
+
+
+@asynccontextmanager
+async def answering(service: Service) -> AsyncIterator[None]:
+    """During the block, answer drills whenever the log has grown, at most once a second."""
+    async with asyncio.TaskGroup() as tasks:
+        task = tasks.create_task(_keep_answering(service.context, service.peer_for("")))
+        yield
+        task.cancel()
+
+
+async def _keep_answering(context: Context, peer: Peer) -> None:
+    while True:
+        await asyncio.sleep(1)
+        growth = peer.growth()
+        if not peer.private.views.shows(SharesView.name, peer.log.last_no):
+            continue  # waiting for the view would have it folded before more urgent ones
+        await wait_at_most(None if await answer_drills(context, peer) else RETRY_S, growth.wait())
+
+
+async def share_items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
+    """Return an item for Activity about each followed person whose share the owner keeps."""
+
+    def read() -> list[ActivityItem]:
+        sentence = N_("{name} gave you a share of their key to keep", name="{name}")
+        return [
+            ActivityItem(
+                *(f"share {owner}", share.stored.key, owner, sentence, "", "/recovery/shares#kept"),
+                share.stored.received_ms,
+                is_private=True,
+            )
+            for owner in _owners(peer, network_of(peer, peer.id).follows)
+            for share in _newest(peer, Share, owner, peer.id)
+        ]
+
+    await peer.private.folded(SharesView.name)
+    return await asyncio.to_thread(read)

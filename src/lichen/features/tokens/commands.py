@@ -1,0 +1,84 @@
+"""``token``: create, list and revoke tokens for the HTTP interface."""
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command, command_group
+from lichen.cli.exits import Exit
+from lichen.cli.ids import Names
+from lichen.cli.rows import print_rows
+from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
+from lichen.cli.words import WORDS, _
+from lichen.features.tokens import api
+from lichen.node.times import span_s
+
+
+def _parse_lifetime(text: str) -> float | None:
+    seconds = span_s(text.strip())
+    if seconds is None and text.lower() != "never":
+        words = _("{value} is not a time. Examples: {examples}")
+        raise click.BadParameter(words.format(value=text, examples="12h, 30d, 6mo, 1y, never"))
+    return seconds
+
+
+@command(
+    "create",
+    examples=(
+        "lichen token create reader",
+        "lichen token create weather --scope publish:post --expires 30d",
+    ),
+)
+@click.argument("name")
+@click.option(
+    "--scope",
+    "scopes",
+    multiple=True,
+    metavar="SCOPE",
+    help=_("read (the default), read-private, publish, publish:TYPE or admin; can be repeated."),
+)
+@click.option(
+    "--expires",
+    type=_parse_lifetime,
+    metavar="TIME",
+    help=_("How long the token is valid, such as 30d; default: until it is revoked."),
+)
+async def create_command(
+    session: Session, name: str, scopes: tuple[str, ...], expires: float | None
+) -> None:
+    """Create a token and print it, once."""
+    listed = tuple(scope for each in scopes for scope in each.split(","))
+    made = await session.ask(api.CreateToken(name, listed, expires))
+    session.out.value(made, made.token)
+    session.out.info(_("Copy the token now. It is not shown again."))
+
+
+@command("list", examples=("lichen token list",))
+@since_option
+async def list_command(session: Session, since: Since) -> None:
+    """List the tokens with their scopes."""
+    await print_rows(
+        session,
+        api.ListTokens(),
+        header=(_("Name"), _("Scopes"), _("Valid until")),
+        cells=_cells,
+        empty=since.if_empty(_("No tokens. Create one: lichen token create NAME")),
+        is_shown=lambda token: since.includes(token.created_at * 1000),
+    )
+
+
+def _cells(token: api.TokenRow, _names: Names) -> tuple[str, str, str]:
+    until = WORDS.moment(token.expires_at) if token.expires_at else "-"
+    return token.name, ", ".join(token.scopes), _("Expired") if token.is_expired else until
+
+
+@command("revoke", examples=("lichen token revoke weather",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@click.argument("name")
+async def revoke_command(session: Session, name: str) -> None:
+    """Revoke a token."""
+    revoked = await session.ask(api.RevokeToken(name))
+    session.out.value(revoked, _("The token no longer works."))
+
+
+token_command = command_group(
+    "token", _("Tokens for scripts that use HTTP."), create_command, list_command, revoke_command
+)

@@ -1,0 +1,294 @@
+"""The declaration of an app: its views, API methods, pages and hooks."""
+
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager, nullcontext
+from typing import Any, Literal, TypeVar
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.errors import store_errors
+from lichen.node.interface.circles import CIRCLES
+from lichen.node.interface.hooks import ActivityItem, Composer, Duty
+from lichen.node.interface.page import Page, Shown, Visit, Watch
+from lichen.node.interface.peer import Peer
+from lichen.node.private.messages import Opened
+from lichen.node.runtime.feed_limit import Tie
+from lichen.node.runtime.references import ReferencesView
+from lichen.node.values import finish, phrase_json, to_json  # noqa: F401 (released here)
+from lichen.people.view import NamesView, PrivateNamesView
+from lichen.store.log import Stored
+from lichen.store.pending_writes import track_writes
+from lichen.store.views import View, base_views
+from lichen.store.views.base import RevisionsView
+from lichen.store.views.private import PrivateFilesView, private_base_views
+from lichen.words import Phrase
+
+
+class Encoded(bytes):
+    """JSON text that is sent unchanged, so that a stored message keeps its bytes."""
+
+    __slots__ = ()
+
+
+class Binary(bytes):
+    """A non-empty chunk that is sent as binary data, such as a piece of a blob."""
+
+    __slots__ = ()
+
+
+Item = JsonValue | Encoded | Binary
+"""A value that a method sends or receives."""
+
+
+async def _nothing() -> AsyncIterator[Item]:
+    nothing: tuple[Item, ...] = ()
+    for item in nothing:
+        yield item
+
+
+class Call:
+    """One call of an untyped method: ``peer``, the JSON ``args``, and ``items``.
+
+    ``items`` yields what the caller sends on a sink or duplex stream. The caller is read from only
+    as fast as the method takes them.
+    """
+
+    __slots__ = ("args", "items", "peer")
+
+    def __init__(
+        self, peer: Peer, args: Sequence[JsonValue] = (), items: AsyncIterator[Item] | None = None
+    ) -> None:
+        self.peer = peer
+        self.args = args
+        self.items = _nothing() if items is None else items
+
+    def options(self) -> dict[str, JsonValue]:
+        """Return the first argument if it is an object, else an empty one."""
+        first = self.args[0] if self.args else None
+        return first if isinstance(first, dict) else {}
+
+
+AnyCall = TypeVar("AnyCall", bound=Call)
+Reads = Literal["never", "always", "without arguments"]
+
+
+class Method(msgspec.Struct, frozen=True):
+    """A method of the local API; see ``method_table``, ``answer`` and ``source``.
+
+    ``run`` yields the items for the caller, and resumes when each was taken. ``reads`` says when
+    the method changes nothing; it then also answers while another process holds the data folder.
+    """
+
+    kind: str
+    run: Callable[[Any], AsyncGenerator[Item, None]]
+    reads: Reads = "never"
+    request: type | None = None
+    """The class of its request, if it is typed."""
+    doc: str | None = None
+    """The docstring of its handler, which describes an untyped method in the reference."""
+
+    def only_reads(self, args: Sequence[JsonValue]) -> bool:
+        """Return whether a call with these arguments changes nothing."""
+        return self.reads == "always" or (self.reads == "without arguments" and not args)
+
+
+def answer(
+    handler: Callable[[AnyCall], Awaitable[Item]],
+    *,
+    reads: Reads = "never",
+    lock: str = "",
+    alone: str = "",
+) -> Method:
+    """Return an untyped method that answers with the handler's result.
+
+    Methods with the same ``lock`` run one at a time; ``alone`` is its released name. The answer
+    waits until changed notes and settings are saved. A read mark that cannot be saved fails only
+    a call that has no other answer.
+    """
+    lock = lock or alone
+
+    async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
+        async with call.peer.lock(lock) if lock else nullcontext():
+            with track_writes() as writes:
+                answered = await handler(call)
+            with store_errors():
+                await writes.done(with_drafts=answered is None)
+        yield answered
+
+    return Method("async", run, reads, doc=handler.__doc__)
+
+
+def source(
+    handler: Callable[[AnyCall], AsyncIterator[Item]],
+    *,
+    reads: Reads = "never",
+    kind: str = "source",
+) -> Method:
+    """Return an untyped method that streams the items that the handler yields."""
+
+    async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
+        items = handler(call)
+        try:
+            async for item in items:
+                yield item
+        finally:
+            if isinstance(items, AsyncGenerator):
+                await items.aclose()
+
+    return Method(kind, run, reads, doc=handler.__doc__)
+
+
+def duplex(handler: Callable[[AnyCall], AsyncIterator[Item]]) -> Method:
+    """Return a method whose handler reads ``call.items`` and yields items."""
+    return source(handler, kind="duplex")
+
+
+def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
+    """Return a method whose handler reads ``call.items``. The call ends when it returns."""
+
+    async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
+        await handler(call)
+        async for item in _nothing():
+            yield item
+
+    return Method("sink", run, doc=handler.__doc__)
+
+
+def views_of(apps: "Sequence[App]") -> list[View]:
+    """Return all public views of a peer: the base views, then those of each app."""
+    base = [*base_views(), NamesView(), RevisionsView(), CIRCLES.public]
+    return [*base, *(view for app in apps for view in app.views)]
+
+
+def private_views_of(apps: "Sequence[App]") -> list[View]:
+    """Return all views of decrypted messages: the base views, then those of each app."""
+    base = [*private_base_views(), PrivateFilesView(), PrivateNamesView(), ReferencesView()]
+    return [*base, CIRCLES.private, *(view for app in apps for view in app.private_views)]
+
+
+class NavItem(msgspec.Struct, frozen=True):
+    """An entry of the navigation. ``icon`` is ``APP:NAME``, or the name of a built-in icon."""
+
+    path: str
+    label: Phrase
+    icon: str
+    rank: int = 50
+    """Entries are sorted by this."""
+    watch: str = ""
+    """The name of a ``Watch`` whose answer is shown as a count beside the label, unless it is 0."""
+    within: str = ""
+    """The path of an entry that stands for this one, if an app declares it.
+
+    That entry is current on this one's pages, and shows the sum of both counts. Within ``/``
+    and ``/network`` this one is a tab, which its own page shows with ``web/places.html``.
+    """
+    used: str = ""
+    """The name of a ``Watch`` that answers 1 once the owner uses this place, else 0.
+
+    With it the entry is optional: hidden until then, unless it is switched on in Settings. Every
+    page asks the watch, so it must be cheap.
+    """
+
+
+class Kind(msgspec.Struct, frozen=True):
+    """How messages of one type are shown in threads, on cards and in search results.
+
+    Messages of a type that no app declares are shown as raw JSON.
+    """
+
+    type: str
+    label: Phrase
+    """What such a message is called, for example “Repository”."""
+    title: Callable[[Mapping[str, JsonValue]], str]
+    """Returns a one-line title for a content, which a stranger may have written."""
+    template: str = ""
+    """``APP/FILE.html``, which renders ``entry`` in a thread. Empty: only the title is shown."""
+    path: Callable[[MsgId], str] | None = None
+    """Returns the path of the page for such a message. None: its thread is the page."""
+    on_home: bool = False
+    """Such a message starts a card on Home and on profiles, unless it has a ``root``."""
+    in_groups: bool = False
+    """A private one starts a thread in its group or conversation, unless it has a ``root``.
+
+    In a group it is unread until its own page marks ``peer.private.mark_of(key.encode())`` as read.
+    """
+
+
+Work = Callable[[Peer], AbstractAsyncContextManager[object]]
+"""An app's background work: entered once the peer is serving, and left before it closes."""
+
+
+class App(msgspec.Struct, frozen=True):
+    """The declaration of an app: the value ``APP`` in its module ``app``."""
+
+    name: str
+    """The prefix of the app's templates, static files, icons and notes."""
+    package: str
+    """The Python package with the folders ``templates``, ``static`` and ``locale``."""
+    views: tuple[View, ...] = ()
+    """Tables that are built from the log."""
+    methods: Mapping[str, Method] = {}
+    """The methods of the local API by name, usually from ``method_table``."""
+    pages: tuple[Page, ...] = ()
+    watches: tuple[Watch, ...] = ()
+    places: tuple[NavItem, ...] = ()
+    """Entries of the navigation."""
+    kinds: tuple[Kind, ...] = ()
+    """How the app's types of messages are shown."""
+    work: Work | None = None
+    """Returns an async context manager that is active while the peer is serving."""
+    private_views: tuple[View, ...] = ()
+    """Views of decrypted messages, stored in ``private.db`` and read with ``peer.private.views``.
+
+    Their folds get the decrypted content. Their names must differ from those of all other
+    views, but a table may have the name of one in a public view.
+    """
+    private_path: Callable[[Peer, Opened], str | None] | None = None
+    """Returns the path of the app's page for a private message, or None. Links lead there."""
+    private_pages: tuple[str, ...] | None = None
+    """Paths of the pages that browsers must not cache. None: all, if the app has private views."""
+    message_part: Callable[[Peer, Stored], Shown] | None = None
+    """Returns a template for the page of every message, which gets ``entry`` and ``part.data``."""
+    newest_posts: Callable[[Peer, str, int], Sequence[Stored]] | None = None
+    """Returns up to a number of public posts of a feed, thread or ``#channel``, for Atom."""
+    on_sync: Callable[[Peer], Awaitable[object]] | None = None
+    """Requests data or publishes what is due during ``lichen sync``, which starts no ``work``.
+
+    It is called first, and again once the feeds are caught up, until its result repeats. What it
+    publishes is delivered. An ``ApiError`` fails the sync.
+    """
+    ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
+    """Returns what would lack messages without a feed, even a blocked one. Called in a thread.
+
+    For the owner's own feed it returns what is still in use. That is listed before a move to a new
+    identity, which does not take it over.
+    """
+    open_in_group: Callable[[Peer, str], Awaitable[Sequence[Phrase]]] | None = None
+    """Returns a sentence for each thing that the owner has not settled in a group, such as a debt.
+
+    They are shown before the owner leaves the group, which then needs a confirmation.
+    """
+
+    circle_part: Callable[[Visit, Circle | None], Awaitable[Shown | None]] | None = None
+    """Returns a section for the page of a circle or, for None, for the list of circles.
+
+    Its template gets ``circle`` and ``part.data``. People in ``data["faces"]`` can be named.
+    """
+    composers: tuple[Composer, ...] = ()
+    """Forms that circles, groups and conversations offer."""
+    activity: Callable[[Peer, float], Awaitable[Sequence[ActivityItem]]] | None = None
+    """Returns the app's items for Activity at a time in milliseconds. It is called often."""
+    duties: Callable[[Peer], Awaitable[Sequence[Duty]]] | None = None
+    """Returns what ``work`` would publish now. Home lists that while it waits for the owner."""
+
+    def is_private(self, page: Page) -> bool:
+        """Return whether a page may show private text, so that browsers must not cache it."""
+        if self.private_pages is None:
+            return bool(self.private_views)
+        return page.path in self.private_pages
+
+
+Place = NavItem  # its released name

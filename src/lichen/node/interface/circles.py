@@ -1,0 +1,195 @@
+"""Circles for apps (``peer.circles``): who is a member, and the owner's requests to join.
+
+The rules are in ``feed/circles.py``. The app ``circles`` has the pages and the steward's actions.
+"""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from operator import attrgetter
+from typing import Final
+
+from lichen.feed import circles
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, Circle
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.feed.statements import Statement, addressed
+from lichen.gossip.exchange.replication import FOLLOW
+from lichen.node.errors import ApiError
+from lichen.node.interface.statements import StatementIndex, Statements
+from lichen.node.invites.pending_circles import PendingCircle, pending_circles
+from lichen.node.private.groups import Groups
+from lichen.node.runtime.context import Context
+from lichen.store.log import Stored
+from lichen.words import N_
+
+CIRCLES: Final = StatementIndex(
+    "circles", N_("Circles"), (CIRCLE, MEMBER, CLOSE), circles.subjects_of
+)
+MATCHES_MAX: Final = 20
+"""The circles that are considered for the beginning of an id, and of one followed person."""
+LOCK: Final = "circles"
+"""Serialises the steps that read the minutes and then publish."""
+
+
+class Circles:
+    """The circles whose minutes are stored here, as ``peer.circles``. Reading is thread-safe."""
+
+    __slots__ = ("_context", "_groups", "_of_people", "_statements")
+
+    def __init__(self, context: Context, groups: Groups, statements: Statements) -> None:
+        self._context, self._groups, self._statements = context, groups, statements
+        self._of_people: tuple[object, list[Circle]] = None, []
+        """The circles of the owner and of followed people, with what they depend on."""
+
+    @property
+    def lock(self) -> asyncio.Lock:
+        """The lock for steps that read the minutes and then publish. ``join`` takes it itself."""
+        return self._context.lock(LOCK)
+
+    async def folded(self) -> None:
+        """Wait briefly until the minutes reflect the newest messages."""
+        if self._context.store.extra_views:
+            await self._groups.folded()
+        await self._statements.folded()
+
+    def is_complete(self) -> bool:
+        """Return whether all stored messages are indexed, so that no entry is overlooked."""
+        return self._statements.is_complete()
+
+    def has_feed(self, feed: FeedId) -> bool:
+        """Return whether all stored messages of a feed are indexed."""
+        return self._statements.has_feed(feed)
+
+    def version(self) -> object:
+        """Return a value that changes when a circle may have changed."""
+        return self._statements.version()
+
+    def get(self, circle: str) -> Circle | None:
+        """Return a circle; None if its first message is missing or unreadable."""
+        return self._statements.read(circle, circles.read_circle)
+
+    async def find(self, circle: str) -> Circle:
+        """Return the circle with an id or a name, or the beginning of one. Raises ApiError.
+
+        It waits for the newest messages. Names ignore case. The owner's circles come first, and
+        a circle before the one that it continues.
+        """
+        await self.folded()
+        found = await asyncio.to_thread(self._matches, circle.strip())
+        if not found:
+            hint = N_("Ask a member for a link to it, or accept their invitation to its group.")
+            raise ApiError("not-found", N_("There is no such circle here."), hint)
+        if len(found) > 1:
+            hint = N_("Choose one of: {choices}", choices=", ".join(c.id[:9] for c in found[:9]))
+            raise ApiError("usage", N_("Several circles have this name."), hint)
+        return found[0]
+
+    def _matches(self, text: str) -> list[Circle]:
+        if text.startswith("%"):
+            keys = self._context.store.log.ids_with_prefix(text.removesuffix("…"), MATCHES_MAX)
+            return [*filter(None, map(self.get, [text] if is_msg_id(text) else keys))]
+        name = text.casefold()
+        for listing in (self.joined, self.others) if name else ():
+            named = [(each.name.strip().casefold(), each) for each in listing()]
+            exact = [each for called, each in named if called == name]
+            if found := exact or [each for called, each in named if called.startswith(name)]:
+                continued = {each.continues for each in found}
+                return [each for each in found if each.id not in continued]
+        return []
+
+    def of(self, feed: FeedId) -> list[Circle]:
+        """Return the circles that somebody has founded or ever asked to join, oldest first."""
+        return [*filter(None, map(self.get, self._statements.read(feed, _asked)))]
+
+    def joined(self) -> list[Circle]:
+        """Return the circles that the owner has founded, is in, or waits to be admitted to.
+
+        Only the owner's own messages decide this: anybody can list anybody as a member.
+        """
+        own = self._context.keyring.id
+        return [each for each in self.of(own) if each.has_joined(own) and self._is_open(each)]
+
+    def others(self) -> list[Circle]:
+        """Return the circles of the owner's groups and of followed people, and those left."""
+        own = self._context.keyring.id
+        edges = self._context.shell.core.graph.edges(own)
+        basis, (kept_for, of_people) = (edges, self.version()), self._of_people
+        if kept_for != basis:
+            people = [own, *(feed for feed, value in edges.items() if value == FOLLOW)]
+            of_people = [each for feed in people for each in self.of(feed)[-MATCHES_MAX:]]
+            self._of_people = basis, of_people
+        groups = self._groups.all() if self._context.store.extra_views else []
+        found = [each for info in groups for each in self.in_group(info.id)] + of_people
+        joined = {each.id for each in self.joined()}
+        return [*{each.id: each for each in found if each.id not in joined}.values()]
+
+    def awaited(self) -> dict[MsgId, FeedId]:
+        """Return the founder of each circle that the owner has joined, but that is missing here."""
+        asked = self._statements.read(self._context.keyring.id, _asked)
+        return {key: feed for key, feed in asked.items() if feed and self.get(key) is None}
+
+    def pending(self) -> list[PendingCircle]:
+        """Return the circles of accepted links that the owner could not ask to join yet."""
+        return pending_circles(self._context)
+
+    def in_group(self, group: str) -> list[Circle]:
+        """Return the circles of a private group, in order of receipt."""
+        found = map(self.get, self._statements.read(group, _founded))
+        return [each for each in found if each is not None and each.group == group]
+
+    def successors(self, circle: Circle) -> list[Circle]:
+        """Return the circles that continue one, if somebody who was in it has founded them."""
+        found = filter(None, map(self.get, self._statements.read(circle.id, _founded)))
+        return [e for e in found if e.continues == circle.id and e.founder in circle.ever_members]
+
+    async def publish(self, content: Mapping[str, JsonValue], circle: Circle) -> Stored:
+        """Publish content for the readers of a circle, with its id as ``circle``.
+
+        Returns once it is durable. Raises ApiError.
+        """
+        whole = addressed({**content, "circle": circle.id}, circle.readers)
+        return (await self._context.publish([whole]))[0]
+
+    async def join(self, circle: str) -> Stored | None:
+        """Ask to join a circle; return None if that is not needed. Raises ApiError."""
+        own = self._context.keyring.id
+        async with self._context.lock(LOCK):
+            found = await self.find(circle)
+            if found.has_joined(own):
+                return None
+            if own not in found.members:
+                check_room(found, 1)
+            request = circles.encode_request(found.id, found.founder, found.last, is_joined=True)
+            return await self.publish(request, found)
+
+    def _is_open(self, circle: Circle) -> bool:
+        """Return whether the owner can still write to a circle."""
+        info = None if circle.group is None else self._groups.get(circle.group)
+        return circle.group is None or (info is not None and not info.is_left)
+
+
+def check_room(circle: Circle, count: int) -> None:
+    """Raise ApiError unless a circle can take ``count`` more members."""
+    if len(circle.members) + count > MEMBERS_MAX:
+        raise ApiError(
+            "limit",
+            N_("A circle has at most {most} members.", most=MEMBERS_MAX),
+            N_("Form several circles, and give each a seat in a circle of circles."),
+        )
+
+
+def _asked(feed: str, statements: Sequence[Statement]) -> dict[MsgId, FeedId | None]:
+    """Return a feed's circles, each with its founder if the feed's latest request is to join."""
+    found: dict[MsgId, FeedId | None] = {}
+    for each in sorted(statements, key=attrgetter("sequence")):
+        key, founder = each.content.get("circle"), each.content.get("founder")
+        if each.author == feed and circles.is_founding(each):
+            found[each.key] = each.author
+        elif each.author == feed and is_msg_id(key) and "joined" in each.content:
+            found[key] = founder if each.content["joined"] and is_feed_id(founder) else None
+    return found
+
+
+def _founded(_subject: str, statements: Sequence[Statement]) -> list[MsgId]:
+    return [each.key for each in statements if circles.is_founding(each)]

@@ -1,0 +1,147 @@
+"""Pages of an app: each is a function from a ``Visit`` to an answer.
+
+Apps do not handle HTTP. The package ``web`` turns requests into visits and answers into responses.
+Before that it checks host, origin, and the owner's session or a read-only token.
+"""
+
+import hashlib
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+
+if TYPE_CHECKING:
+    from lichen.node.interface.peer import Peer
+    from lichen.node.runtime.service import Service
+    from lichen.words import Words
+
+
+OWN_PAGES = "web"
+"""The app name of Lichen's own pages."""
+
+
+class Upload(msgspec.Struct, frozen=True):
+    """A file that was sent with a form."""
+
+    name: str
+    data: bytes
+
+
+class Visit(msgspec.Struct, frozen=True):
+    """One request for a page. ``path`` has the values of the braces in the page's path."""
+
+    peer: "Peer"
+    words: "Words"
+    now: float
+    """The time of the request, in seconds since 1970."""
+    path: Mapping[str, str] = {}
+    query: Mapping[str, str] = {}
+    form: Mapping[str, str] = {}
+    uploads: Mapping[str, Upload] = {}
+    origin: str = ""
+    """The start of this peer's URLs, such as ``http://127.0.0.1:8990``."""
+    feed_url: Callable[[str], str] = str
+    """Returns the URL of a page with ``is_feed``, with a token for that path but any query."""
+    device: str = ""
+    """The name of the paired device that asks. Empty on the peer's own computer."""
+
+
+class OwnVisit(Visit, frozen=True, kw_only=True):
+    """The visit that Lichen's own pages get."""
+
+    service: "Service"
+
+    def for_app(self, app: str) -> Visit:
+        """Return the visit as the pages of an app get it."""
+        if app == OWN_PAGES:
+            return self
+        fields = {name: getattr(self, name) for name in Visit.__struct_fields__}
+        return Visit(**{**fields, "peer": self.service.peer_for(app)})
+
+
+class Shown(msgspec.Struct, frozen=True):
+    """An answer that renders the template ``APP/FILE.html`` with data."""
+
+    template: str
+    data: Mapping[str, object] = {}
+    status: int = 200
+
+
+class Moved(msgspec.Struct, frozen=True):
+    """An answer that redirects to another path, as an accepted form does."""
+
+    to: str
+
+
+class Sent(msgspec.Struct, frozen=True):
+    """An answer that sends bytes unchanged."""
+
+    body: bytes
+    media_type: str
+    headers: Mapping[str, str] = {}
+    is_immutable: bool = False
+    """The path never gives other bytes, so browsers may cache them."""
+
+
+class Download(msgspec.Struct, frozen=True):
+    """An answer that sends a file to save. ``pieces`` runs in threads, at the browser's pace."""
+
+    pieces: Iterator[bytes]
+    media_type: str
+    name: str
+
+
+Answer = Shown | Moved | Sent | Download
+"""What the function of a page returns."""
+
+
+class Page(msgspec.Struct, frozen=True):
+    """A path and its function. ``GET`` must publish nothing; forms use ``POST``."""
+
+    path: str
+    function: Callable[[Any], Awaitable[Answer]]
+    """Takes a ``Visit`` and returns an ``Answer``."""
+    method: str = "GET"
+    is_feed: bool = False
+    """Also served without a session, at ``visit.feed_url``. It must answer a public ``Sent``."""
+    retry_invite: Callable[[Visit, str, ApiError], Awaitable[Answer]] | None = None
+    """Renders the page again when an invite that was entered on it has failed."""
+    is_fetch: bool = False
+    """For plain git: it takes a token, not a session. The body is ``visit.uploads["body"]``."""
+    is_everyday: bool = False
+    """Paired devices, such as a phone, may use it too; see ``everyday``."""
+
+
+class Watch(msgspec.Struct, frozen=True):
+    """A named query that an open page runs again whenever the log has grown."""
+
+    name: str
+    function: Callable[[Any], Awaitable[JsonValue]]
+    """Takes a ``Visit`` and returns JSON."""
+    is_polled: bool = False
+    """The result can change without a message, so the query also runs every second."""
+    is_everyday: bool = False
+    """Paired devices may use it too."""
+
+
+Route = TypeVar("Route", Page, Watch)
+
+
+def everyday(*routes: Route) -> tuple[Route, ...]:
+    """Open pages or watches to paired devices. All others work only on the peer's computer.
+
+    Leave out whatever shows a secret or a token, touches files of the computer, or runs a program.
+    """
+    return tuple(msgspec.structs.replace(route, is_everyday=True) for route in routes)
+
+
+def digest_of(shown: object) -> str:
+    """Return a short hash of a value, as the result of a ``Watch``."""
+    try:
+        data = msgspec.json.encode(shown)
+    except UnicodeEncodeError:  # a path that is not UTF-8
+        data = ascii(shown).encode()
+    return hashlib.sha256(data).hexdigest()[:16]

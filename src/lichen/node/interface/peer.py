@@ -1,0 +1,478 @@
+"""An app's interface to its peer: reading, publishing, people, blobs and notes.
+
+It exposes no key, socket or database file. It is not a sandbox: an installed app is trusted code.
+"""
+
+import asyncio
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from concurrent.futures import Future
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar, cast
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.formats.sealing import Sequel
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.gossip.exchange.replication import BLOCK
+from lichen.node.interface.circles import CIRCLES, Circles
+from lichen.node.interface.delivery import Deliveries
+from lichen.node.interface.delivery_state import Delivery, Obstacle
+from lichen.node.interface.hooks import Composer
+from lichen.node.interface.released import Desk, Further
+from lichen.node.interface.replication import Replication
+from lichen.node.interface.statements import StatementIndex, Statements
+from lichen.node.interface.storage import Storage
+from lichen.node.net.blobs import PeerBlobs
+from lichen.node.private.facts import Facts
+from lichen.node.private.groups import Groups
+from lichen.node.private.messages import PrivateMessages
+from lichen.node.recovery.checked_words import is_checked
+from lichen.node.runtime import limits
+from lichen.node.runtime.autostart import Autostart
+from lichen.node.runtime.key_guard import KeyGuard
+from lichen.node.tasks import wait_at_most
+from lichen.people.faces import Face, faces
+from lichen.people.known import known_people
+from lichen.people.network import network_of
+from lichen.people.view import MovesView, NamesView
+from lichen.store.current_log import CurrentLog
+from lichen.store.drafts import Drafts
+from lichen.store.log import Log, Stored
+from lichen.store.views import base_views
+from lichen.store.views.base import RevisionsView
+from lichen.store.views.queries import LimitedViews, Views
+from lichen.system.files import make_folder
+
+if TYPE_CHECKING:
+    from lichen.node.interface.app import App
+    from lichen.node.runtime.service import Service
+
+Made = TypeVar("Made")
+
+APPS_FOLDER = "apps"
+BASE_VIEWS = frozenset(
+    view.name for view in [*base_views(), NamesView(), MovesView(), RevisionsView(), CIRCLES.public]
+)
+"""The views that every app may read: types and links, contacts, names, moves and circles."""
+CANDIDATES_MAX = 20
+"""Ids that are returned for one prefix."""
+_RELEASED_NOTES = {("social", "welcomed"): "welcomed"}
+"""Notes that version 0.1 stored under another name."""
+
+
+class Status(msgspec.Struct, frozen=True):
+    """The peer's addresses and neighbours, and whether it may publish."""
+
+    is_guarded: bool
+    """Publishing is blocked: the own feed is being fetched from peers, or publishing is paused.
+
+    For an app's ``work`` and ``on_sync`` it stays blocked until the owner publishes or confirms.
+    """
+    addresses: tuple[str, ...]
+    lan_mode: str
+    nearby: tuple[tuple[FeedId, str], ...]
+    """Peers that were seen on the local network and are not connected, with their addresses."""
+    has_proxy: bool = False
+    has_met: bool = False
+    """Clocks were exchanged with some peer, in this run or an earlier one."""
+    is_paused: bool = False
+    """Publishing waits for the owner: the data folder is a copy, or the own feed is forked."""
+    rooms: tuple[tuple[FeedId, str], ...] = ()
+    """The joined rooms, each with its name."""
+    device_count: int = 0
+    """The number of paired devices."""
+    has_checked_words: bool = False
+    """The owner has shown to have the recovery words."""
+
+
+class Peer:
+    """The running peer, as one app sees it. Reading is allowed from any thread."""
+
+    __slots__ = (
+        "__weakref__",
+        "_app",
+        "_deliveries",
+        "_last_faces",
+        "_last_known",
+        "_log",
+        "_private",
+        "_service",
+        "_shared",
+        "_views",
+    )
+
+    def __init__(
+        self,
+        service: "Service",
+        app: str,
+        views: Collection[str] = (),
+        private_views: Collection[str] = (),
+    ) -> None:
+        """Take the names of the app's own views."""
+        self._service = service
+        self._app = app
+        self._last_faces: tuple[object, Mapping[FeedId, Face]] = None, {}
+        self._last_known: tuple[object, frozenset[FeedId]] = None, frozenset()
+        self._shared: dict[object, object] = {}
+        self._log = CurrentLog(service.store.log, service.store.views)
+        self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
+        self._deliveries = Deliveries(service.context)
+        self._private = self._open_private([*private_views, CIRCLES.private.name])
+
+    def _open_private(self, views: Collection[str]) -> PrivateMessages:
+        return PrivateMessages(self._service.context, views, self._service.private_path)
+
+    @property
+    def id(self) -> FeedId:
+        """The id of the owner's feed."""
+        return self._service.keyring.id
+
+    # Reading
+
+    @property
+    def log(self) -> Log:
+        """All messages, with their authors' edits and deletions applied."""
+        return self._log
+
+    @property
+    def views(self) -> Views:
+        """The app's own tables and the base views."""
+        return self._views
+
+    def own(self) -> FeedId:
+        """Return ``id``; for the protocol ``Records``."""
+        return self.id
+
+    def relations(self) -> Mapping[FeedId, int]:
+        """Return the owner's ``relation`` to every feed that has one, private blocks included."""
+        return self._service.shell.core.graph.edges(self.id)
+
+    def known_facts(self) -> Facts:
+        """Return ``private.facts``; for the protocol ``Records``."""
+        return self.private.facts
+
+    def home_types(self) -> list[str]:
+        """Return the message types of all apps that start a card on Home and on profiles."""
+        return [kind.type for app in self._service.apps for kind in app.kinds if kind.on_home]
+
+    def read_to(self, thread: MsgId) -> int:
+        """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
+        return self._service.store.local.read_marks.read_to(thread)
+
+    def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
+        """Record that a thread was read up to a message. A mark only moves forward."""
+        return self._service.store.local.read_marks.mark_read(thread, received_no)
+
+    async def folded(self, *views: str) -> None:
+        """Wait briefly until these views, or all public ones, have the newest messages.
+
+        ``views.behind`` says what is still missing.
+        """
+        await self._service.context.folded(*views)
+
+    async def folded_all(
+        self, timeout_s: float = limits.FOLD_S_MAX, *, patience_s: float = 0
+    ) -> None:
+        """Wait until all public views have the whole log, for at most ``timeout_s``."""
+        everything = asyncio.wrap_future(self._service.store.wait_folded())
+        await wait_at_most(patience_s or timeout_s, everything)  # the latter is its released name
+
+    def growth(self) -> asyncio.Event:
+        """Return an event that is set when the log next grows. Get it before reading."""
+        return self._service.hub.growth()
+
+    # Publishing
+
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
+        """Sign contents as the next own messages, and return them once they are durable.
+
+        All of them are published, or none. A public content that needs the id of an earlier one is
+        given as a function of the messages before it. Raises ApiError.
+        """
+        return await self._service.context.publish(contents)
+
+    def copies(self, sequence: int) -> int:
+        """Return how many peers have confirmed that they have an own message."""
+        return self._service.shell.copies.count(sequence)
+
+    def delivery(self, key: MsgId) -> Delivery | None:
+        """Return how far one of the owner's private messages has come, and who has it.
+
+        Returns None for any other message, and for a note to oneself. It asks nobody.
+        """
+        opened = self.private.get(key)
+        return None if opened is None else self._deliveries.of(opened, self.groups)
+
+    def unreachable(self, feeds: Iterable[FeedId]) -> dict[FeedId, Obstacle]:
+        """Return those people whom the owner's messages are not known to reach. It asks nobody.
+
+        The reason for each is ``no-route``, ``blocks-you`` or ``you-block``.
+        """
+        return self._deliveries.obstacles(feeds, self.groups)
+
+    async def has_copy(self, feed: FeedId, blobs: Sequence[str], sequence: int) -> bool:
+        """Ask a connected peer whether it has these blobs, and the own feed up to a message."""
+        shell = self._service.shell
+        return await shell.copies.confirm(shell.relays, feed, blobs, sequence)
+
+    def lock(self, name: str) -> asyncio.Lock:
+        """Return the named lock, for steps that check a state and then publish."""
+        return self._service.lock(name)
+
+    @property
+    def private(self) -> PrivateMessages:
+        """The private messages that the owner can read, and a way to write them."""
+        return self._private
+
+    @property
+    def groups(self) -> Groups:
+        """The private groups that the owner is in."""
+        return self._service.groups
+
+    @property
+    def circles(self) -> Circles:
+        """Circles and their members."""
+        if Circles not in self._shared:
+            context, groups = self._service.context, self._service.groups
+            self._shared[Circles] = Circles(context, groups, self.statements(CIRCLES))
+        return cast("Circles", self._shared[Circles])
+
+    def statements(self, index: StatementIndex) -> Statements:
+        """Return the reader for one of the app's indexes."""
+        if index not in self._shared:
+            self._shared[index] = Statements(self, index)
+        return cast("Statements", self._shared[index])
+
+    # Other apps
+
+    def composers(self, *places: str) -> list[Composer]:
+        """Return the forms that apps offer in any of these kinds of places."""
+        offered = (each for app in self._service.apps for each in app.composers)
+        return [each for each in offered if not set(places).isdisjoint(each.places)]
+
+    def apps(self) -> "list[tuple[App, Peer]]":
+        """Return each app with the peer that its hooks get; for the functions of the SDK."""
+        return [(app, self._service.peer_for(app.name)) for app in self._service.apps]
+
+    # People
+
+    def relation(self, feed: FeedId) -> int | None:
+        """Return the owner's current relation to a feed.
+
+        1: follows. -1: blocks. -2: no longer either. None: there never was one.
+        """
+        return self._service.context.relation(feed)
+
+    def real_relation(self, feed: FeedId) -> int | None:
+        """Return ``relation``, with private blocks even for a public token; never show it."""
+        return Peer.relation(self, feed)
+
+    def known(self) -> frozenset[FeedId]:
+        """Return the owner, the followed people, and the members of joined circles and groups.
+
+        What anybody else sends unasked belongs under Requests. Being invited or added to a circle
+        or group makes nobody known. The same object is returned until the people change.
+        """
+        network, fellows = network_of(self, self.id), self._fellows()
+        basis, known = self._last_known
+        if basis != (network, fellows):
+            known = known_people(network, (feed for each in fellows for feed in each))
+            self._last_known = (network, fellows), known
+        return known
+
+    def _fellows(self) -> tuple[Collection[FeedId], ...]:
+        return self._service.circle_feeds.needs.fellows, self._service.groups.memberships.fetched
+
+    def replicates(self, feed: FeedId) -> bool:
+        """Return whether this peer replicates a feed.
+
+        It replicates its own, those within the set number of hops, members of the owner's groups,
+        and the feeds of the owner's circles.
+        """
+        core = self._service.shell.core
+        is_near = 0 <= core.hops().get(feed, -1) <= self._service.hops_max
+        in_circle = feed in self._service.circle_feeds.needs.feeds
+        is_needed = in_circle and core.graph.value(self.id, feed) != BLOCK
+        return feed == self.id or is_near or is_needed or core.is_member(feed)
+
+    def neighbours(self) -> list[FeedId]:
+        """Return the connected peers in the order in which they connected, without rooms."""
+        peers = self._service.shell.core.snapshot().peers
+        return [peer.peer for peer in peers if peer.peer not in self._service.rooms.joined]
+
+    def private_names(self) -> Mapping[str, str]:
+        """Return the names that the owner gave in private, by subject. Never publish one."""
+        return self.private.names()
+
+    def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
+        """Return the ``name`` and ``image`` of strangers to whom the owner has connected."""
+        return self._service.shell.core.introductions()
+
+    def introductions_version(self) -> list[tuple[str, bool]]:
+        """Return a value that changes when the name or picture of such a stranger arrives."""
+        return [
+            (about.get("name", ""), self.blobs.size(BlobId(about.get("image", ""))) is None)
+            for about in self.introductions().values()
+        ]
+
+    async def faces(
+        self, feeds: Iterable[FeedId], *, unpictured: Container[FeedId] = ()
+    ) -> dict[FeedId, Face]:
+        """Return the name and picture of these feeds and of the owner.
+
+        A picture that is not stored here is left out. It is requested if its feed is replicated, so
+        a stranger or a blocked person cannot make this peer fetch anything. The pictures of
+        ``unpictured``, such as the senders of requests, are neither shown nor requested.
+        """
+        found = dict(await asyncio.to_thread(self._faces, {self.id, *feeds}))
+        for feed, face in found.items():
+            if face.image and (feed in unpictured or self.blobs.size(face.image) is None):
+                if feed not in unpictured and self.replicates(feed):
+                    self.blobs.want(face.image)
+                found[feed] = msgspec.structs.replace(face, image=None)
+        return found
+
+    def _faces(self, feeds: set[FeedId]) -> Mapping[FeedId, Face]:
+        """Return faces, or the last result if it holds: a live page asks for the same ones."""
+        changes = self.views.changes(NamesView.name), self.views.changes("contacts")
+        network = network_of(self, self.id)
+        basis = feeds, changes, network, self.private_names(), self.introductions()
+        known, found = self._last_faces
+        if known != basis:
+            found = faces(self, self.id, feeds, network=network)
+            self._last_faces = basis, found
+        return found
+
+    # Files, notes, programs
+
+    @property
+    def blobs(self) -> PeerBlobs:
+        """The peer's blobs: add, request and read them."""
+        return self._service.blobs
+
+    @property
+    def replication(self) -> Replication:
+        """The app's requests for feeds and blobs beyond the follow graph."""
+        return Replication(self._service.context, self._app)
+
+    @property
+    def key_guard(self) -> KeyGuard:
+        """The check that refuses to publish the key of a private file; ``publish`` uses it."""
+        return self._service.key_guard
+
+    @property
+    def storage(self) -> Storage:
+        """The sizes of feeds, the limit per feed, and the removal of a feed."""
+        service = self._service
+        return Storage(service.context, service.feed_limit, service.groups.memberships)
+
+    def shared(self, make: "Callable[[Peer], Made]") -> Made:
+        """Return ``make(peer)``, called once in a run, for the app's work, methods and pages.
+
+        ``make`` gets the owner's peer, even if a JSON twin asks first.
+        """
+        peer = self._service.peer_for(self._app)
+        if peer is not self:
+            return peer.shared(make)
+        if make not in self._shared:
+            self._shared[make] = make(self)
+        return cast("Made", self._shared[make])
+
+    @property
+    def drafts(self) -> Drafts:
+        """The owner's public drafts on this machine."""
+        return self._service.store.local.drafts
+
+    def note(self, name: str) -> JsonValue:
+        """Return a small value that the app has stored on this machine, or None."""
+        return self._service.store.local.setting(self._note_name(name))
+
+    def set_note(self, name: str, value: JsonValue) -> None:
+        """Store a small value on this machine, where no peer gets it. None deletes it."""
+        self._service.store.local.set_setting(self._note_name(name), value)
+
+    def _note_name(self, name: str) -> str:
+        return _RELEASED_NOTES.get((self._app, name), f"{self._app}.{name}")
+
+    def folder(self) -> Path:
+        """Return the app's own folder in the data folder, and create it if needed."""
+        path = self._service.home.directory / APPS_FOLDER / self._app
+        make_folder(path)
+        return path
+
+    # The peer itself
+
+    @property
+    def autostart(self) -> Autostart | None:
+        """The service that starts the peer at login; None unless ``lichen start`` runs it."""
+        return self._service.autostart
+
+    def status(self) -> Status:
+        """Return the peer's addresses and whether publishing is allowed."""
+        service, shell = self._service, self._service.shell
+        core, is_paused = shell.core.snapshot(), service.store.pause is not None
+        return Status(
+            is_guarded=shell.is_guarded or is_paused or shell.automatic.holds_caller(),
+            is_paused=is_paused,
+            addresses=tuple(service.addresses()),
+            lan_mode=service.lan.mode,
+            nearby=tuple((each.peer, each.address) for each in core.staged),
+            has_proxy=service.route.proxy is not None,
+            has_met=service.store.local.has_clocks(),
+            rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),
+            device_count=len(service.devices.all()),
+            has_checked_words=is_checked(service.store.local, self.id),
+        )
+
+    async def ids_with_prefix(self, prefix: str, kind: str = "any") -> list[str]:
+        """Return up to 20 ids with a prefix. ``kind`` is ``feed``, ``msg`` or ``any``."""
+        if is_feed_id(prefix) or is_msg_id(prefix):
+            return [prefix]
+        found: list[str] = []
+        if kind in {"feed", "any"} and not prefix.startswith("%"):
+            found += await self._feeds_beginning(f"@{prefix.removeprefix('@')}")
+        if kind in {"msg", "any"} and not prefix.startswith("@"):
+            found += self.log.ids_with_prefix(prefix, CANDIDATES_MAX)
+        return found
+
+    async def _feeds_beginning(self, beginning: str) -> list[FeedId]:
+        """Return the feeds with a prefix that are in the log, in the follow graph or connected."""
+        await asyncio.wrap_future(self._service.store.wait_folded("contacts"))
+        found = set(self.log.feeds_with_prefix(beginning, CANDIDATES_MAX))
+        ask = self.views.contacts_with_prefix
+        found |= set(await asyncio.to_thread(ask, beginning, CANDIDATES_MAX))
+        found |= {
+            peer
+            for peer in (*self.neighbours(), *self._service.rooms.joined)
+            if peer.startswith(beginning)
+        }
+        return sorted(found)[:CANDIDATES_MAX]
+
+    # Released names
+
+    standing = status
+    is_kept = replicates
+
+    async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:
+        """Return ``ids_with_prefix(beginning, kind)``."""
+        return await self.ids_with_prefix(beginning, kind)
+
+    def alone(self, kind: str) -> asyncio.Lock:
+        """Return ``lock(kind)``."""
+        return self.lock(kind)
+
+    @property
+    def desk(self) -> Desk:
+        """The released form of ``drafts``, ``read_to`` and ``mark_read``."""
+        marks = self._service.store.local.read_marks
+        return Desk(self.drafts, self.read_to, self.mark_read, marks.clear)
+
+    @property
+    def further(self) -> Further:
+        """The released form of ``replication``."""
+        return Further(self._service.context, self._app)
+
+
+Standing = Status

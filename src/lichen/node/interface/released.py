@@ -1,0 +1,43 @@
+"""The forms in which a release offered parts of ``Peer``. New code does not use them."""
+
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future
+from math import inf
+
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.node.interface.replication import Replication
+from lichen.store.drafts import Drafts
+
+
+class Desk:
+    """``peer.desk``: drafts and read marks in one object."""
+
+    def __init__(
+        self,
+        drafts: Drafts,
+        read_to: Callable[[MsgId], int],
+        mark_read: Callable[[MsgId, int], Future[None]],
+        forget_all_marks: Callable[[], None],
+    ) -> None:
+        self.read_to, self.mark_read = read_to, mark_read
+        self.draft, self.drafts = drafts.get, drafts.all
+        self.save_draft, self.drop_draft = drafts.save, drafts.drop
+        self.forget_all_marks = forget_all_marks
+
+
+class Further(Replication):
+    """``peer.further``: replication with its released names."""
+
+    __slots__ = ()
+
+    def keep_feeds(
+        self, rooms: Mapping[FeedId, float], room_bytes: float = inf, *, is_private: bool = False
+    ) -> None:
+        """Call ``fetch_feeds``."""
+        self.fetch_feeds(rooms, room_bytes, is_private=is_private)
+
+    def seek_blobs(
+        self, blobs: Mapping[BlobId, FeedId], rooms: Mapping[FeedId, float], room_bytes: float = inf
+    ) -> None:
+        """Call ``fetch_blobs``."""
+        self.fetch_blobs(blobs, rooms, room_bytes)

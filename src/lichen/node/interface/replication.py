@@ -1,0 +1,87 @@
+"""Replication of feeds and blobs beyond the follow graph, on request of an app."""
+
+import time
+from collections.abc import Iterable, Mapping
+from math import inf
+
+from lichen.feed.message import BlobId, FeedId
+from lichen.gossip.events import BlobsOffered, BlobsSought, ComparisonsWanted, FeedsSought
+from lichen.gossip.exchange.replication import BLOCK
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.feed_limit import STOPPED
+
+HELD = "held "
+"""The prefix of the settings that protect a blob from eviction; holder and id follow."""
+
+
+class Replication:
+    """One app's requests. Each call replaces the app's last call of that method."""
+
+    __slots__ = ("_context", "_holder")
+
+    def __init__(self, context: Context, holder: str) -> None:
+        self._context = context
+        self._holder = holder
+
+    def fetch_feeds(
+        self, quotas: Mapping[FeedId, float], total_bytes: float = inf, *, is_private: bool = False
+    ) -> None:
+        """Fetch and serve feeds in this run, unless the owner blocks them.
+
+        ``quotas`` and ``total_bytes`` say by how many bytes each feed and all of them may still
+        grow. They do not limit a feed that is replicated anyway. With ``is_private``, strangers do
+        not learn of these feeds.
+        """
+        self._context.shell.deliver(FeedsSought(self._holder, quotas, total_bytes, (), is_private))
+
+    def fetch_blobs(
+        self,
+        blobs: Mapping[BlobId, FeedId],
+        quotas: Mapping[FeedId, float],
+        total_bytes: float = inf,
+    ) -> None:
+        """Request blobs in this run. Each is fetched if it fits its feed's quota and the total."""
+        self._context.shell.deliver(BlobsSought(self._holder, blobs, quotas, total_bytes))
+
+    def hold_blobs(self, blobs: set[BlobId]) -> None:
+        """Protect blobs from eviction and serve them to anybody, in later runs too."""
+        local, first = self._context.store.local, f"{HELD}{self._holder} "
+        before = {name.removeprefix(first) for name in local.settings() if name.startswith(first)}
+        for blob in before ^ blobs:
+            local.set_setting(first + blob, True if blob in blobs else None)
+        if before != blobs:
+            added = tuple(blob for blob in blobs if blob not in before)
+            withdrawn = tuple(map(BlobId, before - blobs))
+            self._context.shell.deliver(BlobsOffered(self._holder, added, withdrawn))
+
+    def blob_bytes(self) -> int:
+        """Return the total size of the peer's blobs."""
+        return self._context.store.blobs.total_bytes
+
+    def paused(self, feeds: Iterable[FeedId]) -> list[FeedId]:
+        """Return those of the feeds that a size limit keeps from being fetched. Thread-safe."""
+        saved = self._context.store.local.setting(STOPPED)  # a peer without a network has only this
+        stopped, core = saved if isinstance(saved, dict) else {}, self._context.shell.core
+        return [feed for feed in feeds if feed in stopped or core.is_paused(feed)]
+
+    def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
+        """Return those of the feeds of which messages from before a Unix time may be missing.
+
+        A feed is heard if, at or after ``since_s`` in this run, all was stored that a connected
+        peer had of it. The own feed always is. Peers do not mention unchanged feeds, except those
+        of fellow members of circles; others are compared from this call on. Call it in the event
+        loop.
+        """
+        shell, asked = self._context.shell, tuple(feeds)
+        shell.deliver(ComparisonsWanted(asked))
+        return shell.core.unheard(asked, since_s, time.time())
+
+    def is_blocked_by(self, feed: FeedId) -> bool:
+        """Return whether somebody is known to block the owner."""
+        return self._context.shell.core.graph.value(feed, self._context.keyring.id) == BLOCK
+
+
+def held_blobs(context: Context) -> set[str]:
+    """Return the blobs that any holder protects from eviction."""
+    names = context.store.local.settings()
+    return {name.rpartition(" ")[2] for name in names if name.startswith(HELD)}

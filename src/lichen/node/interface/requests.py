@@ -1,0 +1,189 @@
+"""Typed requests for the methods of an app.
+
+A request class declares one method: its name, its members and the type of its result. The peer
+parses arguments into it, commands send it, and the API reference is generated from it.
+
+Parsing accepts what JavaScript callers send: null, 0 and 1 for a boolean, a number for a text, and
+null for a member that is left out. Unknown members are ignored, except ``recps``.
+"""
+
+from collections.abc import AsyncIterator, Mapping, Sequence
+from functools import cache
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, Literal, Protocol, Self, TypeVar, get_args
+
+import msgspec
+from msgspec import inspect
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.words import N_
+
+Result = TypeVar("Result")
+
+if TYPE_CHECKING:
+    Json = JsonValue
+else:
+    Json = Any
+    """Any JSON value, as the type of a member: msgspec cannot read the recursive ``JsonValue``."""
+
+
+class _Caller(Protocol):
+    async def call(self, name: str, /, *args: JsonValue) -> JsonValue: ...
+
+
+class _Streamer(Protocol):
+    def source(self, name: str, /, *args: JsonValue) -> AsyncIterator[JsonValue]: ...
+
+
+class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults=True):
+    """What ``Request`` and ``StreamRequest`` share. Members are camelCase in JSON."""
+
+    METHOD: ClassVar[str]
+    """The name of the method."""
+    READS: ClassVar[Literal["never", "always", "without arguments"]] = "never"
+    """When the method changes nothing, and so also answers on a read-only data folder."""
+    LOCK: ClassVar[str] = ""
+    """The name of a lock that is held during the call; see ``Peer.lock``."""
+    POSITIONAL: ClassVar[tuple[str, ...]] = ()
+    """The JSON members that may be given as bare arguments, in this order."""
+    IS_PRIVATE: ClassVar[bool] = False
+    """The method publishes nothing unencrypted, so it need not refuse ``recps``."""
+
+    def __repr__(self) -> str:
+        """Show no members: they may be private, and a ``repr`` ends up in logs."""
+        return f"{type(self).__name__}(...)"
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError, naming the member."""
+        members = members_in(args, cls.POSITIONAL)
+        if members.get("recps") and _refuses_recps(cls):
+            message = N_("{method} cannot encrypt, so it takes no recps.", method=cls.METHOD)
+            raise ApiError("usage", message)
+        try:
+            return msgspec.convert(_coerce(members, type_info(cls)), cls)
+        except msgspec.ValidationError as error:
+            raise wrong_call(cls.METHOD, error) from error
+
+    def to_args(self) -> list[JsonValue]:
+        """Return the arguments of the call: one object, or none if all members are defaults."""
+        members = with_lists(msgspec.to_builtins(self, enc_hook=str))
+        return [members] if members else []
+
+    def _parse_result(self, value: JsonValue) -> Result:
+        result: Result = msgspec.convert(value, result_type(type(self)))
+        return result
+
+
+class Request(BaseRequest[Result]):
+    """The request of a method that returns one ``Result``."""
+
+    async def call(self, client: _Caller) -> Result:
+        """Send the request and return its result. Raises ApiError."""
+        return self._parse_result(await client.call(self.METHOD, *self.to_args()))
+
+
+class StreamRequest(BaseRequest[Result]):
+    """The request of a method that yields any number of ``Result``."""
+
+    async def stream(self, client: _Streamer) -> AsyncIterator[Result]:
+        """Send the request and yield its results. Raises ApiError."""
+        async for item in client.source(self.METHOD, *self.to_args()):
+            yield self._parse_result(item)
+
+
+class Published(Hidden, frozen=True, omit_defaults=True):
+    """The result of a method that publishes."""
+
+    message: dict[str, Json] | None = None
+    """The new message as ``{key, value, timestamp}``; absent if nothing was published."""
+    already: bool = False
+    """The change was already in effect."""
+    content: dict[str, Json] | None = None
+    """The content, if it was not published."""
+    people: list[Json] | None = None
+    """In a dry run, the names in the text: ``{name, id, isOpen, candidates}``. A name with
+    ``isOpen`` needs a choice. A candidate is ``{id, name, image, known, by}``, where ``known`` is
+    ``named``, ``followed``, ``thread`` or ``nearby``."""
+    unknown: list[str] | None = None
+    """In a dry run, the names in the text that match nobody."""
+    block: str | None = None
+    """After an unfollow of a blocked feed: whether the block is ``kept`` or ``ended``."""
+
+
+@cache
+def result_type(request: type[BaseRequest[Any]]) -> Any:
+    """Return the type in the brackets of a request's base class."""
+    for cls in request.__mro__:
+        for base in vars(cls).get("__orig_bases__", ()):
+            if (args := get_args(base)) and not isinstance(args[0], TypeVar):
+                return None if args[0] is type(None) else args[0]
+    raise TypeError(f"{request.__name__} names no result; derive it from Request[...]")
+
+
+def members_in(args: Sequence[JsonValue], positional: Sequence[str]) -> dict[str, JsonValue]:
+    """Merge the objects among the arguments of a call with the bare arguments."""
+    bare = [arg for arg in args if not isinstance(arg, dict)]
+    members: dict[str, JsonValue] = dict(zip(positional, bare, strict=False))
+    for arg in reversed(args):
+        if isinstance(arg, dict):
+            members |= arg
+    return members
+
+
+def wrong_call(method: str, error: Exception) -> ApiError:
+    """Return the error for arguments that msgspec has refused."""
+    reason = str(error).replace("`$.", "`")
+    return ApiError("usage", N_("Wrong call of {method}: {reason}.", method=method, reason=reason))
+
+
+def _refuses_recps(request: type[BaseRequest[Any]]) -> bool:
+    """Return whether dropping ``recps`` could publish what the caller meant to be private."""
+    is_declared = "recps" in request.__struct_encode_fields__
+    return not (is_declared or request.IS_PRIVATE or request.READS == "always")
+
+
+def with_lists(value: Any) -> JsonValue:
+    """Replace tuples by lists. Encoding would do that too, but refuses lone surrogates."""
+    if isinstance(value, dict):
+        return {name: with_lists(member) for name, member in value.items()}
+    return [*map(with_lists, value)] if isinstance(value, list | tuple) else value
+
+
+type_info = cache(inspect.type_info)
+
+
+def _coerce(value: object, wanted: inspect.Type) -> object:
+    """Convert the loose forms of a value; anything else is left for msgspec to judge."""
+    match wanted, value:
+        case inspect.BoolType(), None | 0 | 1:
+            return bool(value)
+        case inspect.StrType(), int() | float() if not isinstance(value, bool):
+            return str(value)
+        case inspect.IntType(), float(number) if number.is_integer():
+            return int(number)
+        case inspect.UnionType(types), _ if value is not None:
+            others = [each for each in types if not isinstance(each, inspect.NoneType)]
+            return _coerce(value, others[0]) if len(others) == 1 else value
+        case inspect.CollectionType(item_type=item), list(items):
+            return [_coerce(each, item) for each in items]
+        case inspect.StructType(fields=fields), dict(members):
+            return _coerce_members(members, fields)
+    return value
+
+
+def _coerce_members(members: Mapping[str, object], fields: Sequence[inspect.Field]) -> object:
+    coerced = {}
+    for field in fields:
+        if field.encode_name in members:
+            value = _coerce(members[field.encode_name], field.type)
+            if value is not None or is_nullable(field.type):
+                coerced[field.encode_name] = value
+    return coerced
+
+
+def is_nullable(wanted: inspect.Type) -> bool:
+    """Return whether a type includes null."""
+    is_optional = isinstance(wanted, inspect.UnionType) and wanted.includes_none
+    return is_optional or isinstance(wanted, inspect.AnyType)

@@ -1,1 +1,0 @@
-"""For peers that are rarely online: one-shot sync, bundles, and the export to SQLite."""

@@ -1,1 +1,0 @@
-"""The radio stations of a peer: modems, consent and the airtime ledger."""

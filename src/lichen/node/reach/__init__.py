@@ -1,1 +1,0 @@
-"""Ways in which friends reach this peer behind a router, without a server."""

@@ -1,0 +1,1 @@
+"""What runs a peer: its folder, its keys, the shell around the core, and their lifetime."""

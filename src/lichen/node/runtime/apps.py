@@ -1,0 +1,219 @@
+"""The set of a peer's apps: name clashes, apps that failed to load, and background work."""
+
+import asyncio
+import re
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, closing, suppress
+from functools import partial
+from typing import TYPE_CHECKING, Self
+
+import apsw
+import msgspec
+
+from lichen.node.errors import ApiError
+from lichen.node.interface.app import App, Method, private_views_of, views_of
+from lichen.node.interface.hooks import Duty
+from lichen.node.logs import log
+from lichen.node.runtime.automatic import automatic
+from lichen.store.errors import StoreError
+from lichen.words import N_, N_many
+
+if TYPE_CHECKING:
+    from lichen.node.runtime.service import Service
+
+LICHEN = "lichen"
+"""The owner of names that belong to no app."""
+METHOD = N_("method")
+PAGE = N_("page")
+Name = tuple[str, str]
+"""The kind of thing that is named, as a phrase, and its name."""
+END_S_MAX = 5.0
+"""How long an app may take to end its work, and again after it is cancelled."""
+
+_CREATED = re.compile(
+    r"CREATE\s+(?:UNIQUE\s+|VIRTUAL\s+)?(?:TABLE|INDEX)\s+(?:IF\s+NOT\s+EXISTS\s+)?(\w+)",
+    re.IGNORECASE,
+)
+
+
+class LeftOut(msgspec.Struct, frozen=True):
+    """An installed app that could not be loaded, with the problem and its remedy as phrases."""
+
+    package: str
+    words: str
+    remedy: str
+
+
+class Apps(tuple[App, ...]):  # noqa: SLOT001 (a tuple subclass cannot have slots)
+    """The loaded apps of a peer; ``left_out`` has those that failed to load."""
+
+    left_out: tuple[LeftOut, ...]
+
+    def __new__(cls, apps: Iterable[App], left_out: Iterable[LeftOut] = ()) -> Self:
+        """Create the tuple."""
+        instance = super().__new__(cls, apps)
+        instance.left_out = tuple(left_out)
+        return instance
+
+
+def left_out_of(service: "Service") -> tuple[LeftOut, ...]:
+    """Return the apps that failed to load."""
+    return service.apps.left_out if isinstance(service.apps, Apps) else ()
+
+
+def failed_folds(service: "Service") -> Iterator[tuple[str, str]]:
+    """Yield a problem and a remedy, as phrases, for each view that failed on some messages."""
+    owners = {
+        view.name: app.name for app in service.apps for view in (*app.views, *app.private_views)
+    }
+    with suppress(StoreError):  # damaged views are rebuilt
+        for each in service.store.views.set_aside():
+            words = N_many(
+                "The view {view} of {app} failed on {n} message ({fault}) and does not show it.",
+                "The view {view} of {app} failed on {n} messages ({fault}) and does not show them.",
+                each.count,
+                view=each.view,
+                app=owners.get(each.view, LICHEN),
+                fault=each.fault,
+            )
+            remedy = N_(
+                "No message is lost. Update the app, then run: lichen rebuild {view}. If it fails "
+                "again, send the app's author the traceback from the peer's log.",
+                view=each.view,
+            )
+            yield words, remedy
+
+
+def are_built_in(apps: Iterable[App]) -> bool:
+    """Return whether ``check_names`` can be skipped. It imports every page and method.
+
+    A test checks Lichen's own apps among themselves.
+    """
+    return all(app.package.startswith("lichen.apps.") for app in apps)
+
+
+def check_names(
+    apps: Iterable[App], methods: Mapping[str, Method], taken: Iterable[Name] = ()
+) -> None:
+    """Raise ApiError if two apps, or an app and Lichen, use the same name.
+
+    ``methods`` and ``taken`` are Lichen's own methods and other names.
+    """
+    peer = App(
+        LICHEN,
+        "lichen.node",
+        views=tuple(views_of(())),
+        methods=methods,
+        private_views=tuple(private_views_of(())),
+    )
+    owners: dict[Name, str] = dict.fromkeys(taken, LICHEN)
+    for app in (peer, *apps):
+        for name in _names_of(app):
+            if name in owners:
+                raise _clash(name, owners[name], app.name)
+            owners[name] = app.name
+    for (what, path), owner in owners.items():
+        # Programs see methods as a tree of names.
+        group = (what, path.rpartition(".")[0])
+        if what == METHOD and group in owners:
+            raise _clash(group, owners[group], owner)
+
+
+def check_app(app: App) -> None:
+    """Import the app's lazy tables, and create its views in memory. Raises what is wrong."""
+    list(_names_of(app))
+    for views in views_of([app]), private_views_of([app]):
+        with closing(apsw.Connection(":memory:")) as db:
+            for view in views:
+                try:
+                    db.execute(view.schema).fetchall()
+                except apsw.SQLError as error:
+                    raise ValueError(f"the schema of the view {view.name}: {error}") from error
+
+
+def _names_of(app: App) -> Iterator[Name]:
+    yield N_("app"), app.name
+    yield from ((METHOD, name) for name in app.methods)
+    for page in app.pages:
+        yield PAGE, f"{page.method} {re.sub('{[^}]*}', '{}', page.path)}"
+    for views, file in (app.views, ""), (app.private_views, "private."):
+        for view in views:
+            yield N_("view"), view.name
+            yield from ((N_("table"), file + name) for name in _CREATED.findall(view.schema))
+    yield from ((N_("watch"), watch.name) for watch in app.watches)
+    yield from ((N_("place in the navigation"), place.path) for place in app.places)
+    yield from ((N_("type of message"), kind.type) for kind in app.kinds)
+
+
+def _clash(name: Name, first: str, second: str) -> ApiError:
+    return ApiError(
+        "refused",
+        N_(
+            "The apps {first} and {second} cannot run together. Both have this {what}: {name}",
+            first=first,
+            second=second,
+            what=name[0],
+            name=name[1],
+        ),
+        N_("Uninstall one of them, and tell its author."),
+    )
+
+
+@asynccontextmanager
+async def run_app_work(service: "Service") -> AsyncIterator[None]:
+    """Run the background work of apps and features. A failure affects only that work."""
+    is_over = asyncio.Event()
+    works = [
+        (app.name, partial(app.work, service.peer_for(app.name)))
+        for app in service.apps
+        if app.work is not None
+    ]
+    works += [
+        (LICHEN, partial(feature.work, service))
+        for feature in service.features
+        if feature.work is not None
+    ]
+    tasks = {asyncio.create_task(_work(name, work, is_over)) for name, work in works}
+    try:
+        yield
+    finally:
+        is_over.set()
+        _, late = await asyncio.wait(tasks, timeout=END_S_MAX)
+        for task in late:
+            task.cancel()
+        if late:
+            log.warning("app-work-cancelled", count=len(late))
+            await asyncio.wait(late, timeout=END_S_MAX)
+
+
+async def due_duties(service: "Service") -> list[Duty]:
+    """Return what the background work would sign now, leaving out apps that fail."""
+    hooks = [
+        (app.name, partial(app.duties, service.peer_for(app.name)))
+        for app in service.apps
+        if app.duties is not None
+    ]
+    hooks += [
+        (LICHEN, partial(feature.duties, service))
+        for feature in service.features
+        if feature.duties is not None
+    ]
+    found: list[Duty] = []
+    for name, hook in hooks:
+        try:
+            found += await hook()
+        except Exception:
+            log.exception("app-duties-failed", app=name)
+    return found
+
+
+async def _work(
+    name: str, work: Callable[[], AbstractAsyncContextManager[object]], is_over: asyncio.Event
+) -> None:
+    # Runs in its own task, because a failing task group cancels the task that opened it.
+    try:
+        with automatic():
+            async with work():
+                await is_over.wait()
+    except Exception:
+        log.exception("app-work-failed", app=name)

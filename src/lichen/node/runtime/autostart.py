@@ -1,0 +1,163 @@
+"""Starting a peer without a terminal: at login, and from the applications menu."""
+
+import hashlib
+import os
+import shlex
+import subprocess
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from lichen.node.errors import EXIT_CODES, ApiError, cannot_write
+from lichen.system.desktop.services import Job, Unit, unit_of
+from lichen.system.desktop.session import Program, log_path, python_module
+from lichen.system.drives import data_folder
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.system.desktop.entry import Entry
+
+VARIABLES = ("PATH", "LANG", "LANGUAGE", "XDG_CONFIG_HOME", "XDG_DATA_HOME")
+"""Copied from the shell, so that the peer finds the same files and programs."""
+LASTING_EXITS = tuple(EXIT_CODES[slug] for slug in ("usage", "wrong-key", "damaged"))
+LOGO = Path(__file__).parents[2] / "web" / "static" / "icon-512.png"
+_ROLE = "--as-ssb-server"
+
+
+class Autostart(NamedTuple):
+    """The service and menu entry of a peer. Changing them neither starts nor stops it."""
+
+    directory: Path
+    as_ssb_server: bool
+    save_settings: Callable[[], None]
+    """Writes the flags and variables of this run to the config file. Raises ApiError."""
+
+    def state(self) -> Literal["on", "off", "unable"]:
+        """Return whether the peer starts at login; ``unable`` if no manager is installed."""
+        unit = unit_for(self.directory)
+        if not unit.is_possible():
+            return "unable"
+        return "on" if os.path.exists(unit.enabled_path) else "off"  # noqa: PTH110 (never raises)
+
+    def turn(self, is_on: bool) -> None:
+        """Install or remove the service. Blocks. Raises ApiError."""
+        unit = unit_for(self.directory, as_ssb_server=self.as_ssb_server)
+        if not is_on:
+            for program in unit.disable:
+                succeeds(program)  # without its file it does not start in any case
+            with writing(unit.path):
+                unit.path.unlink(missing_ok=True)
+            return
+        if unit.probe and not succeeds(unit.probe):
+            message = N_("This computer has no service manager that Lichen can use.")
+            hint = N_("Add this command to the programs that start when you log in: lichen start")
+            raise ApiError("not-installed", message, hint)
+        self.save_settings()
+        with writing(unit.path):
+            unit.write()
+        for program in unit.enable:
+            run(program)
+
+    def is_in_menu(self) -> bool:
+        """Return whether the peer has an entry in the applications menu."""
+        return os.path.exists(entry_for(self.directory).path)  # noqa: PTH110 (never raises)
+
+    def turn_menu(self, is_on: bool) -> None:
+        """Install or remove the menu entry, which also opens links. Blocks. Raises ApiError."""
+        entry = entry_for(self.directory)
+        with writing(entry.path):
+            if is_on:
+                self.save_settings()
+                entry.install()
+            else:
+                entry.remove()
+
+
+@contextmanager
+def writing(path: Path) -> Iterator[None]:
+    """Re-raise an OSError as an ApiError that names its file, or else this path."""
+    try:
+        yield
+    except OSError as error:
+        message = cannot_write(Path(error.filename or path), error).message
+        raise ApiError("failed", message) from error  # without its hint: the place is fixed
+
+
+def name_for(directory: Path) -> str:
+    """Return the name of a data directory's service, menu entry and log."""
+    real = directory.resolve()
+    if real == data_folder().resolve():
+        return "lichen"
+    return f"lichen-{hashlib.sha256(os.fsencode(real)).hexdigest()[:8]}"
+
+
+def job_for(directory: Path, *, as_ssb_server: bool = False) -> Job:
+    """Return how to start a peer. If the installed service stands in for ssb-server, it does."""
+    name = name_for(directory)
+
+    def job(*options: str) -> Job:
+        start = ("start", "--quiet", "--verbose", "--home", str(directory), *options)
+        logging = (*python_module("lichen.cli.background"), str(log_path(name)), *start)
+        return Job(name, (*python_module("lichen"), *start), logging, _variables(), LASTING_EXITS)
+
+    return job(_ROLE) if as_ssb_server or unit_of(job()).has_option(_ROLE) else job()
+
+
+def unit_for(directory: Path, *, as_ssb_server: bool = False) -> Unit:
+    """Return the service of a data directory."""
+    return unit_of(job_for(directory, as_ssb_server=as_ssb_server))
+
+
+def entry_for(directory: Path) -> "Entry":
+    """Return the menu entry of a data directory."""
+    from lichen.system.desktop.menu import MenuEntry  # noqa: PLC0415 (rarely needed)
+
+    name, title = name_for(directory), "Lichen"
+    if name != "lichen":
+        folder = "".join(filter(str.isprintable, directory.resolve().name))[:40]
+        title += f" ({folder} {name[-4:]})"  # folders in different places can have one name
+    command = (*python_module("lichen"), "desktop", "open", "--home", str(directory))
+    return MenuEntry(name, title, command, _variables(), LOGO)
+
+
+def _variables() -> dict[str, str]:
+    return {key: text for key, text in os.environ.items() if key in VARIABLES or key[:4] == "ssb_"}
+
+
+def succeeds(program: Program) -> bool:
+    """Run a program, and return whether it succeeded."""
+    try:
+        run(program)
+    except ApiError:
+        return False
+    return True
+
+
+def run(program: Program, remedy: str = "") -> None:
+    """Run a program. Raises ApiError, whose hint is the command ``remedy``."""
+    for _line in lines_of(program, remedy):
+        pass
+
+
+def lines_of(program: Program, remedy: str = "") -> Generator[str, None, None]:
+    """Yield what a program prints. Raises ApiError with its first line if it fails."""
+    first = ""
+    try:
+        process = subprocess.Popen(program, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)  # noqa: S603
+    except OSError as error:
+        message = N_("{command} failed: {reason}", command=program[0], reason=error.strerror)
+        raise ApiError("not-installed", message) from error
+    with process:
+        try:
+            for data in process.stdout or ():
+                line = data.decode("utf-8", "replace").rstrip()
+                first = first or line
+                yield line
+            code = process.wait()
+        finally:
+            process.terminate()
+    if code:
+        reason = first or str(code)
+        message = N_("{command} failed: {reason}", command=shlex.join(program), reason=reason)
+        raise ApiError("failed", message, remedy and N_("Run: {command}", command=remedy))

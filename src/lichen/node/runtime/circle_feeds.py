@@ -1,0 +1,169 @@
+"""Has the core fetch the feeds of the owner's circles at any distance, and meet their members.
+
+They are extra feeds: their authors gain no trust, blocked ones are not fetched, and the limit per
+feed applies. Those of private circles are hidden from strangers.
+"""
+
+import asyncio
+import time
+from collections.abc import Sequence
+from math import inf
+
+import msgspec
+
+from lichen.feed.circles import MEMBER
+from lichen.feed.message import FeedId
+from lichen.feed.statements import Statement
+from lichen.gossip.events import FeedsSought, FellowsChanged
+from lichen.node.interface.circles import CIRCLES, Circles
+from lichen.node.interface.statements import Statements
+from lichen.node.logs import log
+from lichen.node.private.groups import Groups
+from lichen.node.private.messages import PrivateMessages
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
+from lichen.node.tasks import wait_at_most
+from lichen.store.errors import StoreError
+
+FEEDS_MAX = 1_000
+"""Feeds fetched for one circle: a steward can replace all members before each close."""
+CHECK_S = 0.05
+"""The shortest pause between two checks while messages arrive or are folded."""
+REST_FACTOR = 10
+"""The pause is this many times as long as the check took."""
+REST_S_MAX = 5.0
+
+
+class Needs(msgspec.Struct, frozen=True):
+    """The feeds to fetch and the people to meet, each with whether a public circle names it."""
+
+    feeds: dict[FeedId, bool] = {}
+    fellows: dict[FeedId, bool] = {}
+
+
+class CircleFeeds:
+    """Keeps the core in step with the minutes. ``needs`` may be read from any thread."""
+
+    def __init__(
+        self,
+        context: Context,
+        circles: Circles,
+        minutes: Statements,
+        groups: Groups,
+        private: PrivateMessages,
+    ) -> None:
+        self.needs = Needs()
+        self._context = context
+        self._circles = circles
+        self._minutes = minutes
+        self._groups = groups
+        self._private = private
+        self._version: object = None
+        self._lock = asyncio.Lock()
+        self._woken = asyncio.Event()
+        self._task: asyncio.Task[None] | None = None
+
+    async def start(self, *, is_online: bool) -> None:
+        """Apply the minutes as far as they are folded, and watch them if the peer is online."""
+        await self._check()
+        if is_online:
+            self._task = asyncio.create_task(self._watch())
+
+    async def close(self) -> None:
+        """Stop watching."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+    def wake(self) -> None:
+        """Check again, because private messages may have become readable."""
+        self._woken.set()
+
+    async def settle(self) -> bool:
+        """Wait briefly until ``needs`` reflects the whole log; return whether it does."""
+        await self._circles.folded()
+        # Somebody without circles need not wait until the feeds of others are folded.
+        if not self.needs.feeds and await asyncio.to_thread(self._has_own_feed):
+            await self._groups.folded()  # a restored feed may have brought keys
+            await self._check()
+            if not self.needs.feeds:
+                return True
+        folded = self._context.store.wait_folded(CIRCLES.public.name, CIRCLES.private.name)
+        is_folded = await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(folded))
+        await self._groups.folded()
+        await self._check()
+        return is_folded
+
+    def _has_own_feed(self) -> bool:
+        store, own = self._context.store, self._context.keyring.id
+        files = (CIRCLES.public, store.views), (CIRCLES.private, self._private.views)
+        last = store.log.received(own)
+        return all(views.indexed_to(view.name, own) >= last for view, views in files)
+
+    async def _watch(self) -> None:
+        while True:
+            self._woken.clear()
+            news = self._context.hub.growth(), self._woken
+            began, is_complete = time.monotonic(), self._circles.is_complete()
+            await self._check()
+            rest_s = REST_FACTOR * (time.monotonic() - began)
+            await asyncio.sleep(min(max(CHECK_S, rest_s), REST_S_MAX))
+            # Waiting for the views instead would have them folded before those of open pages.
+            if is_complete:
+                await _any_of(news)
+
+    async def _check(self) -> None:
+        store = self._context.store
+        async with self._lock:
+            groups = self._private.views.changes("groups") if store.extra_views else 0
+            version = (self._circles.version(), groups, store.log.cuts)
+            if version == self._version:
+                return
+            try:
+                needs = await asyncio.to_thread(self._read)
+            except StoreError as error:  # the views are rebuilt, which changes the version
+                log.warning("circle-feeds", reason=str(error))
+            else:
+                self._apply(needs)
+            self._version = version
+
+    def _read(self) -> Needs:
+        own, needs = self._context.keyring.id, Needs()
+
+        def add(feeds: Sequence[FeedId], fellows: Sequence[FeedId], *, is_public: bool) -> None:
+            for found, more in (needs.feeds, feeds), (needs.fellows, fellows):
+                found |= {feed: is_public or found.get(feed, False) for feed in more}
+
+        for circle in self._circles.joined():
+            leavers = circle.leavers()
+            fellows = [feed for feed in circle.members if feed not in leavers]
+            add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
+        for key, founder in self._circles.awaited().items():
+            public = self._minutes.read(own, _asked_in_public)
+            add([founder], [founder], is_public=key in public)
+        needs.fellows.pop(own, None)
+        return needs
+
+    def _apply(self, needs: Needs) -> None:
+        before, self.needs, deliver = self.needs, needs, self._context.shell.deliver
+        if needs.feeds != before.feeds:
+            for holder, is_public in ("public circles", True), ("private circles", False):
+                quotas = {feed: inf for feed in needs.feeds if needs.feeds[feed] == is_public}
+                deliver(FeedsSought(holder, quotas, inf, is_private=not is_public))
+        if needs.fellows != before.fellows:
+            deliver(FellowsChanged(needs.fellows))
+
+
+def _asked_in_public(feed: str, statements: Sequence[Statement]) -> list[object]:
+    """Return the circles that a feed has named in public requests."""
+    own = (each for each in statements if each.author == feed and each.type == MEMBER)
+    return [each.content.get("circle") for each in own if not each.readers]
+
+
+async def _any_of(events: Sequence[asyncio.Event]) -> None:
+    waits = [asyncio.create_task(each.wait()) for each in events]
+    try:
+        await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        for each in waits:
+            each.cancel()

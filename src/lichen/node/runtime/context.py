@@ -1,0 +1,101 @@
+"""What the parts of a running peer share: its folder, store, keys, core and locks.
+
+A part of the core takes a ``Context``, and anything else that it needs as an argument. Only
+``Service`` knows all parts.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Protocol
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.formats import FeedFormat
+from lichen.feed.formats.sealing import OwnContent, Sequel
+from lichen.feed.message import Candidate, FeedId, Message
+from lichen.node.errors import store_errors
+from lichen.node.net.transports.route import Route
+from lichen.node.runtime import limits
+from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
+from lichen.node.runtime.hub import Hub
+from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.shell import Shell
+from lichen.node.tasks import wait_at_most
+from lichen.store.errors import StoreError
+from lichen.store.ingest import IngestResult
+from lichen.store.log import Stored
+from lichen.store.store import Store
+from lichen.store.views.base import RevisionsView
+
+
+class Publisher(Protocol):
+    """Signs and stores own messages."""
+
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
+        """Publish contents, encrypted if they have ``recps``."""
+
+    async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
+        """Publish JSON texts, and letters whose keys are given."""
+
+
+class Context:
+    """The shared state of one peer. ``Service`` sets the annotated members when it opens."""
+
+    store: Store
+    keyring: Keyring
+    format: FeedFormat
+    shell: Shell
+
+    def __init__(self, home: Home, settings: Settings, publisher: Publisher) -> None:
+        self.home = home
+        self.settings = settings
+        self.publisher = publisher
+        self.hub = Hub()
+        self.route = Route()
+        self.hops_max = HOPS_DEFAULT
+        self.is_listening = False
+        self.is_brief = False
+        """The peer listens for one command only."""
+        self.port = 0
+        """The port on which it listens for peers, or 0."""
+        self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+
+    def lock(self, name: str) -> asyncio.Lock:
+        """Return the named lock, for steps that check a state and then publish."""
+        return self._locks[name]
+
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
+        """Publish all contents or none, and return them once they are durable. Raises ApiError."""
+        with store_errors():
+            messages = await self.publisher.publish(contents)
+        log = self.store.log  # needs no view, whose damage would look like a failure
+        return [stored for message in messages if (stored := log.get(message.key)) is not None]
+
+    async def folded(self, *views: str) -> None:
+        """Wait briefly until these views, or all public ones, have the newest messages."""
+        views = (*views, RevisionsView.name) if views else ()
+        newest = self.store.wait_newest(*views)
+        if newest.done():  # the usual case, and a page asks dozens of times
+            newest.result()
+            await asyncio.sleep(0)
+        else:
+            await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(newest))
+
+    async def follow_clock(self) -> None:
+        """Wait briefly for the correction of receive times, if the clock went back."""
+        if correcting := self.store.follow_clock():
+            with suppress(StoreError):  # a full disk must not prevent reading
+                await wait_at_most(limits.FOLD_S_MAX, asyncio.wrap_future(correcting))
+
+    async def ingest(
+        self, batch: Sequence[Candidate], *, verifies_all: bool = False
+    ) -> IngestResult:
+        """Store messages that came from no connection, and report them to the core."""
+        result = await asyncio.wrap_future(self.store.ingest(batch, verifies_all=verifies_all))
+        self.shell.ingested(result, None)
+        return result
+
+    def relation(self, feed: FeedId) -> int | None:
+        """Return the owner's edge to a feed in the follow graph, private contacts included."""
+        return self.shell.core.graph.edges(self.keyring.id).get(feed)

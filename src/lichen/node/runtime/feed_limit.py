@@ -1,0 +1,202 @@
+"""The size limit per feed: a feed that has reached it is not fetched beyond it.
+
+Nothing is deleted, and stored messages are still served. The own feed, followed feeds, group
+members and feeds with an exempting tie are not limited. A feed is measured after it has grown, so
+messages in transit are still stored.
+"""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
+from math import inf
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.gossip.events import FeedsSought
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.node.errors import ApiError
+from lichen.node.logs import log
+from lichen.node.runtime.context import Context
+from lichen.node.tasks import wait_at_most
+from lichen.node.values import to_json
+from lichen.store.errors import StoreError
+from lichen.store.pending_writes import track_writes
+from lichen.words import N_, Phrase
+
+SETTING = "feed_limit"
+STOPPED = "feeds_at_limit"
+"""The setting that lists the stopped feeds, so that the next run stops them before connecting."""
+BYTES_DEFAULT = 200_000_000
+"""Some 250,000 messages of the usual size: seventy a day for ten years."""
+BYTES_MIN, BYTES_MAX = 1_000_000, 10**13
+MESSAGE_BYTES_MAX = 3 * 8192
+"""8,192 UTF-16 units as UTF-8. A feed that cannot have reached the limit is not measured."""
+CHECK_S = 0.05
+"""The pause between two checks while messages arrive."""
+TIES_S = 5.0
+"""The minimum time for which the exemption of a feed by a tie is cached."""
+REST_FACTOR = 20
+"""It is cached this many times as long as asking the apps took."""
+
+
+class Tie(msgspec.Struct, frozen=True, rename="camel"):
+    """Something that would lack messages without a feed: an account, a group, a repository."""
+
+    kind: str
+    """A word for programs, such as ``account``."""
+    label: Phrase
+    """The same for people, translated."""
+    name: str
+    """One line; if it is empty, ``people`` are named."""
+    path: str
+    """The path of its page."""
+    people: tuple[FeedId, ...] = ()
+    is_exempt: bool = False
+    """The limit per feed does not apply. Only for what the owner has agreed to: anybody can write
+    a message or propose a deal."""
+    group: str | None = None
+    """Its id, if it is a private group."""
+
+
+TiesOf = Callable[[FeedId], Awaitable[list[Tie]]]
+"""Asks all apps for their ties with a feed."""
+
+
+class _Size(msgspec.Struct, frozen=True, array_like=True):
+    """The bytes of a feed up to a sequence."""
+
+    sequence: int = 0
+    size: int = 0
+
+
+class FeedLimit:
+    """Measures feeds, and reports to the core which ones to stop."""
+
+    def __init__(self, context: Context, ties_of: TiesOf) -> None:
+        self.ties_of = ties_of
+        self._context = context
+        self._log = context.store.log
+        self._stopped: dict[FeedId, _Size] = {}
+        with suppress(msgspec.ValidationError):  # never set
+            saved = context.store.local.setting(STOPPED)
+            self._stopped = msgspec.convert(saved, dict[FeedId, _Size])
+        self._seen, self._cuts = self._log.clock(), self._log.cuts
+        self._sizes = {
+            feed: size
+            for feed, size in self._stopped.items()
+            if size.sequence == self._seen.get(feed)
+        }
+        self._large = set(self._stopped)
+        """The feeds at the limit, including those that a tie exempts."""
+        self._tied: dict[FeedId, tuple[bool, float]] = {}
+        self._lock = asyncio.Lock()
+        self._task: asyncio.Task[None] | None = None
+
+    @property
+    def bytes_max(self) -> int:
+        """Return the limit; 0 for none."""
+        chosen = self._context.store.local.setting(SETTING)
+        return chosen if isinstance(chosen, int) else BYTES_DEFAULT
+
+    def feeds(self) -> list[FeedId]:
+        """Return the feeds that the limit stops."""
+        return [feed for feed in self._stopped if self._is_subject(feed)]
+
+    async def change(self, bytes_max: object) -> None:
+        """Set the limit, 0 for none, and apply it to all feeds. Raises ApiError."""
+        if type(bytes_max) is not int or (bytes_max and not BYTES_MIN <= bytes_max <= BYTES_MAX):
+            raise ApiError("usage", N_("The limit is between 1 MB and 10 TB, or 0 for none."))
+        self._context.store.local.set_setting(SETTING, bytes_max)
+        await self.check(is_thorough=True)
+
+    async def sizes(self, feeds: Iterable[FeedId]) -> dict[FeedId, int]:
+        """Return the size of each feed in bytes. Only messages not yet measured are read."""
+        if self._cuts != self._log.cuts:
+            self._cuts, self._sizes = self._log.cuts, {}
+        known = self._sizes
+        return await asyncio.to_thread(lambda: {feed: self._size(feed, known) for feed in feeds})
+
+    async def check(self, *, is_thorough: bool = False) -> None:
+        """Apply the limit to the feeds that have grown, or with ``is_thorough`` to all."""
+        async with self._lock:
+            clock, bytes_max = self._log.clock(), self.bytes_max or inf
+            if is_thorough:
+                self._seen, self._tied = {}, {}
+            due = [
+                feed
+                for feed, count in clock.items()
+                if count * MESSAGE_BYTES_MAX >= bytes_max
+                and (count != self._seen.get(feed) or feed in self._large)
+                and self._is_subject(feed)
+            ]
+            sizes = await self.sizes(due) if due else {}
+            self._large = {feed for feed in due if sizes[feed] >= bytes_max}
+            large = sorted(self._large)
+            self._stop({
+                feed: self._sizes.get(feed, _Size())
+                for feed in large
+                if not await self._is_tied(feed)
+            })  # fmt: skip
+            self._seen = clock
+
+    async def start(self) -> None:
+        """Stop the feeds that the last run stopped, unless exempt by now, and watch the log."""
+        if self._stopped:
+            self._stop(self._stopped)
+            await self._check_safely()
+        self._task = asyncio.create_task(self._watch())
+
+    async def close(self) -> None:
+        """Stop watching, after a last check."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+            await self._check_safely()
+
+    async def _watch(self) -> None:
+        while True:
+            grown = self._context.hub.growth()
+            await self._check_safely()
+            await asyncio.sleep(CHECK_S)
+            # A tie can begin or end without a message.
+            await wait_at_most(TIES_S if self._large else None, grown.wait())
+
+    async def _check_safely(self) -> None:
+        try:
+            await self.check()
+        except (StoreError, ApiError) as error:
+            log.warning("feed-limit", reason=str(error))
+
+    def _size(self, feed: FeedId, known: dict[FeedId, _Size]) -> int:
+        size, last = known.get(feed, _Size()), self._log.received(feed)
+        if size.sequence < last:
+            more = self._log.size(feed, size.sequence + 1, last)
+            size = known[feed] = _Size(last, size.size + more)
+        return size.size
+
+    def _is_subject(self, feed: FeedId) -> bool:
+        """Return whether the limit applies to a feed, disregarding ties."""
+        core, own = self._context.shell.core, self._context.keyring.id
+        is_chosen = feed == own or core.graph.value(own, feed) in (FOLLOW, BLOCK)
+        return not (is_chosen or core.is_member(feed))
+
+    async def _is_tied(self, feed: FeedId) -> bool:
+        is_tied, until = self._tied.get(feed, (False, -inf))
+        if (began := time.monotonic()) >= until:
+            ties = await self.ties_of(feed)
+            is_tied, now = any(tie.is_exempt for tie in ties), time.monotonic()
+            self._tied[feed] = is_tied, now + max(TIES_S, REST_FACTOR * (now - began))
+        return is_tied
+
+    def _stop(self, feeds: dict[FeedId, _Size]) -> None:
+        context, before = self._context, self._stopped
+        self._stopped = feeds
+        if feeds or before:  # even if unchanged: a failed audit resumes a feed
+            context.shell.deliver(FeedsSought(SETTING, {}, 0, stopped=tuple(feeds)))
+        if feeds != before:
+            with track_writes():  # a full disk must not prevent listing and removing feeds
+                context.store.local.set_setting(STOPPED, to_json(feeds) or None)
+        for feed in feeds.keys() - before.keys():
+            context.hub.notify("limited", feed=feed)

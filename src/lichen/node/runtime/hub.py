@@ -1,0 +1,162 @@
+"""Notifications about a running peer, for the terminal, local programs and live streams.
+
+A slow listener never slows the peer: its oldest unread notices are dropped. A small ingested batch
+gives a notice per message, a large one only a count. Every rejection and fork gives a notice.
+"""
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import AsyncGenerator, Callable
+from contextlib import aclosing
+
+import msgspec
+
+from lichen.feed.canonical import JsonError, JsonValue, parse_json
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.runtime import limits
+from lichen.store.errors import OwnFeedForked, StoreError
+from lichen.store.ingest import IngestResult
+from lichen.store.log import Stored
+from lichen.store.store import Store
+from lichen.words import Phrase
+
+TEXT_CHARACTERS_MAX = 280
+
+
+class Notice(msgspec.Struct, frozen=True):
+    """One notification for the user. ``at`` is a Unix time in seconds."""
+
+    at: float
+    topic: str
+    peer: FeedId | None = None
+    feed: FeedId | None = None
+    key: MsgId | None = None
+    sequence: int = 0
+    count: int = 0
+    type: str = ""
+    text: str = ""
+    detail: str = ""
+    audited: bool = True
+    """For a message, whether its signature has been verified."""
+    phrase: dict[str, object] | None = None
+    """The detail in the form that ``parse_phrase`` reads, if it is translatable."""
+
+
+class Hub:
+    """Delivers each notice to every listener."""
+
+    __slots__ = ("_callbacks", "_grown", "_queues")
+
+    def __init__(self) -> None:
+        self._callbacks: list[Callable[[Notice], None]] = []
+        self._queues: dict[int, tuple[deque[Notice], asyncio.Event]] = {}
+        self._grown = asyncio.Event()
+
+    def listen(self, callback: Callable[[Notice], None]) -> None:
+        """Register a callback that is called synchronously for every later notice."""
+        self._callbacks.append(callback)
+
+    @property
+    def has_listeners(self) -> bool:
+        """Return whether there is any listener."""
+        return bool(self._callbacks or self._queues)
+
+    def notify(self, topic: str, **members: object) -> None:
+        """Create a notice and deliver it."""
+        detail = members.get("detail")
+        if isinstance(detail, Phrase):
+            # Notices are sent to programs as JSON: plain text, plus the phrase for translation.
+            members |= {"detail": str(detail), "phrase": detail.to_json()}
+        notice = msgspec.convert({"at": time.time(), "topic": topic, **members}, Notice)
+        for callback in self._callbacks:
+            callback(notice)
+        for waiting, event in self._queues.values():
+            waiting.append(notice)
+            event.set()
+
+    async def until(self, condition: Callable[[], bool]) -> None:
+        """Wait until a condition holds, checking it at every notice."""
+        async with aclosing(self.notices()) as notices:
+            while not condition():
+                await anext(notices)
+
+    async def notices(self) -> AsyncGenerator[Notice, None]:
+        """Yield every notice from now on."""
+        waiting: deque[Notice] = deque(maxlen=limits.NOTICES_WAITING_MAX)
+        event = asyncio.Event()
+        self._queues[id(waiting)] = (waiting, event)
+        try:
+            while True:
+                await event.wait()
+                event.clear()
+                while waiting:
+                    yield waiting.popleft()
+        finally:
+            del self._queues[id(waiting)]
+
+    def log_grew(self) -> None:
+        """Wake all tasks that wait for new messages."""
+        self._grown.set()
+        self._grown = asyncio.Event()
+
+    def growth(self) -> asyncio.Event:
+        """Return an event that is set when the log next grows. Get it before reading the log."""
+        return self._grown
+
+
+def notify_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | None) -> None:
+    """Notify listeners of the new messages, rejections and forks in a batch from ``peer``."""
+    if not hub.has_listeners:
+        return
+    accepted = sum(grown.last - grown.first + 1 for grown in result.progress)
+    if accepted > limits.NOTICES_PER_BATCH_MAX:
+        hub.notify("messages", peer=peer, count=accepted)
+    else:
+        try:
+            for grown in result.progress:
+                run = store.log.run(grown.feed, grown.first, grown.last, limits.RUN_BYTES_MAX)
+                for stored in run:
+                    _notify_message(hub, stored, peer, is_checked=store.log.is_checked(stored))
+        except StoreError as error:
+            hub.notify("store-failed", detail=error.message)
+    for rejected in result.rejected:
+        hub.notify(
+            "refused",
+            peer=peer,
+            feed=rejected.author,
+            sequence=rejected.sequence,
+            detail=rejected.reason.value,
+        )
+    for fork in result.forks:
+        hub.notify("fork", peer=peer, feed=fork.first.author, sequence=fork.first.sequence)
+        if fork.first.author == store.own():
+            hub.notify("paused", detail=OwnFeedForked(store.directory, fork.first.sequence).message)
+
+
+def _notify_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked: bool) -> None:
+    content = content_of(stored)
+    type_name = content.get("type") if isinstance(content, dict) else None
+    text = content.get("text") if isinstance(content, dict) else None
+    hub.notify(
+        "message",
+        peer=peer,
+        feed=stored.author,
+        key=stored.key,
+        sequence=stored.sequence,
+        type=type_name if isinstance(type_name, str) else "private",
+        text=text[:TEXT_CHARACTERS_MAX] if isinstance(text, str) else "",
+        audited=is_checked,
+    )
+
+
+def content_of(stored: Stored) -> JsonValue:
+    """Return the content of a stored message: an object, or the ciphertext of a private one."""
+    try:
+        value = msgspec.json.decode(stored.data)
+    except msgspec.DecodeError:
+        try:
+            value = parse_json(stored.data)
+        except JsonError:
+            return None
+    return value.get("content") if isinstance(value, dict) else None

@@ -1,0 +1,72 @@
+"""Whether the owner can publish, in the words that every page and command uses."""
+
+from typing import Literal
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.gossip.limits import GUARD_PEERS_MIN
+from lichen.node.runtime.context import Context
+from lichen.node.values import phrase_json
+from lichen.words import N_, Phrase
+
+GUARD_WAITS = N_(
+    "Publishing is paused until two other computers confirm that your newest message is here."
+)
+GUARD_REMEDY = N_(
+    "Connect to people who know you, or decide yourself on the page Publishing or with: "
+    "lichen allow-publishing"
+)
+DUTIES_WAIT = N_("You can publish. Until you do, or confirm, Lichen publishes nothing by itself.")
+DUTIES_REMEDY = N_("To see your newest message and confirm: lichen allow-publishing")
+DUTY_REFUSED = N_("Lichen publishes nothing by itself until you confirm: lichen allow-publishing")
+
+
+class Publishing(msgspec.Struct, frozen=True):
+    """What publishing waits for, and what the owner can do about it."""
+
+    state: Literal["allowed", "unconfirmed", "guarded", "paused"]
+    words: str
+    remedy: str = ""
+
+
+def publishing_of(context: Context) -> Publishing:
+    """Return the state of publishing."""
+    if pause := context.store.pause:
+        return Publishing("paused", pause.message, pause.hint)
+    if context.shell.is_guarded:
+        both = {"first": GUARD_WAITS, "second": guard_progress(context)}
+        return Publishing("guarded", Phrase("{first} {second}", both), GUARD_REMEDY)
+    if context.shell.automatic.awaits_owner:
+        return Publishing("unconfirmed", DUTIES_WAIT, DUTIES_REMEDY)
+    return Publishing("allowed", N_("You can publish."))
+
+
+def guard_progress(context: Context) -> Phrase:
+    """Return the sentence that follows ``GUARD_WAITS``."""
+    core = context.shell.core
+    guard = core.own_feed
+    if guard.unmet:
+        return N_("One reports messages of yours that have not arrived yet.")
+    if len(guard.holders) >= GUARD_PEERS_MIN:
+        return N_("Two have confirmed it. Keep Lichen running for a few more seconds.")
+    if guard.holders:
+        return N_("One has confirmed it.")
+    if not guard.claims and not core.snapshot().peers:
+        return N_("No other computer can be asked yet.")
+    if not context.store.log.received(context.keyring.id):
+        return N_("None of your messages has arrived yet.")
+    if guard.claims:
+        return N_("Those that answered have fewer of your messages, so they cannot tell.")
+    return N_("None has confirmed it yet.")
+
+
+def publishing_json(context: Context) -> JsonValue:
+    """Return ``{state, words, remedy, phrases}``."""
+    found = publishing_of(context)
+    return {
+        "state": found.state,
+        "words": str(found.words),
+        "remedy": str(found.remedy),
+        "phrases": {"words": phrase_json(found.words), "remedy": phrase_json(found.remedy)},
+    }

@@ -1,0 +1,494 @@
+"""``Service`` opens a data directory, starts the core and the listeners, and closes them again.
+
+Without ``listen`` it is the same peer without a network. Commands use it that way on a data
+directory that no other process has locked.
+"""
+
+import asyncio
+import os
+import random
+import time
+from collections.abc import Callable, MutableMapping, Sequence
+from contextlib import ExitStack
+from functools import cached_property, partial
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.formats import FeedFormat
+from lichen.feed.formats.classic import ClassicFormat
+from lichen.feed.formats.sealing import OwnContent, Sequel
+from lichen.feed.message import FeedId, Message
+from lichen.gossip import events
+from lichen.gossip.node import Node
+from lichen.node.errors import ApiError, from_store_error, store_errors
+from lichen.node.interface.app import App, Method, private_views_of, views_of
+from lichen.node.interface.circles import CIRCLES
+from lichen.node.interface.peer import Peer
+from lichen.node.invites.rooms import Rooms
+from lichen.node.logs import log
+from lichen.node.migration.predecessor import WAITING, Predecessors
+from lichen.node.neighbours.candidates import Candidates
+from lichen.node.net.blob_quota import BlobQuota
+from lichen.node.net.blob_sharing import BlobSharing
+from lichen.node.net.blobs import PeerBlobs
+from lichen.node.net.endpoints import TRANSPORTS, transports_over
+from lichen.node.net.http import HttpClient
+from lichen.node.net.lan import SETTING, Lan, LanStatus, chosen_mode, status_of
+from lichen.node.net.links import LinkOwner
+from lichen.node.net.listeners import Listeners
+from lichen.node.net.monitor import NetworkMonitor, read_clocks
+from lichen.node.net.transports.proxy import load_proxy
+from lichen.node.private.boxes import unseal
+from lichen.node.private.contacts import all_contacts
+from lichen.node.private.groups import Groups
+from lichen.node.private.messages import Opened
+from lichen.node.recovery.move_state import finish_move, seek_lost_feed
+from lichen.node.runtime.autostart import Autostart
+from lichen.node.runtime.circle_feeds import CircleFeeds
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.devices import Devices
+from lichen.node.runtime.feature import Feature, Part
+from lichen.node.runtime.feed_limit import FeedLimit, Tie
+from lichen.node.runtime.home import (
+    HOPS_DEFAULT,
+    Home,
+    Settings,
+    make_private_directory,
+    network_key_default,
+    open_identity,
+    sharing_warning,
+)
+from lichen.node.runtime.hub import Notice
+from lichen.node.runtime.key_guard import KeyGuard
+from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.progress import Backlog, RateMeter
+from lichen.node.runtime.publishing import DUTY_REFUSED, GUARD_REMEDY
+from lichen.node.runtime.shell import Shell
+from lichen.node.runtime.store_events import StoreEvents
+from lichen.node.values import finish
+from lichen.store.auditor import AuditNews
+from lichen.store.binding import LOG_FILE, Binding, read_binding
+from lichen.store.blobs import has_javascript_log
+from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
+from lichen.store.ingest import Grown, IngestResult
+from lichen.store.pending_writes import note_published
+from lichen.store.store import Store
+from lichen.store.views.private import PRIVATE_FILE, PrivateRows
+from lichen.store.views.rows import ViewsFile
+from lichen.words import N_, Phrase
+
+WRITE_RETRY_S = 5.0
+"""How often a failed write to the disk is retried."""
+
+
+class LocalApi(msgspec.Struct, frozen=True):
+    """The local API and the features, which are built on this package and therefore passed in."""
+
+    methods: Callable[[Sequence[App]], MutableMapping[str, Method]]
+    """Returns the methods of a peer with these apps."""
+    session: Callable[["Service"], LinkOwner]
+    """Returns the handler for the connection of one local program."""
+    features: Sequence[Feature]
+
+
+class Service:
+    """One peer on one data directory. The annotated members exist once it is open."""
+
+    store: Store
+    keyring: Keyring
+    format: FeedFormat
+    shell: Shell
+    candidates: Candidates
+    circle_feeds: CircleFeeds
+    feed_limit: FeedLimit
+    predecessors: Predecessors
+    rooms: Rooms
+
+    def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
+        context = self.context = Context(home, settings, self)
+        self.home, self.settings, self.apps = home, settings, apps
+        self.devices = Devices(home.directory / "devices")
+        self.hub, self.route, self.lock = context.hub, context.route, context.lock
+        self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
+        self.groups = Groups(self)
+        self.blob_quota = BlobQuota(context, self.groups.memberships)
+        self.features = api.features
+        self.parts: dict[type[Part], Part] = {}
+        """The running parts of the features, in the order of their creation."""
+        self.listeners: Listeners | None = None
+        self.autostart: Autostart | None = None  # set by ``lichen start``
+        self.started_at = time.time()
+        self.is_clean_start = True
+        self.is_new_identity = False
+        self.is_restarting = False
+        self.is_handing_over = False
+        """The directory is about to get another identity, so this one must publish no more."""
+        self._api = api
+        self._clocks = read_clocks()
+        self._lan: Lan | None = None
+        self._monitor: NetworkMonitor | None = None
+        self._blob_sharing: BlobSharing | None = None
+        self._sync_rate = RateMeter()
+        self._audit_rate = RateMeter()
+        self._stopped = asyncio.Event()
+        self._peers: dict[str, Peer] = {}
+        self._private_rows = PrivateRows()
+        self._store_events = StoreEvents(context, self.groups.memberships, WRITE_RETRY_S)
+
+    @cached_property
+    def methods(self) -> MutableMapping[str, Method]:
+        """Return the methods of the local API, imported on first use."""
+        return self._api.methods(self.apps)
+
+    @property
+    def hops_max(self) -> int:
+        """Return how far feeds are replicated."""
+        return self.context.hops_max
+
+    @cached_property
+    def sharing_warning(self) -> tuple[str, str] | None:
+        """Return a warning and its remedy if other computers may write to the data directory."""
+        return sharing_warning(self.home)
+
+    @cached_property
+    def key_guard(self) -> KeyGuard:
+        """Return the guard against publishing the key of a private file."""
+        return KeyGuard(self.store.local)
+
+    def peer_for(self, app: str) -> Peer:
+        """Return an app's ``Peer``, which is created once."""
+        if app not in self._peers:
+            its = [each for each in self.apps if each.name == app]
+            views = [view.name for each in its for view in each.views]
+            private_views = [view.name for each in its for view in each.private_views]
+            self._peers[app] = Peer(self, app, views, private_views)
+        return self._peers[app]
+
+    @property
+    def blobs(self) -> PeerBlobs:
+        """Return the blobs: add, want, read."""
+        return self.shell.blobs
+
+    async def open(self, *, is_online: bool = False) -> None:
+        """Open the data directory and start the core; ``is_online`` lets it dial.
+
+        Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
+        network key or a damaged secret.
+        """
+        make_private_directory(self.home.directory)
+        with store_errors(), ExitStack() as opened:
+            self.store = self.context.store = self._open_store()
+            opened.callback(self._close_store)
+            self.predecessors = Predecessors(self.context)
+            if is_online:
+                self.hub.listen(self._on_notice)
+            self.groups.memberships.load_keys()
+            self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
+            await finish_move(self.context)
+            await self._start_run(is_online)
+            seek_lost_feed(self.context)
+            self.groups.memberships.refresh()
+            opened.pop_all()
+
+    async def listen(self, *, is_brief: bool = False) -> None:
+        """Open the network listeners and the local socket. Raises ApiError.
+
+        A peer that runs for one command (``is_brief``) leaves router and modems alone.
+        """
+        self.listeners = Listeners(self.context, partial(self._api.session, self))
+        self.context.is_listening = True
+        self.context.is_brief = is_brief
+        self._blob_sharing = BlobSharing(self.context, self.blob_quota)
+        await self._blob_sharing.start()
+        await self.listeners.open()
+        self.context.port = self.listeners.port
+        self.blob_quota.watch()
+        self._monitor = NetworkMonitor(self._on_machine_event, self.shell.remote_hosts)
+        self._monitor.start()
+        for part in list(self.parts.values()):
+            await part.start()
+        self.candidates.start()
+        if self.settings.has_lan:
+            self._lan = Lan(self.context, self.listeners)
+            await self._lan.set_mode(chosen_mode(self.context))
+
+    async def close(self) -> None:
+        """Close listeners and connections, finish pending writes, and record a clean shutdown."""
+        self._store_events.close()
+        await self.candidates.close()
+        if self._monitor is not None:
+            self._monitor.stop()
+        if self._lan is not None:
+            await self._lan.close()
+        if self.listeners is not None:
+            await self.listeners.close()
+        if self._blob_sharing is not None:
+            await self._blob_sharing.close()
+        for part in reversed(list(self.parts.values())):
+            await part.close()
+        await self.blob_quota.close()
+        await self.circle_feeds.close()
+        await self.feed_limit.close()
+        await self.groups.memberships.close()
+        await self.shell.stop()
+        self.store.local.end_run()
+        await asyncio.get_running_loop().run_in_executor(None, self._close_store)
+
+    def _close_store(self) -> None:
+        self.store.close()
+        self._private_rows.close()
+
+    def stop(self) -> None:
+        """Ask ``run_until_stopped`` to return."""
+        self._stopped.set()
+
+    def restart(self) -> None:
+        """Stop, and ask the daemon to reopen the peer once the data directory is free."""
+        self.is_restarting = True
+        self.stop()
+
+    def stop_for_repair(self) -> None:
+        """Restart after a repair of the data directory."""
+        self.hub.notify("aside")
+        self.restart()
+
+    def refuse_if_handing_over(self) -> None:
+        """Raise ApiError if the identity is about to change."""
+        if self.is_handing_over:
+            raise ApiError("refused", N_("Lichen is restarting with another identity."))
+
+    async def run_until_stopped(self) -> None:
+        """Wait for ``stop``."""
+        await self._stopped.wait()
+
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
+        """Sign contents as the next own messages; return once they are durable.
+
+        Raises ApiError if a content is refused, or publishing is paused or guarded.
+        """
+        with self.key_guard.publishing(contents) as checked:
+            return await self.publish_sealed(await self.groups.seal(checked))
+
+    async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
+        """Like ``publish``, for JSON texts and for letters whose keys are given."""
+        if pause := self.store.pause:
+            raise from_store_error(pause)
+        if self.shell.is_guarded:
+            if self.settings.ssb_folder and self.predecessors.fork_warning():
+                raise ApiError("refused", WAITING)
+            raise ApiError("refused", PublishGuarded().message, GUARD_REMEDY)
+        await self.predecessors.catch_up()
+        return await finish(self._publish(texts))
+
+    async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
+        self.refuse_if_handing_over()
+        if self.shell.automatic.holds_caller():
+            raise ApiError("refused", DUTY_REFUSED)
+        try:
+            now_ms = float(int(time.time() * 1000))
+            future = self.store.publish(texts, self.keyring.identity, now_ms)
+            messages = await asyncio.wrap_future(future)
+        except StoreError as error:
+            converted = from_store_error(error)
+            if converted.slug == "limit":
+                # Unlike received messages and drafts, this write is not retried.
+                converted.hint = N_("Free up disk space, then publish it again.")
+            raise converted from error
+        if messages:
+            note_published()
+            self.shell.automatic.resume()
+            is_public = all(message.content.startswith(b"{") for message in messages)
+            first, last = messages[0], messages[-1]
+            grown = Grown(first.author, first.sequence, last.sequence, last.key)
+            contacts = self.store.contacts_of(messages)
+            result = IngestResult(count=len(messages), progress=(grown,), contacts=contacts)
+            self.shell.ingested(result, None, is_public=is_public)
+            await self.predecessors.note_published()
+        return messages
+
+    def set_hops(self, hops_max: int) -> None:
+        """Change how far to replicate, now and in later runs."""
+        self.context.hops_max = hops_max
+        self.store.local.set_setting("hops", hops_max)
+        if hasattr(self, "shell"):
+            self.shell.deliver(events.HopsChanged(hops_max))
+
+    @property
+    def lan(self) -> LanStatus:
+        """Return the state of discovery on the local network."""
+        return status_of(self.context, self._lan)
+
+    def addresses(self) -> list[str]:
+        """Return the addresses at which this peer listens, nearest first."""
+        return self.listeners.addresses() if self.listeners else []
+
+    def catching_up(self) -> Backlog | None:
+        """Return how far this peer is behind the connected ones, or None if it is not."""
+        behind = self.shell.core.snapshot().messages_behind
+        return self._sync_rate.measure(self.store.log.last_no, behind)
+
+    def auditing(self) -> Backlog | None:
+        """Return the progress of the signature audit, or None if its backlog is negligible."""
+        behind = self.store.log.unaudited_count()
+        return self._audit_rate.measure(self.store.log.count() - behind, behind)
+
+    def _on_notice(self, notice: Notice) -> None:
+        if notice.topic == "messages":  # so that the first question about progress gets a rate
+            self._sync_rate.sample(self.store.log.last_no)
+
+    def _on_audit(self, news: AuditNews) -> None:
+        if hasattr(self, "store"):  # the audit starts while the store is opened
+            self.auditing()
+        self._store_events.on_audit(news)
+
+    async def set_lan(self, mode: str) -> None:
+        """Set and save the mode for the local network, one of ``lan.MODES``."""
+        self.store.local.set_setting(SETTING, mode)
+        if self._lan is not None:
+            await self._lan.set_mode(mode)
+
+    def private_path(self, opened: Opened) -> str | None:
+        """Return the path of the first app's page that shows a private message. Blocks."""
+        paths = (
+            app.private_path(self.peer_for(app.name), opened)
+            for app in self.apps
+            if app.private_path
+        )
+        return next(filter(None, paths), None)
+
+    async def _ties_of(self, feed: FeedId) -> list[Tie]:
+        """Collect the ties from all apps, as far as they are folded, skipping apps that fail."""
+        found: list[Tie] = []
+        for app in self.apps:
+            if app.ties is None:
+                continue
+            try:
+                found += await asyncio.to_thread(app.ties, self.peer_for(app.name), feed)
+            except StoreError:
+                raise
+            except Exception:  # an installed app must not disable the limit per feed
+                log.exception("app-ties-failed", app=app.name)
+        return found
+
+    async def unsettled(self, group: str) -> list[Phrase]:
+        """Collect the owner's open matters in a group from all apps."""
+        return [
+            sentence
+            for app in self.apps
+            if app.open_in_group is not None
+            for sentence in await app.open_in_group(self.peer_for(app.name), group)
+        ]
+
+    def _open_store(self) -> Store:
+        try:
+            bound = read_binding(self.home.directory)
+        except Unreadable:
+            bound = None  # opening the store raises the error, or finds another process creating it
+        if bound is None and has_javascript_log(self.home.directory):
+            from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
+
+            bound = read_config(self.home.directory).binding
+        bound = bound or Binding(network_key_default(), None)
+        network_key = self.settings.network_key or bound.network_key
+        hmac_key = self.settings.hmac_key or bound.hmac_key
+        self.format = self.context.format = ClassicFormat(hmac_key)
+        rows = self._private_rows = PrivateRows()
+        with ExitStack() as opened:
+            opened.callback(rows.close)
+            store = Store.open(
+                self.home.directory,
+                binding=Binding(network_key, hmac_key),
+                formats={"classic": self.format},
+                verify=self.settings.verify,
+                views=views_of(self.apps),
+                extra_files=[
+                    ViewsFile(
+                        PRIVATE_FILE,
+                        private_views_of(self.apps),
+                        rows,
+                        partial(self._on_private_rows, asyncio.get_running_loop()),
+                    )
+                ],
+                on_notice=lambda words: log.warning("store", words=words),
+                on_audit=self._on_audit,
+                on_trouble=self._store_events.on_trouble,
+            )
+            opened.callback(store.close)
+            store.health.on_damage = self._store_events.on_damage
+            identity, self.is_new_identity = open_identity(self.home, store)
+            opened.pop_all()
+        self.keyring = self.context.keyring = Keyring(identity, network_key)
+        return store
+
+    def _on_private_rows(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Report that private.db was written; called in the writer thread."""
+        self._store_events.on_private_rows()
+        if hasattr(self, "circle_feeds"):
+            loop.call_soon_threadsafe(self.circle_feeds.wake)
+
+    def _on_machine_event(self, event: events.Event) -> None:
+        """Pass a change of clock or network to the core, and keep ``started_at`` correct."""
+        if isinstance(event, events.ClockSet):
+            now = read_clocks()
+            self.started_at = now.wall - (now.boot - self._clocks.boot)
+            self.store.follow_clock()
+        else:
+            for part in self.parts.values():
+                part.on_network_change()
+        self.shell.deliver(event)
+
+    async def _start_run(self, is_online: bool) -> None:
+        self.is_clean_start = self.store.local.begin_run()
+        hops = self.store.local.setting("hops")
+        self.context.hops_max = hops if isinstance(hops, int) else HOPS_DEFAULT
+        if self.settings.hops is not None:
+            self.set_hops(self.settings.hops)
+        if self.settings.lan is not None:
+            await self.set_lan(self.settings.lan)
+        await load_proxy(self.context)
+        await self._start_core(is_online)
+        self.feed_limit = FeedLimit(self.context, self._ties_of)
+        self.rooms = Rooms(self.context, self.http_client)
+        for feature in self.features:
+            if feature.is_used is None or feature.is_used(self):
+                for part in feature.parts:
+                    part.of(self)
+        peer = self.peer_for("")
+        self.circle_feeds = CircleFeeds(
+            self.context, peer.circles, peer.statements(CIRCLES), self.groups, peer.private
+        )
+        if is_online:
+            await self.feed_limit.start()
+        await self.circle_feeds.start(is_online=is_online)
+
+    async def _start_core(self, is_online: bool) -> None:
+        rng = random.Random(os.urandom(16))  # noqa: S311 (for back-off, not for keys)
+        with opening(self.home.directory / LOG_FILE):
+            contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
+        guard, saved = self.store.local.guard(), self.store.local.addresses() if is_online else []
+        core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
+        blob_limit = self.settings.blob_limit << 20
+        self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
+        self.shell.blobs.bytes_max = blob_limit - 1
+        self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
+        self.shell.is_guarded = guard.is_guarded
+        self.candidates = Candidates(self.context)
+        self.shell.restricted = self.candidates.restricted
+        self.candidates.prepare(is_online)
+        self.shell.deliver(
+            events.Started(
+                contacts=tuple(contacts),
+                addresses=msgspec.convert(saved, tuple[events.Address, ...], from_attributes=True),
+                hops_max=self.hops_max,
+                is_guarded=guard.is_guarded,
+                asked_peers=guard.asked_peers,
+                own_claims=tuple(self.store.local.own_claims().items()),
+                clock_ms=(time.time() - asyncio.get_running_loop().time()) * 1000,
+                forked=tuple(sorted(self.store.log.forked())),
+                pushes=tuple(self.store.local.pushes().items()),
+                distrusted=self.store.local.distrusted(),
+                members=self.groups.memberships.fetched,
+                blob_limit=blob_limit,
+            )
+        )

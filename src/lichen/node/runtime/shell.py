@@ -1,0 +1,416 @@
+"""The shell around the core: it delivers events to the core and performs its effects.
+
+There is one inbox. Each event is handled completely before the next, effects are performed in
+order, and sockets are flushed once the inbox is empty. Protocol decisions, such as retries,
+back-off, timeouts and the choice of peers, belong to the core.
+"""
+
+import asyncio
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+
+import msgspec
+
+from lichen.feed.content import Contact
+from lichen.feed.message import FeedId
+from lichen.gossip import effects, events
+from lichen.gossip.effects import Effect
+from lichen.gossip.events import ConnectionId, Event
+from lichen.gossip.node import Node
+from lichen.node.invites.guests import Guests
+from lichen.node.logs import log
+from lichen.node.net.blobs import PeerBlobs
+from lichen.node.net.dialer import Dialer
+from lichen.node.net.endpoints import TRANSPORTS
+from lichen.node.net.links import Handshakes, Link
+from lichen.node.net.relays import Relays
+from lichen.node.net.sender import Remote, Sender
+from lichen.node.net.transports.transport import Transport
+from lichen.node.net.transports.tunnel import tunnel_transport
+from lichen.node.private.contacts import secret_contacts
+from lichen.node.runtime import limits
+from lichen.node.runtime.automatic import AutomaticSigning
+from lichen.node.runtime.hub import Hub, notify_ingested
+from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.receipts import Copies
+from lichen.node.tasks import wait_at_most
+from lichen.store.auditor import Audited, AuditNews
+from lichen.store.errors import StoreError
+from lichen.store.ingest import IngestResult
+from lichen.store.local import SavedAddress
+from lichen.store.store import Store
+from lichen.wire.events import Command, MuxrpcEvent
+
+ELSEWHERE = ConnectionId(-1)
+"""Radio or a bundle. No session has it; own messages from it raise the guard, as from a peer."""
+OWN_AT_ONCE = 10
+"""Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
+
+
+class Shell:
+    """Connects the core to the store and the sockets."""
+
+    def __init__(self, store: Store, keyring: Keyring, core: Node, hub: Hub) -> None:
+        self.store = store
+        self.keyring = keyring
+        self.core = core
+        self.hub = hub
+        self.accept_local: Callable[[Link], None] | None = None
+        self.guests: Guests | None = None
+        self.transports = list(TRANSPORTS)
+        self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
+        """Returns the transports for an address known only from a message, else None."""
+        self.is_guarded = True
+        self.automatic = AutomaticSigning(store.local, keyring.id)
+        self.handshakes = Handshakes()
+        self.links_max = limits.CONNECTIONS_MAX
+        self._is_stopped = False
+        self._loop = asyncio.get_running_loop()
+        self._inbox: deque[Event] = deque()
+        self._is_handling = False
+        self._remotes: dict[ConnectionId, Remote] = {}
+        self._connections: dict[Link, ConnectionId] = {}
+        self._connection_last = 0
+        self._timer: asyncio.TimerHandle | None = None
+        self._dialer = Dialer(keyring, self, self.handshakes, self._dial_failed, self.transports)
+        self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
+        self._all_lost: asyncio.Event | None = None
+        self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
+        self._sender = Sender(self._remotes, store, self._readers, self.deliver)
+        self.relays = Relays(self)
+        self.transports.append(tunnel_transport(self.relays))
+        self.blobs = PeerBlobs(store, self._deliver_of_blob)
+        self.blob_listeners: list[Callable[[events.BlobStored], None]] = []
+        self.copies = Copies(store, self.core, keyring.id)
+        self.on_own_messages: Callable[[int, int], None] = lambda _first, _last: None
+        self.on_own_contacts: Callable[[], None] = lambda: None
+        self.on_incoming: Callable[[Link], None] = lambda _link: None
+        self.on_handled: Callable[[], None] = lambda: None
+        """Called after events, which may have changed the log or what is replicated."""
+
+    def deliver(self, event: Event) -> None:
+        """Deliver an event to the core and perform its effects. Safe to call within an effect."""
+        if self._is_stopped:
+            return
+        self._inbox.append(event)
+        if self._is_handling:
+            return
+        self._is_handling = True
+        try:
+            while self._inbox:
+                for effect in self.core.handle(self._inbox.popleft(), self._loop.time()):
+                    self._perform(effect)
+        finally:
+            self._is_handling = False
+        self._sender.flush()
+        self.on_handled()
+
+    def _deliver_of_blob(self, event: Event) -> None:
+        self.deliver(event)
+        if isinstance(event, events.BlobStored):
+            for listener in self.blob_listeners:
+                listener(event)
+
+    def ingested(
+        self, result: IngestResult, connection: ConnectionId | None, *, is_public: bool = False
+    ) -> None:
+        """Report an ingest to core and listeners; ``is_public``: it has nothing to decrypt."""
+        if self._is_stopped:
+            return
+        self.deliver(
+            events.Ingested(
+                connection=connection,
+                count=result.count,
+                progress=tuple(
+                    events.Progress(grown.feed, grown.first, grown.last, grown.key)
+                    for grown in result.progress
+                ),
+                rejected=result.rejected,
+                forks=result.forks,
+                contacts=result.contacts,
+                duplicates=result.duplicates,
+            )
+        )
+        for grown in result.progress:
+            if grown.feed == self.keyring.id:
+                self.on_own_messages(grown.first, grown.last)
+                if not is_public:
+                    self._find_private_contacts(grown.first, grown.last)
+                self.deliver(events.ReceiptsWanted())
+        if any(contact.source == self.keyring.id for contact in result.contacts):
+            self.on_own_contacts()
+        if result.progress:
+            self.hub.log_grew()
+        # Let the live streams run first; notifying reads the messages again.
+        remote = None if connection is None else self._remotes.get(connection)
+        peer = remote.link.peer if remote else None
+        self._loop.call_soon(notify_ingested, self.hub, self.store, result, peer)
+
+    def _find_private_contacts(self, first: int, last: int) -> None:
+        """Decrypt new own messages to find private follows and blocks."""
+        contacts = secret_contacts(self.keyring, self.store.log, first, last)
+        if last - first < OWN_AT_ONCE:
+            self._report_contacts(partial(list, contacts))
+            return
+        future = self._readers.submit(list, contacts)
+        future.add_done_callback(
+            lambda done: self._loop.call_soon_threadsafe(self._report_contacts, done.result)
+        )
+
+    def _report_contacts(self, read: Callable[[], list[Contact]]) -> None:
+        """Report contacts that are in no view to the core."""
+        try:
+            contacts = read()
+        except StoreError as error:
+            log.warning("own-feed-unreadable", reason=str(error))
+            return
+        if contacts:
+            self.deliver(events.Ingested(None, 0, (), contacts=tuple(contacts)))
+            self.on_own_contacts()
+
+    def audited(self, news: AuditNews) -> None:
+        """Report a result of the signature audit to the core."""
+        if isinstance(news, Audited):
+            self.deliver(events.Audited(news.feeds))
+        else:
+            self.deliver(events.AuditFailed(news.feed, news.sequence, news.source))
+
+    def lift_guard(self) -> None:
+        """Lift the publishing guard at the user's request."""
+        self.deliver(events.GuardLifted())
+        self.resume_duties()
+
+    def resume_duties(self) -> None:
+        """Let background work sign again, unless the guard is up, and wake it."""
+        self.automatic.resume()
+        self.hub.log_grew()
+
+    def sendable(self, feed: FeedId) -> int:
+        """Return the last sequence of a feed that may be passed on. Safe from any thread."""
+        is_in_doubt = self.is_guarded or self.store.log.is_forked(feed)
+        return 0 if is_in_doubt and feed == self.keyring.id else self.store.log.audited(feed)
+
+    async def connected(self, peer: FeedId) -> None:
+        """Wait until a peer is connected and responsive. Raises ``ConnectionError``.
+
+        The caller must first have asked the core to connect to this peer.
+        """
+        if not self.core.is_reached(peer):
+            waiter: asyncio.Future[None] = self._loop.create_future()
+            self._waiters.setdefault(peer, []).append(waiter)
+            await waiter
+        self.deliver(events.IntroductionWanted(peer, is_anew=True))
+
+    def link_of(self, connection: ConnectionId) -> Link:
+        """Return the link of an open connection."""
+        return self._remotes[connection].link
+
+    def send_now(self, connection: ConnectionId, command: Command) -> None:
+        """Send on a relayed call, after what the core has sent."""
+        if connection in self._remotes:
+            self._sender.send(connection, command)
+            self.link_of(connection).flush()
+
+    def remote_hosts(self) -> set[str]:
+        """Return the IP addresses of the connected peers."""
+        return {remote.link.host for remote in self._remotes.values()} - {""}
+
+    @property
+    def link_count(self) -> int:
+        """Return how many sockets are open."""
+        return len(self._remotes) + len(self.handshakes)
+
+    @property
+    def is_crowded(self) -> bool:
+        """Return whether the limit of connections is reached."""
+        return self.link_count >= self.links_max
+
+    @property
+    def close_reasons(self) -> dict[str, int]:
+        """Return how often connections ended for each reason, also during the handshake."""
+        return dict(
+            Counter(self.core.snapshot().close_reasons) + Counter(self.handshakes.close_reasons)
+        )
+
+    async def stop(self) -> None:
+        """Close every connection with a goodbye, and wait for pending work."""
+        if self.guests is not None:
+            await self.guests.close()
+        self._dialer.stop()
+        if self._timer is not None:
+            self._timer.cancel()
+        for remote in list(reversed(self._remotes.values())):  # tunnels before their rooms
+            remote.link.close("stopping")
+        self.handshakes.abort("stopping")
+        if self.link_count:
+            self._all_lost = asyncio.Event()
+            await wait_at_most(limits.CLOSE_S_MAX, self._all_lost.wait())
+        self._is_stopped = True
+        self._readers.shutdown(wait=True)
+        self.blobs.close()
+
+    # LinkOwner
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        """Ask the core whether this peer may connect; programs with the own key always may."""
+        if peer == self.keyring.id:
+            link.allow_calls(limits.LOCAL_CALLS_MAX)
+            return True
+        if self.guests is not None and self.guests.host.expects(peer):
+            return self.guests.identified(link, peer)
+        link.allow_calls(self.core.calls_max(peer))
+        return self.core.may_connect(peer) and self.relays.admits(link, peer)
+
+    def ready(self, link: Link) -> None:
+        """Pass a peer to the core, or a program with the own key to the local API."""
+        assert link.peer is not None, "a handshake ends with a peer"
+        self.handshakes.complete(link)
+        if link.peer == self.keyring.id:
+            if self.accept_local is not None:
+                self.accept_local(link)
+            return
+        if self.guests is not None and self.guests.host.expects(link.peer):
+            self.guests.ready(link)
+            return
+        self._connection_last += 1
+        connection = ConnectionId(self._connection_last)
+        self._remotes[connection] = Remote(connection, link)
+        self._connections[link] = connection
+        link.report_arriving()
+        self._settle(link.peer, None)
+        self.deliver(
+            events.Connected(
+                connection=connection,
+                peer=link.peer,
+                is_client=link.is_client,
+                address=link.address,
+                saved_clock=self.store.local.load_clock(link.peer),
+            )
+        )
+        self.deliver(events.ReceiptRecalled(connection, self.copies.recall(link.peer)))
+        self._recall_fork(connection, link.peer)
+        if link.is_client and self.restricted(link.address) is None:  # the user gave the address
+            self.deliver(events.IntroductionWanted(link.peer))
+        if not link.is_client:
+            self.on_incoming(link)
+
+    def _recall_fork(self, connection: ConnectionId, peer: FeedId) -> None:
+        with suppress(StoreError):  # the store reports its trouble itself
+            if self.store.log.is_forked(peer) and (fork := self.store.log.fork(peer)):
+                self.deliver(events.ForkRecalled(connection, fork.first, fork.second))
+
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
+        """Pass a peer's event to the core."""
+        if (connection := self._connections.get(link)) is not None:
+            self.deliver(events.FromPeer(connection, event))
+
+    def drained(self, link: Link) -> None:
+        """Notify the core that a send queue has drained."""
+        if (connection := self._connections.get(link)) is not None:
+            self.deliver(events.Drained(connection, link.queued_bytes))
+            self.relays.drained(connection)
+
+    def lost(self, link: Link, reason: str) -> None:
+        """Forget a socket."""
+        self.handshakes.fail(link, reason)
+        self._sender.forget(link)
+        connection = self._connections.pop(link, None)
+        if connection is not None:
+            del self._remotes[connection]
+            log.info("disconnected", peer=(link.peer or "")[:9], reason=reason)
+            self.deliver(events.Disconnected(connection, reason))
+            self.relays.lost(connection)
+        if self._all_lost is not None and not self.link_count:
+            self._all_lost.set()
+
+    # Effects
+
+    def _perform(self, effect: Effect) -> None:
+        match effect:
+            case effects.Send():
+                self._sender.send(effect.connection, effect.command)
+            case effects.SendMessages() | effects.ReadBlob() | effects.AwaitDrain():
+                self._sender.send(effect.connection, effect)
+            case effects.Ingest():
+                future = self.store.ingest(
+                    effect.batch, source=effect.source, verifies_all=effect.verifies_all
+                )
+                report = partial(self._report_ingest, effect.connection, len(effect.batch))
+                future.add_done_callback(partial(self._loop.call_soon_threadsafe, report))
+            case effects.WakeAt():
+                if self._timer is not None:
+                    self._timer.cancel()
+                self._timer = self._loop.call_at(effect.at, self.deliver, events.Woke())
+            case effects.Dial():
+                self._dialer.begin(effect.address, effect.peer, self.restricted(effect.address))
+            case effects.Reached():
+                self._settle(effect.peer, None)
+            case effects.CallOpened() | effects.Relay() | effects.ReportIntroducers():
+                self.relays.perform(effect)
+            case effects.Notify():
+                self.hub.notify(**msgspec.structs.asdict(effect))
+            case effects.SaveClock():
+                self.store.local.save_clock(effect.peer, effect.clock)
+            case effects.SaveReceipt():
+                self.copies.save(effect.peer, effect.sequence)
+            case effects.SaveAddress():
+                saved = msgspec.convert(effect, SavedAddress, from_attributes=True)
+                self.store.local.save_address(saved)
+            case effects.ForgetAddress():
+                self.store.local.forget_address(effect.address)
+            case effects.SaveGuard():
+                self._save_guard(effect)
+            case effects.SaveClaims():
+                self.store.local.save_claims(effect.claims)
+            case (
+                effects.WriteBlob() | effects.FinishBlob() | effects.DropBlob() | effects.SavePush()
+            ):
+                self.blobs.perform(effect)
+            case effects.Close() | effects.PauseReading() | effects.ResumeReading():
+                self._control_link(effect)
+
+    def _save_guard(self, effect: effects.SaveGuard) -> None:
+        if not effect.is_guarded:
+            self.automatic.hold()  # first, so that the guard's flush covers it
+        self.is_guarded = effect.is_guarded
+        self.store.local.save_guard(effect.is_guarded, effect.asked_peers)
+
+    def _control_link(
+        self, effect: effects.Close | effects.PauseReading | effects.ResumeReading
+    ) -> None:
+        remote = self._remotes.get(effect.connection)
+        if remote is None:
+            return
+        if isinstance(effect, effects.PauseReading):
+            remote.link.pause_reading()
+        elif isinstance(effect, effects.ResumeReading):
+            remote.link.resume_reading()
+        else:
+            remote.link.close(effect.reason)
+
+    def _report_ingest(
+        self, connection: ConnectionId, count: int, done: Future[IngestResult]
+    ) -> None:
+        try:
+            result = done.result()
+        except StoreError as error:
+            self.deliver(events.IngestFailed(connection, count, str(error)))
+        else:
+            self.ingested(result, connection)
+
+    def _dial_failed(self, address: str, peer: FeedId, reason: str) -> None:
+        self.deliver(events.DialFailed(address, reason))
+        if not self._dialer.is_dialling(peer):  # at another address
+            self._settle(peer, reason)
+
+    def _settle(self, peer: FeedId, reason: str | None) -> None:
+        for waiter in self._waiters.pop(peer, ()):
+            if waiter.done():
+                continue
+            if reason is None:
+                waiter.set_result(None)
+            else:
+                waiter.set_exception(ConnectionError(reason))

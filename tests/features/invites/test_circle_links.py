@@ -1,0 +1,287 @@
+"""A circle link takes its user into the circle, with one confirmation and nothing more."""
+
+import asyncio
+import json
+import time
+from functools import partial
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from lichen.api.client import OfflineClient
+from lichen.features.invites import circle_links
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.friend_links import FriendLinks
+from lichen.feed.circles import MEMBERS_MAX
+from lichen.feed.invites import FriendLink, encode_friend_link, parse_invite
+from lichen.lab.world.peers import lab_feed_id
+from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.service import Service
+from lichen.people.network import FOLLOWS
+from lichen.sdk.testing import peers
+from lichen.store.views.private import PRIVATE_FILE
+
+
+@pytest.fixture
+def peer(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+    monkeypatch.setattr(circle_links, "RETRY_S", 0.05)
+    monkeypatch.setattr(circle_links, "REST_S", 0.01)
+    return partial(open_peer, allows_loopback=True, has_lan=False, has_pubs=False, hops=1)
+
+
+def circles(service: Service) -> Any:
+    return service.peer_for("").circles
+
+
+def members(service: Service, circle: Any) -> tuple[str, ...]:
+    found = circles(service).get(circle.id)
+    return found.members if found else ()
+
+
+def is_idle(service: Service) -> bool:
+    task = CircleLinks.of(service)._task
+    return task is None or task.done()
+
+
+async def found(service: Service, *, is_private: bool = False) -> Any:
+    content: Any = {"type": "circle", "name": "Mill Lane"}
+    if is_private:
+        content["recps"] = [(await service.groups.create()).id]
+    (message,) = await service.publish([content])
+    return await circles(service).find(message.key)
+
+
+async def enter(service: Service, circle: Any, **changes: Any) -> None:
+    last = (await circles(service).find(circle.id)).last
+    await circles(service).publish({"type": "circle", "after": last, **changes}, circle)
+
+
+async def contact(service: Service, other: Service, **flags: Any) -> None:
+    await service.publish([{"type": "contact", "contact": other.keyring.id, **flags}])
+
+
+async def make(service: Service, circle: Any, *, shares: bool = True) -> Any:
+    options = {"local": True, "circle": circle.id, "shareHistory": shares}
+    return await OfflineClient(service).call("invite.friend", options)
+
+
+async def use(service: Service, link: str, *, joins: bool = True) -> None:
+    await OfflineClient(service).call("lichen.join", link, joins)
+
+
+def altered(link: str, **changes: Any) -> str:
+    parsed = parse_invite(link)
+    assert isinstance(parsed, FriendLink)
+    assert parsed.circle is not None
+    return encode_friend_link(replace(parsed, circle=replace(parsed.circle, **changes)))
+
+
+@pytest.mark.parametrize("is_private", [False, True])
+def test_the_steward_admits_once(peer: Any, until: Any, is_private: bool) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana, peer("cy") as cy:
+            circle = await found(ana, is_private=is_private)
+            await use(cy, (await make(ana, circle))["link"])
+            await until(lambda: cy.keyring.id in members(cy, circle))
+            await until(lambda: not FriendLinks.of(ana).awaiting() and not circles(cy).pending())
+            await until(lambda: is_idle(ana) and is_idle(cy))
+
+            await circles(cy).publish({"type": "circle-member", "joined": False}, circle)
+            await until(lambda: circles(ana).get(circle.id).leavers())
+            await enter(ana, circle, remove=[cy.keyring.id], left=True)
+            await until(lambda: cy.keyring.id not in members(cy, circle))
+            await use(cy, (await make(ana, circle))["link"])
+            await until(lambda: cy.keyring.id in members(cy, circle))
+
+            await enter(ana, circle, remove=[cy.keyring.id])
+            await until(lambda: cy.keyring.id not in members(cy, circle))
+            await use(cy, (await make(ana, circle))["link"])
+            await until(lambda: not FriendLinks.of(ana).awaiting())
+            assert (await circles(ana).find(circle.id)).applicants() == [cy.keyring.id]
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize("is_private", [False, True])
+def test_a_member_invites_while_the_steward_is_away(
+    peer: Any, until: Any, link_up: Any, is_private: bool
+) -> None:
+    async def scene() -> None:
+        async with peer("ben") as ben, peer("cy") as cy:
+            async with peer("ana") as ana:
+                circle, steward = await found(ana, is_private=is_private), ana.keyring.id
+                await use(ben, (await make(ana, circle))["link"])
+                await until(lambda: ben.keyring.id in members(ben, circle))
+            private = {"type": "contact", "contact": steward, "following": True}
+            await cy.peer_for("").private.publish(private, ())
+            await use(cy, (await make(ben, circle))["link"])
+            await until(lambda: not FriendLinks.of(ben).awaiting())
+            assert (await circles(ben).find(circle.id)).applicants() == [cy.keyring.id]
+            assert ben.shell.core.graph.value(cy.keyring.id, steward) == FOLLOWS
+            own = ben.store.log.run(ben.keyring.id, 1, 99, 1 << 20)
+            assert sum(b'"invited"' in each.data for each in own) == (not is_private)
+            async with peer("ana") as ana:
+                await link_up(ana, ben)
+                await until(lambda: circles(ana).get(circle.id).applicants() == [cy.keyring.id])
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize("is_read_meanwhile", [False, True])
+def test_a_circle_appears_when_a_new_key_opens_it(
+    peer: Any, until: Any, is_read_meanwhile: bool
+) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana:
+            store, group = ana.store, await ana.groups.create()
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setattr(Keyring, "unseal", lambda *_: None)
+                (first,) = await ana.publish([{"type": "circle", "name": "A", "recps": [group.id]}])
+                await until(circles(ana).is_complete)
+                assert circles(ana).get(first.key) is None
+
+            def read(_db: object) -> None:
+                """Read as another thread may, in the middle of the writer's transaction."""
+                if is_read_meanwhile:
+                    circles(ana).get(first.key)
+
+            await asyncio.wrap_future(store.read_again(PRIVATE_FILE, [store.log.last_no], read))
+            await until(circles(ana).is_complete)
+            assert circles(ana).get(first.key).name == "A"
+
+    asyncio.run(scene())
+
+
+def test_both_sides_resume_after_restarts(
+    peer: Any, until: Any, link_up: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene() -> None:
+        with monkeypatch.context() as patch:
+            patch.setattr(CircleLinks, "start", lambda _self: None)
+            async with peer("ana") as ana, peer("cy") as cy:
+                circle = await found(ana, is_private=True)
+                await use(cy, (await make(ana, circle))["link"])
+        async with peer("cy") as cy:
+            (pending,) = circles(cy).pending()
+            assert (pending.awaits, pending.inviter) == ("key", circle.founder)
+            async with peer("ana") as ana:
+                await link_up(cy, ana)
+                await until(lambda: cy.keyring.id in members(cy, circle))
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize("reason", ["revoked", "blocked", "left", "late"])
+def test_the_inviter_stops_waiting(
+    peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch, reason: str
+) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana, peer("cy") as cy:
+            circle = await found(ana, is_private=True)
+            made = await make(ana, circle)
+            await FriendLinks.of(ana).use(made["id"], cy.keyring.id)
+            assert FriendLinks.of(ana).awaiting()
+            if reason == "revoked":
+                await OfflineClient(ana).call("invite.revoke", made["id"])
+            elif reason == "blocked":
+                await contact(ana, cy, blocking=True)
+            elif reason == "left":
+                await circles(ana).publish({"type": "circle-member", "joined": False}, circle)
+            else:
+                later_s = made["expires_s"] + circle_links.AWAITED_S_MAX + 1
+                monkeypatch.setattr(time, "time", lambda: later_s)
+            await until(lambda: not FriendLinks.of(ana).awaiting())
+            await ana.groups.folded()
+            assert ana.groups.get(circle.group).members == (ana.keyring.id,)
+
+    asyncio.run(scene())
+
+
+def test_without_agreement_it_is_a_friend_link(peer: Any, until: Any) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana, peer("cy") as cy:
+            link = (await make(ana, await found(ana, is_private=True)))["link"]
+            await use(cy, altered(link, creator=lab_feed_id(7)), joins=False)
+            await until(cy.groups.invitations)
+            assert cy.store.log.received(cy.keyring.id) == 1
+            assert not circles(cy).pending()
+
+    asyncio.run(scene())
+
+
+def test_who_cannot_make_a_link(peer: Any, until: Any, link_up: Any) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana, peer("cy") as cy:
+            with pytest.raises(ApiError, match="ever written"):
+                await make(ana, await found(ana, is_private=True), shares=False)
+            circle = await found(ana)
+            with pytest.raises(ApiError, match="no such circle"):
+                await make(cy, circle)
+            await contact(cy, ana, following=True)
+            await link_up(cy, ana)
+            await until(lambda: members(cy, circle))
+            with pytest.raises(ApiError, match="Only a member"):
+                await make(cy, circle)
+            for first in (0, MEMBERS_MAX // 2):
+                await enter(ana, circle, add=[lab_feed_id(first + n) for n in range(100)])
+            with pytest.raises(ApiError, match="at most"):
+                await make(ana, circle)
+            assert not FriendLinks.of(ana).given
+
+    asyncio.run(scene())
+
+
+def test_a_link_that_lies(peer: Any, until: Any) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana, peer("cy") as cy:
+            public, private = await found(ana), await found(ana, is_private=True)
+            link, blocked = (await make(ana, private))["link"], lab_feed_id(7)
+            await cy.publish([{"type": "contact", "contact": blocked, "blocking": True}])
+            with pytest.raises(ApiError, match="whom you block"):
+                await use(cy, altered(link, creator=blocked))
+            assert cy.store.log.received(cy.keyring.id) == 1
+
+            other = await ana.groups.create(feeds=[cy.keyring.id])
+            await use(cy, altered(link, id=public.id))
+            await until(lambda: CircleLinks.of(cy).faults)
+            assert "does not match" in CircleLinks.of(cy).faults[public.id].message
+            assert circles(cy).joined() == []
+            assert [each.id for each in cy.groups.invitations()] == [other.id]
+
+    asyncio.run(scene())
+
+
+def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+    monkeypatch.setattr(CircleLinks, "start", lambda _self: None)
+    with peers() as (ana, cy):
+        group: Any = ana.call("groups.create", {"name": "Street"})
+        circle = ana.publish({"type": "circle", "name": "<b>Mill", "recps": [group["id"]]}).key
+        form, segment = {"place": "local", "days": "7"}, segment_of(circle)
+        assert ana.get("/network/invite?circle=nonsense").status == 404
+        assert "ever written" in ana.get(f"/network/invite?circle={segment}").text
+        assert ana.post("/network/invite", form | {"circle": segment}).status == 400
+        made = ana.run(
+            "invite", "friend", "--local", "--circle", "<b>mill", "--share-history", "--json"
+        )
+        link = json.loads(made.stdout)["link"]
+
+        refused = cy.run("join", link)
+        assert "private circle “<b>Mill”" in refused.stderr
+        assert "--yes" in refused.stderr
+        asked = cy.post("/network/connect", {"address": altered(link, creator=lab_feed_id(7))}).text
+        assert "&lt;b&gt;Mill" in asked
+        assert f"/people/{segment_of(lab_feed_id(7))}" in asked
+        assert (
+            "Works once"
+            in ana.get(f"/network/invite/{segment_of(json.loads(made.stdout)['id'])}").text
+        )
+
+        assert cy.run("join", link, "--yes").returncode == 0
+        waiting = f"/network/connect?circle={segment}"
+        assert "Waiting for the key" in cy.get(waiting).text
+        cy.post("/network/connect", {"circle": segment})
+        assert cy.get(waiting).path == f"/circles/{segment}"

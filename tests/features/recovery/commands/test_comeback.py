@@ -1,0 +1,87 @@
+"""``identity import`` with words and backups, and ``identity status``."""
+
+import shutil
+from pathlib import Path
+from typing import Any
+
+import pytest
+from running_peers import Process
+
+from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
+from lichen.cli.exits import Exit
+from lichen.features.recovery.words import words_of
+from lichen.feed.identity import encode_secret_file, generate_identity
+from lichen.store.maintenance.encrypted import EncryptedBackup, EncryptedRestore
+
+ME, WALLET = generate_identity(b"m" * 32), generate_identity(b"w" * 32)
+WORDS = " ".join(words_of(ME)).encode()
+
+
+@pytest.fixture
+def at_home(lichen: Any, tmp_path: Path) -> Any:
+    """Return a function that runs a command in the folder ``home``."""
+    return lambda *words, **more: lichen("--home", str(tmp_path / "home"), *map(str, words), **more)
+
+
+@pytest.fixture
+def stick(at_home: Any, tmp_path: Path) -> Path:
+    """Return a folder with an encrypted backup of one post, whose data folder is gone."""
+    folder = tmp_path / "stick"
+    folder.mkdir()
+    at_home("identity", "import", "--yes", stdin=WORDS)
+    at_home("allow-publishing", OVERRIDE_WORDS)
+    at_home("post", "Before the loss")
+    list(EncryptedBackup(tmp_path / "home", folder, ME, program="", now_ms=1.7e12).run())
+    shutil.rmtree(tmp_path / "home")
+    return folder
+
+
+def test_a_path_is_read_like_the_option_for_words(at_home: Any, tmp_path: Path) -> None:
+    first, file = words_of(ME)[0], tmp_path / "words"
+    file.write_bytes(WORDS.replace(first.encode(), f"{first}x".encode(), 1))
+    assert f"perhaps {first}" in at_home("identity", "import", file).err
+    given = at_home("identity", "import", WORDS.decode())
+    assert (given.code, WORDS.decode() in given.err) == (Exit.USAGE, False)
+
+
+def test_words_need_a_yes_and_can_be_given_up(at_home: Any, tmp_path: Path) -> None:
+    file, secret = tmp_path / "words", tmp_path / "secret"
+    file.write_text("\n".join(f"{n}. {word}" for n, word in enumerate(words_of(WALLET), 1)))
+    refused = at_home("identity", "import", file)
+    assert refused.code == Exit.REFUSED
+    assert all(text in refused.err for text in (WALLET.id, "wallet", "Manyverse", "--yes"))
+    assert not (tmp_path / "home").exists()
+    for _again in range(2):
+        (answer,) = at_home("identity", "import", file, "--yes", "--json").lines
+        assert (answer["id"], answer["isGuarded"]) == (WALLET.id, True)
+    assert "None of your own has come back yet" in at_home("sync", "--timeout", "0.1").out
+    secret.write_text(encode_secret_file(ME))
+    assert at_home("identity", "import", secret).code == Exit.REFUSED
+    assert at_home("identity", "import", secret, "--yes").out.strip() == ME.id
+    assert "lichen join" in at_home("identity", "status").err
+
+
+def test_a_backup_fills_an_empty_folder_even_after_an_interruption(
+    at_home: Any, stick: Path, tmp_path: Path
+) -> None:
+    wrong = at_home("identity", "import", stick, "--yes", stdin=" ".join(words_of(WALLET)).encode())
+    assert (wrong.code, (tmp_path / "home").exists()) == (Exit.WRONG_KEY, False)
+    steps = EncryptedRestore(stick, tmp_path / "home", ME).run()
+    next(each for each in steps if each.stage == "decrypt")
+    steps.close()
+    for _again in range(2):
+        assert at_home("identity", "import", stick, "--yes", stdin=WORDS).code == Exit.DONE
+    assert "Before the loss" in at_home("identity", "status").out
+
+
+def test_a_running_peer_restarts_with_the_backup(at_home: Any, stick: Path, tmp_path: Path) -> None:
+    peer = Process(tmp_path / "home", "--no-web")
+    try:
+        peer.wait_started()
+        ended = at_home("identity", "import", stick, "--yes", stdin=WORDS)
+        assert (ended.code, ended.out.strip()) == (Exit.DONE, ME.id)
+        (status,) = at_home("status", "--json").lines
+        assert (status["isRunning"], status["isGuarded"], status["ownSequence"]) == (True, True, 1)
+    finally:
+        peer.end()
+    assert encode_secret_file(ME).split('"private": "')[1][:40] not in peer.err.read_text()

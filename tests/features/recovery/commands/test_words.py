@@ -1,0 +1,126 @@
+"""``identity words`` and ``identity check``: pipes, files and a terminal."""
+
+import json
+import os
+import re
+import select
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from commanding import run_command
+
+from lichen.cli.exits import Exit
+from lichen.features.recovery.words import words_of
+from lichen.feed.identity import generate_identity
+from lichen.node.runtime.home import Home, make_private_directory, write_secret
+
+OWN, OTHER = generate_identity(bytes(range(32))), generate_identity(bytes(32))
+WORDS = words_of(OWN)
+MISTYPED = [*WORDS[:6], f"{WORDS[6]}x", *WORDS[7:]]
+
+
+@pytest.fixture
+def home(tmp_path: Path) -> Path:
+    make_private_directory(tmp_path / "home")
+    write_secret(Home(tmp_path / "home"), OWN)
+    return tmp_path / "home"
+
+
+class Terminal:
+    """A command on a terminal. ``screen`` is all that it has shown."""
+
+    def __init__(self, keyboard: int, process: subprocess.Popen[bytes]) -> None:
+        self.keyboard, self.process, self.screen = keyboard, process, ""
+
+    def wait_for(self, pattern: str) -> str:
+        start = len(self.screen)
+        while not (found := re.search(pattern, self.screen[start:])):
+            assert select.select([self.keyboard], [], [], 60)[0], self.screen
+            self.screen += os.read(self.keyboard, 4096).decode(errors="replace")
+        return found[0]
+
+    def type(self, text: str) -> None:
+        os.write(self.keyboard, text.encode() + b"\n")
+
+
+@contextmanager
+def on_terminal(home: Path, *arguments: str) -> Iterator[Terminal]:
+    import termios  # noqa: PLC0415 (not on every system)
+
+    keyboard, device = os.openpty()
+    command = [sys.executable, "-m", "lichen", "--home", str(home), "identity", *arguments]
+    with subprocess.Popen(command, stdin=device, stdout=device, stderr=device) as process:
+        try:
+            yield Terminal(keyboard, process)
+            process.wait(60)
+            assert termios.tcgetattr(device)[3] & termios.ECHO
+            assert not select.select([device], [], [], 0)[0], "input is left for the shell"
+        finally:
+            process.kill()
+            os.close(keyboard)
+            os.close(device)
+
+
+def test_words_reach_a_pipe_only_on_request(home: Path) -> None:
+    for flags in ((), ("--json",)):
+        refused = run_command(home, "identity", "words", *flags)
+        assert (refused.returncode, refused.stdout) == (Exit.REFUSED, "")
+    shown = run_command(home, "identity", "words", "--reveal", "--json")
+    assert json.loads(shown.stdout) == {"id": OWN.id, "words": WORDS}
+    sheet = run_command(home, "identity", "words", "--reveal").stdout
+    checked = run_command(home, "identity", "check", "--json", stdin=sheet)
+    assert json.loads(checked.stdout) == {"id": OWN.id, "isChecked": True}
+
+
+def test_without_an_identity_none_is_created(tmp_path: Path) -> None:
+    for name in ("words", "check"):
+        assert run_command(tmp_path / "none", "identity", name).returncode == Exit.NO_IDENTITY
+    assert not (tmp_path / "none").exists()
+
+
+def test_wrong_words_are_explained_and_not_repeated(home: Path, tmp_path: Path) -> None:
+    file = tmp_path / "words.txt"
+    file.write_text("\n".join(words_of(OTHER)), "utf-16")
+    other = run_command(home, "identity", "check", "--words", str(file))
+    assert other.returncode == Exit.WRONG_KEY
+    assert OTHER.id in other.stderr
+
+    typo = run_command(home, "identity", "check", stdin=" ".join(MISTYPED))
+    assert f"perhaps {WORDS[6]}" in typo.stderr
+    assert WORDS[7] not in typo.stderr
+    logged = run_command(home, "identity", "check", "--json", stdin=" ".join(MISTYPED)).stderr
+    assert "Word 7" in logged
+    assert WORDS[6] not in logged
+
+    given = run_command(home, "identity", "check", "--words", " ".join(WORDS))
+    assert given.returncode == Exit.USAGE
+    assert "history" in given.stderr
+    assert WORDS[6] not in given.stderr
+
+
+@pytest.mark.unix("needs a pseudo-terminal")
+def test_a_terminal_is_asked_for_three_hidden_words(home: Path) -> None:
+    with on_terminal(home, "check") as terminal:
+        for _ in range(3):
+            terminal.type(WORDS[int(terminal.wait_for(r"\d+(?=:)")) - 1].upper())
+        terminal.wait_for("are correct")
+    assert terminal.process.returncode == 0
+    assert not re.search("[A-Z]{3}", terminal.screen)
+
+
+@pytest.mark.unix("needs a pseudo-terminal")
+def test_the_hidden_prompt_takes_lines_and_has_a_typo_corrected(home: Path) -> None:
+    with on_terminal(home, "check", "--words", "-") as terminal:
+        terminal.wait_for("Word 1:")
+        terminal.type(" ".join(MISTYPED[:12]))
+        terminal.wait_for("Word 13:")
+        terminal.type("\n\n".join([*WORDS[12:], *words_of(OTHER)]))
+        terminal.wait_for("Word 7:")
+        terminal.type(WORDS[6])
+        terminal.wait_for("are correct")
+    assert terminal.process.returncode == 0
+    assert {*terminal.screen.split()} & {*WORDS[7:]} == set()
