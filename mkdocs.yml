@@ -76,6 +76,7 @@ nav:
       - reference/systems.md
       - reference/figures.md
   - Explanation:
+      - explanation/ideas.md
       - explanation/replication.md
       - explanation/storage.md
       - explanation/threats.md

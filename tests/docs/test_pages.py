@@ -8,6 +8,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 import forking
+import pytest
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
@@ -84,3 +85,13 @@ def test_generated_pages_are_up_to_date() -> None:
     command = [sys.executable, DOCS / "generate.py", "--check"]
     result = forking.run(command, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize(
+    "page", ["docs/explanation/ideas.md", "ARCHITECTURE.md", "CONTRIBUTING.md"]
+)
+def test_the_source_files_that_a_page_names_exist(page: str) -> None:
+    named = re.findall(r"`(\w+/[\w/]+\.py)`", (ROOT / page).read_text("utf-8"))
+    bases = (ROOT, ROOT / "src" / "lichen")
+    assert named
+    assert [path for path in named if not any((base / path).exists() for base in bases)] == []
