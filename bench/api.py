@@ -165,7 +165,7 @@ def _rates(ours: Server, baseline: Server, label: str, calls: list[Options]) -> 
         "cpu_ratio": other["cpu_s"] / max(own["cpu_s"], 0.01),
         "first_round_s": rounds[0][0]["seconds"],
     }
-    return Row("whole streams", label, figures, MISSED * (figures["ratio"] < RATIO_MIN))
+    return Row("whole streams", label, figures, MISSED if figures["ratio"] < RATIO_MIN else "")
 
 
 def _read(server: Server, label: str, calls: list[Options]) -> dict[str, float]:
@@ -186,7 +186,7 @@ def _first_items(ours: Server, baseline: Server, label: str, calls: list[Options
                 times.append(client.first_s * 1000)
         figures[f"{prefix}median_ms"] = statistics.median(times)
         figures[f"{prefix}p99_ms"] = percentile(times, 0.99)
-    return Row("first item", label, figures, MISSED * (figures["p99_ms"] > FIRST_MS_MAX))
+    return Row("first item", label, figures, MISSED if figures["p99_ms"] > FIRST_MS_MAX else "")
 
 
 def _crowd(server: Server, *, is_judged: bool) -> Row:
@@ -207,7 +207,7 @@ def _crowd(server: Server, *, is_judged: bool) -> Row:
         "last_done_s": max(took),
         "longest_wait_s": max(client.gap_s for client in clients),
     }
-    note = MISSED * (is_judged and figures["longest_wait_s"] > GAP_S_MAX)
+    note = MISSED if is_judged and figures["longest_wait_s"] > GAP_S_MAX else ""
     return Row(f"{CLIENTS} clients, {CLIENT_ITEMS:,} messages each", server.name, figures, note)
 
 
@@ -219,7 +219,7 @@ def _stalled(server: Server, *, is_judged: bool) -> Row:
         time.sleep(STALL_S)
     _wait_until_idle(server)
     figures = {"before_mib": before, "growth_mib": peak.mib - before}
-    note = MISSED * (is_judged and figures["growth_mib"] > STALLED_MIB_MAX)
+    note = MISSED if is_judged and figures["growth_mib"] > STALLED_MIB_MAX else ""
     return Row("a client asks for the log twice and never reads", server.name, figures, note)
 
 

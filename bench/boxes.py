@@ -77,7 +77,9 @@ def main() -> None:
             file = Path(folder) / kind.name
             file.write_bytes(b"".join(text[1:-1] + b"\n" for text in texts))
             ways = {
-                f"lichen, {n} thread{'s' * (n > 1)}": partial(_ours, texts, open_all, n)
+                f"lichen, {n} {'threads' if n > 1 else 'thread'}": partial(
+                    _ours, texts, open_all, n
+                )
                 for n in (1, 2)
             }
             ways |= {name: partial(_theirs, name, file) for name in rivals}

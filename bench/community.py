@@ -39,8 +39,17 @@ class Community(Contents):
         self._recent: dict[str, deque[MsgId]] = {}
         self._last_post: dict[FeedId, MsgId] = {}
         self._makers: tuple[Callable[[Author], Content | str | None], ...] = (
-            *(self._letter, self._mention, self._edit, self._offer, self._accept),
-            *(self._circle, self._question, self._answer, self._issue, self._tag, self._mirror),
+            self._letter,
+            self._mention,
+            self._edit,
+            self._offer,
+            self._accept,
+            self._circle,
+            self._question,
+            self._answer,
+            self._issue,
+            self._tag,
+            self._mirror,
         )
 
     def make(self, author: Author) -> Content | str:

@@ -56,9 +56,22 @@ THREADS = 10
 """Home is readable with so many threads; a page has twelve, or fewer if they are long."""
 REQUESTS = 200
 PAGES = (
-    *("/", "/activity", "/private", "/groups", "/circles", "/people", "/people?kind=nearby"),
-    *("/channels", "/channel/gardening", "/gatherings", "/market", "/git", "/bookmarks"),
-    *("/search?q=garden", "/network", "/status"),
+    "/",
+    "/activity",
+    "/private",
+    "/groups",
+    "/circles",
+    "/people",
+    "/people?kind=nearby",
+    "/channels",
+    "/channel/gardening",
+    "/gatherings",
+    "/market",
+    "/git",
+    "/bookmarks",
+    "/search?q=garden",
+    "/network",
+    "/status",
 )
 FOUND = {"a thread": rb'href="(/thread/[^"#?]+)', "a profile": rb'href="(/people/[^"#?/]{40,})"'}
 """Pages that Home links to."""

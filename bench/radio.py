@@ -18,22 +18,22 @@ from statistics import fmean, median
 from lichen.gossip.radio.budget import HOUR_S
 from lichen.lab.acceptance.harness import Figure
 from lichen.lab.radio import scenarios
-from lichen.lab.radio.scenarios import Outcome
+from lichen.lab.radio.scenarios import RadioOutcome
 
-Measure = Callable[[Sequence[Outcome]], float]
+Measure = Callable[[Sequence[RadioOutcome]], float]
 
 
-def airtime_s(runs: Sequence[Outcome]) -> float:
+def airtime_s(runs: Sequence[RadioOutcome]) -> float:
     """Return the mean airtime."""
     return fmean(run.airtime_s for run in runs)
 
 
-def served(runs: Sequence[Outcome]) -> float:
+def served(runs: Sequence[RadioOutcome]) -> float:
     """Return the mean percentage that was delivered."""
     return 100 * fmean(run.served for run in runs)
 
 
-def duration_s(runs: Sequence[Outcome]) -> float:
+def duration_s(runs: Sequence[RadioOutcome]) -> float:
     """Return the median time until everything was delivered."""
     return median(run.duration_s for run in runs)
 
@@ -41,7 +41,9 @@ def duration_s(runs: Sequence[Outcome]) -> float:
 def measure(pool: Executor, seeds: range) -> Iterator[Figure]:
     """Run every scenario with every seed."""
 
-    def run(scenario: Callable[..., Outcome]) -> tuple[list[Outcome], list[Outcome], float]:
+    def run(
+        scenario: Callable[..., RadioOutcome],
+    ) -> tuple[list[RadioOutcome], list[RadioOutcome], float]:
         ours = list(pool.map(scenario, seeds))
         flooded = list(pool.map(partial(scenario, floods=True), seeds))
         return ours, flooded, fmean(each.pairwise_s for each in ours)

@@ -128,8 +128,19 @@ async def _start(home: Home, stack: AsyncExitStack) -> int:
     """Start a peer until the stack is closed; return its port."""
     errors = home.directory.with_suffix(".log")
     process = await asyncio.create_subprocess_exec(
-        *(sys.executable, records.__file__, _record(home), "start", "--home", home.directory),
-        *("--json", "--host", HOST, "--port", "0", "--no-lan", "--no-web"),
+        sys.executable,
+        records.__file__,
+        _record(home),
+        "start",
+        "--home",
+        home.directory,
+        "--json",
+        "--host",
+        HOST,
+        "--port",
+        "0",
+        "--no-lan",
+        "--no-web",
         stdout=asyncio.subprocess.PIPE,
         stderr=stack.enter_context(errors.open("wb")),
     )

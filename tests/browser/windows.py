@@ -62,9 +62,20 @@ class WebPeer(LichenPeer):
 
     def _start_command(self) -> list[str]:
         return [
-            *(*self._within, sys.executable, *self.program, "start", *self._settings),
-            *("--port", "0", "--hops", str(self._hops), "--json", "--verbose"),
-            *("--web-port", str(self._web_port), *self.serving),
+            *self._within,
+            sys.executable,
+            *self.program,
+            "start",
+            *self._settings,
+            "--port",
+            "0",
+            "--hops",
+            str(self._hops),
+            "--json",
+            "--verbose",
+            "--web-port",
+            str(self._web_port),
+            *self.serving,
         ]
 
     def _introduce(self, stdout: IO[bytes]) -> None:

@@ -121,8 +121,13 @@ def test_the_app_imports_only_the_sdk() -> None:
     modules = {module for source in sources for module in imported_modules(source)}
     own = {"lichen_seeds", *sys.stdlib_module_names}
     assert {module for module in modules if module.partition(".")[0] not in own} == {
-        *("lichen.sdk", "lichen.sdk.cli", "lichen.sdk.testing", "lichen.sdk.web"),
-        *("click", "msgspec", "pytest"),
+        "lichen.sdk",
+        "lichen.sdk.cli",
+        "lichen.sdk.testing",
+        "lichen.sdk.web",
+        "click",
+        "msgspec",
+        "pytest",
     }
 
 

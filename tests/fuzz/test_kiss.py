@@ -28,9 +28,9 @@ headers = st.lists(addresses, max_size=3).map(
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(streams)
 def test_only_frames_that_were_sent_are_read(pieces: list[bytes]) -> None:
-    reader, data = kiss.FrameReader(), b"".join(pieces)
+    reader, data = kiss.KissReader(), b"".join(pieces)
     frames = [frame for piece in pieces for frame in reader.receive_data(piece)]
-    assert frames == kiss.FrameReader().receive_data(data)
+    assert frames == kiss.KissReader().receive_data(data)
     assert all(len(frame) <= kiss.FRAME_BYTES_MAX for frame in frames)
     assert all(kiss.encode_frame(frame) in data for frame in frames)
     assert reader.receive_data(kiss.encode_frame(b"next"))[-1] == b"next"

@@ -12,7 +12,7 @@ from sizes import sized
 
 from lichen.gossip.radio import frames
 from lichen.gossip.radio.interface import Heard
-from lichen.lab.radio.scenarios import CHANNEL, Town
+from lichen.lab.radio.scenarios import CHANNEL, RadioTown
 from lichen.lab.world.formats import lab_identity
 
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "150")))
@@ -39,7 +39,7 @@ changed = st.builds(
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(st.tuples(whole | changed | st.binary(), st.integers(0, 60)), max_size=40))
 def test_no_frames_raise_or_exceed_the_budget(heard: list[tuple[bytes, int]]) -> None:
-    town = Town(1, feeds=2, channel=replace(CHANNEL, duty_percent=0.5))
+    town = RadioTown(1, feeds=2, channel=replace(CHANNEL, duty_percent=0.5))
     for written in town.written.values():
         written[:] = [bytes(400)] * 10
     site = town.add([])

@@ -316,7 +316,8 @@ def test_a_peer_that_serves_nothing_is_asked_less_and_less(make_probe: Any) -> N
         for call in calls:
             probe.end(connection, call.call)
         calls = probe.opened(probe.wait(30.0, step_s=10.0))
-        times += [probe.now - 1000.0] * bool(calls)
+        if calls:
+            times.append(probe.now - 1000.0)
         probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
     assert len(times) == 5, times
     assert times[-1] > 1500.0

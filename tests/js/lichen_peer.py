@@ -152,8 +152,18 @@ class LichenPeer:
 
     def _start_command(self) -> list[str]:
         return [
-            *(*self._within, self.python, "-m", "lichen", "start", *self._settings),
-            *("--port", "0", "--hops", str(self._hops), "--json", *self.logging),
+            *self._within,
+            self.python,
+            "-m",
+            "lichen",
+            "start",
+            *self._settings,
+            "--port",
+            "0",
+            "--hops",
+            str(self._hops),
+            "--json",
+            *self.logging,
             *self.serving,
         ]
 
@@ -183,7 +193,12 @@ class LichenPeer:
         """Run a command such as ``lan`` or ``radio add``, and return its lines of JSON."""
         finished = subprocess.run(
             [
-                *(self.python, "-m", "lichen", *arguments[0].split(), *self._settings, "--json"),
+                self.python,
+                "-m",
+                "lichen",
+                *arguments[0].split(),
+                *self._settings,
+                "--json",
                 *arguments[1:],
             ],
             input=input_text.encode(),

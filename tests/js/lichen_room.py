@@ -39,8 +39,18 @@ class LichenRoom:
         self._log = folder / "printed.txt"
         self._process: Process | None = None
         self._options = [
-            *("--home", str(self.home), "--url", self.url, "--mode", mode),
-            *("--host", "127.0.0.1", "--port", str(self.port), "--web-host", "127.0.0.1"),
+            "--home",
+            str(self.home),
+            "--url",
+            self.url,
+            "--mode",
+            mode,
+            "--host",
+            "127.0.0.1",
+            "--port",
+            str(self.port),
+            "--web-host",
+            "127.0.0.1",
             *(("--certificate", str(self._certificate)) if has_tls else ()),
         ]
         self.renew_certificate()

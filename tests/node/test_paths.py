@@ -32,8 +32,15 @@ def test_known_answer() -> None:
 @pytest.mark.parametrize(
     "segment",
     [
-        *("", "A" * 42, "A" * 44, "A" * 42 + "B", "A" * 42 + "=", "+" + "A" * 42, "A" * 42 + "A\n"),
-        *("../../../etc/passwd", "é" * 43),
+        "",
+        "A" * 42,
+        "A" * 44,
+        "A" * 42 + "B",
+        "A" * 42 + "=",
+        "+" + "A" * 42,
+        "A" * 42 + "A\n",
+        "../../../etc/passwd",
+        "é" * 43,
     ],
 )
 def test_other_segments_are_refused(segment: str) -> None:

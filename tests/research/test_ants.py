@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from lichen.research.arrays.ants import expected_rates, rates
-from lichen.research.arrays.bottleneck import STEP_S, Carried, Control, Rule, carry
+from lichen.research.arrays.bottleneck import STEP_S, Carried, CongestionControl, Rule, carry
 from lichen.research.reproduce.ants import _fairness
 from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
@@ -39,7 +39,9 @@ def test_no_number_of_runs_meets_the_tolerance_of_the_plateau() -> None:
 
 def narrow(rule: Rule, *, buffer: float = 50, flows: int = 1, seconds: int = 30) -> Carried:
     capacity = np.full(round(seconds / STEP_S), 200.0)
-    return carry(Control(rule), capacity, buffer, np.zeros(flows), ArrayRng(1, "narrow", rule))
+    return carry(
+        CongestionControl(rule), capacity, buffer, np.zeros(flows), ArrayRng(1, "narrow", rule)
+    )
 
 
 @pytest.mark.parametrize("rule", Rule)
@@ -67,7 +69,9 @@ def test_the_raw_rule_drives_the_link_too_hard() -> None:
 def test_one_flow_that_came_first_shares_with_one_that_comes_later() -> None:
     capacity = np.full(round(40 / STEP_S), 200.0)
     begins = np.array([0.0, 20.0])
-    served = carry(Control(Rule.COLONY), capacity, 50, begins, ArrayRng(1, "share")).served
+    served = carry(
+        CongestionControl(Rule.COLONY), capacity, 50, begins, ArrayRng(1, "share")
+    ).served
     assert served[: round(20 / STEP_S), 1].sum() == 0
     late = served[-round(10 / STEP_S) :].sum(axis=0)
     assert late.min() / late.max() > 0.9

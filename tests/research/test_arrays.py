@@ -11,7 +11,7 @@ from lichen.research.arrays.beeps import Schedule, conflicts, elect, heal, uncov
 from lichen.research.arrays.flood import flood, settled
 from lichen.research.arrays.forks import choice, crowd, equal_branches
 from lichen.research.arrays.quorum import SCOUTS, Swarm, committed_at
-from lichen.research.arrays.reconcile import Control, fairness, reconcile
+from lichen.research.arrays.reconcile import RateControl, fairness, reconcile
 from lichen.research.arrays.repair import repair
 from lichen.research.arrays.routing import greedy_steps
 from lichen.research.arrays.rumours import (
@@ -218,7 +218,7 @@ def test_flow_control_bounds_how_stale_news_gets_and_is_fair() -> None:
     free = reconcile(wanted, 25, 120, None, ArrayRng(1, "free"))
     assert free.staleness[-1] > 1.5 * free.staleness[60]
     assert free.staleness[-1] > 60
-    held = reconcile(wanted, 25, 120, Control(step=0.02, share=0.2), ArrayRng(1, "held"))
+    held = reconcile(wanted, 25, 120, RateControl(step=0.02, share=0.2), ArrayRng(1, "held"))
     assert held.staleness[60:].max() < 15
     assert fairness(held.rates) > 0.95
     assert 0.3 < held.rates.mean() < 1.6

@@ -104,8 +104,19 @@ def test_an_impossible_run_is_reported_and_the_others_are_saved(
     lichen: Lichen, tmp_path: Path
 ) -> None:
     ended = lichen(
-        *("lab", "sweep", "flood", "--peers", "100,101", "--degree", "5"),
-        *("--seeds", "1", "--out", str(tmp_path), "--jobs", "1"),
+        "lab",
+        "sweep",
+        "flood",
+        "--peers",
+        "100,101",
+        "--degree",
+        "5",
+        "--seeds",
+        "1",
+        "--out",
+        str(tmp_path),
+        "--jobs",
+        "1",
     )
     assert ended.code == 3
     assert "101 peers cannot have 5 links each" in ended.err
@@ -175,8 +186,17 @@ def cluster(tmp_path: Path) -> Iterator[tuple[str, subprocess.Popen[bytes]]]:
         time.sleep(0.1)
     workers = subprocess.Popen(
         [
-            *(*PYTHON, "-m", "dask", "worker", *here),
-            *("--nworkers", "2", "--nthreads", "1", "--local-directory", str(tmp_path)),
+            *PYTHON,
+            "-m",
+            "dask",
+            "worker",
+            *here,
+            "--nworkers",
+            "2",
+            "--nthreads",
+            "1",
+            "--local-directory",
+            str(tmp_path),
         ],
         stderr=subprocess.DEVNULL,
     )
@@ -229,8 +249,17 @@ def test_a_scheduler_that_is_not_there(
     assert isinstance(run, Run)
     results.add(run)
     ended = lichen(
-        *("lab", "sweep", "flood", "--peers", "200", "--seeds", "1-2"),
-        *("--out", str(tmp_path), "--scheduler", address),
+        "lab",
+        "sweep",
+        "flood",
+        "--peers",
+        "200",
+        "--seeds",
+        "1-2",
+        "--out",
+        str(tmp_path),
+        "--scheduler",
+        address,
     )
     assert ended.code == 5
     assert address in ended.err

@@ -12,7 +12,7 @@ import pytest
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId, RawMessage, Reason
 from lichen.store import auditor
-from lichen.store.auditor import Audited, AuditFailed
+from lichen.store.auditor import FeedsAudited, ForgeryFound
 from lichen.store.errors import OwnFeedUnaudited, StoreWriteFailed
 from lichen.store.log import LOG_SCHEMA, LogWriter
 from lichen.store.schema import Schema, open_for_writing
@@ -263,7 +263,7 @@ def test_news_come_after_the_writing(open_store: OpenStore, author: MakeAuthor) 
     ada = author(1)
     chain_first(store, ada.posts(5))
     audit(store)
-    assert news == [(Audited(((ada.id, 5),)), [])]
+    assert news == [(FeedsAudited(((ada.id, 5),)), [])]
 
 
 def test_an_own_feed_from_elsewhere_is_not_built_on_before_its_audit(
@@ -308,8 +308,8 @@ def test_a_false_signature_ends_the_feed_before_it(
     folded(store)
     store.local.end_run().result(10)
     audit(store)
-    assert [each for each in news if isinstance(each, AuditFailed)] == [
-        AuditFailed(bad[0].author, place, FORGER)
+    assert [each for each in news if isinstance(each, ForgeryFound)] == [
+        ForgeryFound(bad[0].author, place, FORGER)
     ]
     expected = {ada.id: 2 + more, **({bad[0].author: place - 1} if place > 1 else {})}
     assert store.log.clock() == audited_clock(store) == expected
@@ -467,7 +467,7 @@ def test_the_true_text_reveals_a_lowered_one(
     result = chain_first(store, [ada.sent[2]])
     assert result.duplicates == ((ada.id, 3),)
     wait_for(lambda: store.log.received(ada.id) == 0)
-    assert news == [AuditFailed(ada.id, 1, FORGER)]
+    assert news == [ForgeryFound(ada.id, 1, FORGER)]
     chain_first(store, ada.sent)
     audit(store)
     assert [m.data for m in store.log.run(ada.id, 1, 9, 10**6)] == [m.data for m in ada.sent]

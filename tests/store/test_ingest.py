@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import ChainedMessage, Message, RawMessage, Reason
 from lichen.store.ingest import Claimed, Grown, IngestResult, decide
-from lichen.store.ingest.decision import Answer
+from lichen.store.ingest.decision import BatchAnswer
 from lichen.store.store import Store
 from lichen.store.verification.signatures import SignatureThreads
 
@@ -209,7 +209,7 @@ def test_nothing_keeps_what_was_decided(store: Store, author: MakeAuthor) -> Non
     gc.disable()
     try:
         decide([claim], {"classic": ClassicFormat()}, store._log_writer, threads)
-        assert not [each for each in gc.get_objects() if isinstance(each, Answer)]
+        assert not [each for each in gc.get_objects() if isinstance(each, BatchAnswer)]
     finally:
         gc.enable()
         threads.close()

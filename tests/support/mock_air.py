@@ -71,7 +71,7 @@ class Air:
                 threading.Thread(target=self._serve, args=(client,), daemon=True).start()
 
     def _serve(self, client: socket.socket) -> None:
-        reader = kiss.FrameReader()
+        reader = kiss.KissReader()
         with suppress(OSError):
             while data := client.recv(4096):
                 for frame in reader.receive_data(data):

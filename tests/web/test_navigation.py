@@ -97,7 +97,9 @@ def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
 @pytest.mark.parametrize(
     "use",
     [
-        *("offer", "deal", "account"),
+        "offer",
+        "deal",
+        "account",
         *(pytest.param(each, marks=NEEDS_GIT) for each in ("repository", "private repository")),
     ],
 )

@@ -14,10 +14,8 @@ from lichen.apps.circles import questions
 from lichen.cli.commands import allow_publishing as identity
 from lichen.feed.message import FeedState
 from lichen.gossip.effects import SaveGuard
-from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.publishing import DUTIES_WAIT, GUARD_WAITS
-from lichen.web.frame import PEERS_ASKED_MIN
 from lichen.web.pages.status import OVERRIDE_WORDS
 
 Visit = Callable[[Any], None]
@@ -65,10 +63,6 @@ def test_the_override_takes_the_words_of_the_terminal(visit: Visit) -> None:
         assert (await site.post("/write", {"text": "hello"})).status_code == 303
 
     visit(scene)
-
-
-def test_pages_count_as_the_core_does() -> None:
-    assert PEERS_ASKED_MIN == GUARD_PEERS_MIN
 
 
 def test_a_copy_and_a_fork_are_reported_on_every_page_until_the_owner_decides(

@@ -91,8 +91,18 @@ def prepare() -> None:
     shutil.rmtree(FOLDER, ignore_errors=True)
     FOLDER.mkdir(parents=True)
     _call(
-        *("micromamba", "create", "--yes", "--quiet", "--always-copy", "--prefix", PYTHON.parent),
-        *("--platform", "win-64", "--channel", "conda-forge", "python=3.11"),
+        "micromamba",
+        "create",
+        "--yes",
+        "--quiet",
+        "--always-copy",
+        "--prefix",
+        PYTHON.parent,
+        "--platform",
+        "win-64",
+        "--channel",
+        "conda-forge",
+        "python=3.11",
     )
     shutil.rmtree(PYTHON.parent / "lib", ignore_errors=True)  # Windows would take it for Lib
     _call("wine", "winecfg", "-v", "win10")

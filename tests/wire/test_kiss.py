@@ -21,7 +21,7 @@ def test_a_frame_is_escaped() -> None:
 
 @given(st.lists(frames, max_size=5), st.integers(1, 30))
 def test_frames_are_read_however_the_bytes_arrive(sent: list[bytes], step: int) -> None:
-    data, reader = b"".join(map(kiss.encode_frame, sent)), kiss.FrameReader()
+    data, reader = b"".join(map(kiss.encode_frame, sent)), kiss.KissReader()
     pieces = [data[start : start + step] for start in range(0, len(data), step)]
     assert [frame for piece in pieces for frame in reader.receive_data(piece)] == sent
 
@@ -39,21 +39,21 @@ def test_frames_are_read_however_the_bytes_arrive(sent: list[bytes], step: int) 
     ],
 )
 def test_what_is_no_data_frame_is_dropped(before: bytes) -> None:
-    assert kiss.FrameReader().receive_data(before + kiss.encode_frame(b"good")) == [b"good"]
+    assert kiss.KissReader().receive_data(before + kiss.encode_frame(b"good")) == [b"good"]
 
 
 def test_frames_may_share_a_delimiter() -> None:
-    assert kiss.FrameReader().receive_data(b"\xc0\x00a\xc0\x00b\xc0") == [b"a", b"b"]
+    assert kiss.KissReader().receive_data(b"\xc0\x00a\xc0\x00b\xc0") == [b"a", b"b"]
 
 
 def test_the_longest_frame_may_be_all_escapes() -> None:
-    frame, reader = b"\xc0" * kiss.FRAME_BYTES_MAX, kiss.FrameReader()
+    frame, reader = b"\xc0" * kiss.FRAME_BYTES_MAX, kiss.KissReader()
     assert reader.receive_data(kiss.encode_frame(frame)[:-1]) == []
     assert reader.receive_data(b"\xc0") == [frame]
 
 
 def test_a_frame_without_end_is_not_kept() -> None:
-    reader = kiss.FrameReader()
+    reader = kiss.KissReader()
     reader.receive_data(b"\xc0")
     tracemalloc.start()
     for _ in range(1000):

@@ -3,7 +3,7 @@
 import pytest
 
 from lichen.wire import pcp
-from lichen.wire.pcp import Answer
+from lichen.wire.pcp import RouterAnswer
 
 NONCE = bytes(range(12))
 MAPPED = "00000000 00000000 0000ffff"
@@ -13,11 +13,19 @@ GRANT = bytes.fromhex(
 )
 PMP_REQUEST = pcp.encode_pmp_map(8008, 8009, 360)
 ANSWERS = [
-    (REQUEST, GRANT, Answer(0, "11.77.0.1", 8010, 120)),
-    (pcp.encode_announce("::1"), b"\x02\x80" + bytes(22), Answer(0)),
-    (pcp.PMP_ADDRESS_REQUEST, bytes.fromhex("00800000 00000001 0b4d0001"), Answer(0, "11.77.0.1")),
-    (PMP_REQUEST, bytes.fromhex("00820000 00000001 1f481f4a 00000078"), Answer(0, "", 8010, 120)),
-    (PMP_REQUEST, bytes.fromhex("00820002 00000001"), Answer(2)),
+    (REQUEST, GRANT, RouterAnswer(0, "11.77.0.1", 8010, 120)),
+    (pcp.encode_announce("::1"), b"\x02\x80" + bytes(22), RouterAnswer(0)),
+    (
+        pcp.PMP_ADDRESS_REQUEST,
+        bytes.fromhex("00800000 00000001 0b4d0001"),
+        RouterAnswer(0, "11.77.0.1"),
+    ),
+    (
+        PMP_REQUEST,
+        bytes.fromhex("00820000 00000001 1f481f4a 00000078"),
+        RouterAnswer(0, "", 8010, 120),
+    ),
+    (PMP_REQUEST, bytes.fromhex("00820002 00000001"), RouterAnswer(2)),
 ]
 
 
@@ -32,7 +40,7 @@ def test_requests_have_the_layout_of_the_specifications() -> None:
 
 @pytest.mark.parametrize(("asked", "data", "answer"), ANSWERS)
 def test_only_a_whole_answer_to_the_same_request_counts(
-    asked: bytes, data: bytes, answer: Answer
+    asked: bytes, data: bytes, answer: RouterAnswer
 ) -> None:
     assert pcp.parse_answer(asked, data) == answer
     assert all(pcp.parse_answer(asked, data[:size]) is None for size in range(len(data)))

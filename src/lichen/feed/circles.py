@@ -34,7 +34,7 @@ MAJORITY, TWO_THIRDS, CONSENT = RULES = ("majority", "two-thirds", "consent")
 
 
 class _Members(tuple[FeedId, ...]):  # noqa: SLOT001 (a tuple subclass cannot have slots)
-    """A tuple that is searched as fast as a set: a count does so for every answer."""
+    """A tuple with the fast ``in`` of a set, since counting a poll looks up every voter."""
 
     @cached_property
     def _set(self) -> frozenset[FeedId]:

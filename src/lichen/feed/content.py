@@ -28,8 +28,15 @@ class Contact(msgspec.Struct, frozen=True):
 
 
 CRITICAL_TYPES: Final = (
-    *("contact", "group", "metafeed", "invite", "peer-invite"),
-    *("circle", "poll", "position", "identity-move"),
+    "contact",
+    "group",
+    "metafeed",
+    "invite",
+    "peer-invite",
+    "circle",
+    "poll",
+    "position",
+    "identity-move",
 )
 """Prefixes of the types that decide who receives what, a vote or a move. Verified at once."""
 _TYPE_FIRST = b'{"type":"'

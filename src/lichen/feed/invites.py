@@ -209,7 +209,7 @@ def _candidates(words: Sequence[str]) -> Iterator[str]:
 
 
 def _readings(words: Sequence[str]) -> Iterator[str]:
-    """Yield candidates that start in the first word, first the one that ends before prose."""
+    """Yield the ways to join words into one invite, the most likely one first."""
     beginning = _find_beginning(words[0])
     first = beginning[0].lower() + words[0][beginning.end() :] if beginning else words[0]
     ends = range(1, len(words) + 1)

@@ -36,7 +36,10 @@ REFERENCES_MAX: Final = TEXT_UNITS_MAX // 52
 _TIME_BITS, _TIME_AS_DOUBLE = 0x07, 7
 _AUTHOR_FIRST = 0x08
 _FORM_BITS = 0xF0
-_DEFLATED, _BOX, _BOX2, _WHOLE_TEXT = 0x00, 0x10, 0x20, 0x30
+_DEFLATED = 0x00
+_BOX = 0x10
+_BOX2 = 0x20
+_WHOLE_TEXT = 0x30
 
 _BOX_SUFFIXES = {_BOX: b".box", _BOX2: b".box2"}
 _SIGNATURE_BYTES, _KEY_BYTES = 64, 32
@@ -132,7 +135,7 @@ def _base_time(previous: Previous | None) -> int:
 
 
 def _known_references(author: FeedId, previous: Previous | None) -> list[bytes]:
-    """Return what the first repeating marks stand for. A first message has no ``previous``."""
+    """Return the ids that a receiver already knows: the author and the previous message."""
     return [author.encode(), b"" if previous is None else previous.key.encode()]
 
 

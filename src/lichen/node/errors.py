@@ -10,31 +10,7 @@ from pathlib import Path
 
 import orjson
 
-from lichen.store.errors import (
-    DAMAGES,
-    DISK_FULL,
-    READ_ONLY,
-    BackupDamaged,
-    BackupOfOtherKey,
-    BackupRefused,
-    BlobMissing,
-    BlobRefused,
-    ContentRefused,
-    DataDirCopied,
-    DataDirLocked,
-    DraftRefused,
-    NotWritable,
-    OwnFeedForked,
-    OwnFeedUnaudited,
-    PublishGuarded,
-    RestoreUnfinished,
-    StoreError,
-    StoreReadFailed,
-    StoreWriteFailed,
-    Unreadable,
-    WrongIdentity,
-    WrongNetwork,
-)
+from lichen.store import errors
 from lichen.system import features
 from lichen.text.file_names import portable_name
 from lichen.words import N_, Phrase, Words, parse_phrase
@@ -113,38 +89,38 @@ class ServerError(ApiError):
         return orjson.dumps({**orjson.loads(super().details), "slug": self.slug})
 
 
-_STORE_SLUGS: dict[type[StoreError], str] = {
-    DataDirLocked: "locked",
-    WrongNetwork: "wrong-key",
-    WrongIdentity: "wrong-key",
-    ContentRefused: "invalid",
-    DraftRefused: "limit",
-    OwnFeedForked: "invalid",
-    OwnFeedUnaudited: "refused",
-    PublishGuarded: "refused",
-    DataDirCopied: "refused",
-    RestoreUnfinished: "refused",
-    BlobMissing: "not-found",
-    BlobRefused: "limit",
-    BackupRefused: "refused",
-    BackupDamaged: "damaged",
-    BackupOfOtherKey: "wrong-key",
-    NotWritable: "refused",
-    Unreadable: "damaged",
+_STORE_SLUGS: dict[type[errors.StoreError], str] = {
+    errors.DataDirLocked: "locked",
+    errors.WrongNetwork: "wrong-key",
+    errors.WrongIdentity: "wrong-key",
+    errors.ContentRefused: "invalid",
+    errors.DraftRefused: "limit",
+    errors.OwnFeedForked: "invalid",
+    errors.OwnFeedUnaudited: "refused",
+    errors.PublishGuarded: "refused",
+    errors.DataDirCopied: "refused",
+    errors.RestoreUnfinished: "refused",
+    errors.BlobMissing: "not-found",
+    errors.BlobRefused: "limit",
+    errors.BackupRefused: "refused",
+    errors.BackupDamaged: "damaged",
+    errors.BackupOfOtherKey: "wrong-key",
+    errors.NotWritable: "refused",
+    errors.Unreadable: "damaged",
 }
 
 
 _REASON_SLUGS: dict[str, str] = {
-    DISK_FULL: "limit",
-    READ_ONLY: "refused",
-    **dict.fromkeys(DAMAGES, "damaged"),
+    errors.DISK_FULL: "limit",
+    errors.READ_ONLY: "refused",
+    **dict.fromkeys(errors.DAMAGES, "damaged"),
 }
 
 
-def from_store_error(error: StoreError) -> ApiError:
+def from_store_error(error: errors.StoreError) -> ApiError:
     """Convert a ``StoreError`` to an ApiError."""
     slug = _STORE_SLUGS.get(type(error), "failed")
-    if isinstance(error, StoreWriteFailed | StoreReadFailed):
+    if isinstance(error, errors.StoreWriteFailed | errors.StoreReadFailed):
         slug = _REASON_SLUGS.get(error.reason, slug)
     return ApiError(slug, error.message, error.hint)
 
@@ -154,7 +130,7 @@ def store_errors() -> Iterator[None]:
     """Re-raise a ``StoreError`` as an ApiError."""
     try:
         yield
-    except StoreError as error:
+    except errors.StoreError as error:
         raise from_store_error(error) from error
 
 

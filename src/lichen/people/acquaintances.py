@@ -30,8 +30,12 @@ CANDIDATES_MAX = 50
 INTRODUCERS_MAX = 3
 """Followers who are listed for a candidate."""
 
-NAMED, FOLLOWED, IN_THREAD, NEARBY = "named", "followed", "thread", "nearby"
-"""How the viewer knows somebody, closest first."""
+# How the viewer knows somebody, closest first.
+NAMED = "named"
+FOLLOWED = "followed"
+IN_THREAD = "thread"
+NEARBY = "nearby"
+
 _WAYS = (NAMED, FOLLOWED, IN_THREAD, NEARBY)
 
 
@@ -58,7 +62,7 @@ class Acquaintance(msgspec.Struct, frozen=True):
 def acquaintances(
     store: Records, viewer: FeedId, names: Collection[str], writers: Collection[FeedId] = ()
 ) -> dict[str, tuple[Acquaintance, ...]]:
-    """Return whom the viewer may mean by each name, closest first, ignoring case.
+    """Return the known people who match each name, closest first, ignoring case.
 
     Names without a match are omitted. ``writers`` are the people in the thread or conversation.
     The name of somebody whose move the viewer has accepted means their new id.

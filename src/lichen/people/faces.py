@@ -90,7 +90,7 @@ def faces(
 def _images(
     store: Records, network: SocialNetwork, feeds: Collection[FeedId]
 ) -> dict[str, list[Claim]]:
-    """Return the picture claims for each feed; others' only if it and the viewer have none."""
+    """Return the pictures claimed for each feed: by itself or the viewer, or else by others."""
     sent = introduced(store, "image")
     claims: dict[str, dict[object, object]] = {feed: {feed: sent.get(feed)} for feed in feeds}
     for subject, author, value in store.views.read(
@@ -198,7 +198,7 @@ def _known_twins(
 def _former_bearers(
     store: Records, network: SocialNetwork, shown: Mapping[str, str]
 ) -> dict[str, FeedId]:
-    """Return, for each of these people, a followed one who once chose such a name."""
+    """Map each person to a followed feed that once gave itself a look-alike of their name."""
     if not shown:
         return {}
     rows = store.views.read(

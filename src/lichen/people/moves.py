@@ -95,9 +95,15 @@ def successions(
         def credibility(claim: MoveClaim) -> tuple[int, ...]:
             is_alarm = claim.is_signed and old == network.viewer
             return (
-                *(claim.state == "accepted", claim.new == with_new, claim.state == "open"),
-                *(is_alarm, claim.is_near, claim.new in network.mine, len(claim.accepted_by)),
-                *(claim.is_signed, len(introducers.get(claim.new, ()))),
+                claim.state == "accepted",
+                claim.new == with_new,
+                claim.state == "open",
+                is_alarm,
+                claim.is_near,
+                claim.new in network.mine,
+                len(claim.accepted_by),
+                claim.is_signed,
+                len(introducers.get(claim.new, ())),
             )
 
         claims = [claim_of(old, new) for new in made[old]]

@@ -32,7 +32,13 @@ REASON_CHARACTERS_MAX = 300
 UNTIL_MS_MAX = 33e12
 """A later end (after the year 3000) counts as none: no page could format its date."""
 
-BLOCK, MUTE, LIST, NETWORK, WORD, THREAD = "block", "mute", "list", "circle", "word", "thread"
+BLOCK = "block"
+MUTE = "mute"
+LIST = "list"
+NETWORK = "circle"
+WORD = "word"
+THREAD = "thread"
+
 THRESHOLDS = ((50, 8), (15, 4), (0, 3))
 """Pairs of a minimum number of follows and the blocks among them that hide somebody."""
 NAMED_MAX = 3

@@ -216,7 +216,7 @@ def _moves(answers: Mapping[str, JsonValue], state: str) -> Iterator[tuple[FeedI
 
 
 def public_blockers(store: Records, sources: Collection[FeedId]) -> dict[FeedId, list[FeedId]]:
-    """Return whom these people block in public, each with those who do."""
+    """Map each feed that any of ``sources`` blocks in public to those who block it."""
     feeds: dict[SqlValue, FeedId] = {feed_mark(feed): feed for feed in sources}
     found: dict[FeedId, list[FeedId]] = {}
     for source, target in store.views.read(

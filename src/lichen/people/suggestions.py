@@ -81,7 +81,7 @@ def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[S
 
 
 def people_named(store: Records, viewer: FeedId, name: str) -> tuple[Acquaintance, ...]:
-    """Return whom a name may mean, closest first, also the viewer, strangers and blocked people."""
+    """Return all who match a name, closest first, even the viewer, strangers and blocked people."""
     network, found = network_of(store, viewer), feeds_named(store, viewer, name)
     return candidates(store, network, [name], found, ()).get(name, ())
 
@@ -94,7 +94,7 @@ def people_called(
     first: Sequence[FeedId] = (),
     besides: Collection[FeedId] = (),
 ) -> list[FeedId]:
-    """Return whom an id, an address, a name or the start of one of its words may mean.
+    """Return the feeds that match an id, an address, a name or the start of a word in a name.
 
     Contacts of that name come first. Then come ``first`` and the viewer's follows, sorted by name;
     an empty text matches them all. Others of that name follow, and look-alikes among ``first``. The

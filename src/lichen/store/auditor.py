@@ -56,13 +56,13 @@ RETRY_S = 5.0
 """How long to wait after a read or write error."""
 
 
-class Audited(msgspec.Struct, frozen=True):
+class FeedsAudited(msgspec.Struct, frozen=True):
     """Feeds, each with the sequence up to which all its signatures are verified."""
 
     feeds: tuple[tuple[FeedId, int], ...]
 
 
-class AuditFailed(msgspec.Struct, frozen=True):
+class ForgeryFound(msgspec.Struct, frozen=True):
     """An invalid signature was found, and ``feed`` was truncated before ``sequence``.
 
     ``source`` is the peer that sent it, if known.
@@ -73,7 +73,7 @@ class AuditFailed(msgspec.Struct, frozen=True):
     source: FeedId | None
 
 
-AuditNews = Audited | AuditFailed
+AuditNews = FeedsAudited | ForgeryFound
 
 
 class Piece(msgspec.Struct, frozen=True):
@@ -136,13 +136,13 @@ class AuditRegister:
             return
         self._writer.mark_audited([(piece.feed, piece.first, piece.last) for piece in current])
         feeds = dict.fromkeys(piece.feed for piece in current)
-        self._on_audit(Audited(tuple((feed, self._log.audited(feed)) for feed in feeds)))
+        self._on_audit(FeedsAudited(tuple((feed, self._log.audited(feed)) for feed in feeds)))
 
     def _cut(self, piece: Piece, sequence: int) -> None:
         if piece.cuts != self._log.cuts:
             return
         self._delete(piece.feed, sequence, piece.source)
-        self._on_audit(AuditFailed(piece.feed, sequence, piece.source))
+        self._on_audit(ForgeryFound(piece.feed, sequence, piece.source))
 
     def _delete(self, feed: FeedId, sequence: int, source: FeedId | None) -> None:
         if sequence > self._log.received(feed):

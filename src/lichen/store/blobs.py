@@ -124,9 +124,9 @@ class Blobs:
             draft.write(data)
             return draft.finish()
 
-    def begin(self, bytes_max: int) -> "Draft":
+    def begin(self, bytes_max: int) -> "BlobDraft":
         """Start writing a blob of at most ``bytes_max`` bytes in pieces."""
-        return Draft(self, self._scratch(), bytes_max)
+        return BlobDraft(self, self._scratch(), bytes_max)
 
     def _scratch(self) -> Path:
         with self._lock:
@@ -243,7 +243,7 @@ class Blobs:
             self._checked[blob] = (status.st_size, status.st_mtime_ns)
 
 
-class Draft:
+class BlobDraft:
     """A blob being written. As a context manager it is discarded unless finished."""
 
     __slots__ = ("_blobs", "_bytes_max", "_file", "_hash", "_path", "size")

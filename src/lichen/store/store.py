@@ -486,7 +486,12 @@ class Store:
                 self.local.note_replaced_log()
             # Damage in views.db is repaired automatically, so an error here is the log's.
             self._engine = FoldEngine(
-                *(directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_error),
+                path=directory / VIEWS_FILE,
+                log=self.log,
+                views=views,
+                on_notice=on_notice,
+                own=self.own,
+                on_error=on_error,
                 worker=self.chainer,
                 on_rows=self._folding.fold_soon,
             )

@@ -150,8 +150,13 @@ if sys.platform == "win32":
         sharing = win32file.FILE_SHARE_READ | win32file.FILE_SHARE_WRITE
         with os_errors(path):
             folder = win32file.CreateFile(
-                *(str(path), win32file.GENERIC_WRITE, sharing | win32file.FILE_SHARE_DELETE, None),
-                *(win32file.OPEN_EXISTING, win32file.FILE_FLAG_BACKUP_SEMANTICS, None),
+                str(path),
+                win32file.GENERIC_WRITE,
+                sharing | win32file.FILE_SHARE_DELETE,
+                None,
+                win32file.OPEN_EXISTING,
+                win32file.FILE_FLAG_BACKUP_SEMANTICS,
+                None,
             )
             try:
                 win32file.FlushFileBuffers(folder.handle)

@@ -127,7 +127,13 @@ else:
         """Start a program with limits that also apply to each of its descendants."""
         kilobytes = "unlimited" if POLLS_MEMORY else str(memory_bytes // 1024)
         process = await asyncio.create_subprocess_exec(
-            *(SHELL, "-c", _LIMITED, "sh", kilobytes, str(cpu_s), *arguments),
+            SHELL,
+            "-c",
+            _LIMITED,
+            "sh",
+            kilobytes,
+            str(cpu_s),
+            *arguments,
             stdin=_PIPE,
             stdout=_PIPE,
             stderr=_PIPE,

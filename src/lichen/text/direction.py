@@ -10,6 +10,6 @@ _LINK_OR_LETTER = re.compile(
 
 
 def direction_of(text: str) -> str:
-    """Return the value for HTML's ``dir``: ``rtl`` if the first own word is, else ``auto``."""
+    """Return HTML's ``dir``: ``rtl`` if the first letter outside links is RTL, else ``auto``."""
     letter = next((found[1] for found in _LINK_OR_LETTER.finditer(text) if found[1]), " ")
     return "rtl" if unicodedata.bidirectional(letter) in {"R", "AL"} else "auto"

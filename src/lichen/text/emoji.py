@@ -30,7 +30,7 @@ def _in_piece(text: str) -> str:
 
 
 def emoji_beginning(typed: str) -> dict[str, str]:
-    """Return the emoji with a name word that starts so, each with that name, best first."""
+    """Return emoji and their names, best first, where a word of the name starts with ``typed``."""
     wanted, table = typed.lower(), _table()
     names = [name for name in table if wanted in name and f"_{wanted}" in f"_{name}"]
     names.sort(key=lambda name: ("skin_tone" in name, not name.startswith(wanted), len(name)))

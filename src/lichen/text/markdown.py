@@ -82,7 +82,7 @@ def blocks_of(text: str) -> Iterator[str]:
 
 
 def _is_wide(lines: str) -> bool:
-    """Return whether these lines may form one block with lines beyond a blank one."""
+    """Return whether these lines may belong to a block that continues across a blank line."""
     return lines[:1] in {" ", "\t"} or any(sign in lines for sign in _WIDE_SIGNS)
 
 

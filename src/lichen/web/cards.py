@@ -41,7 +41,10 @@ class CardCache:
         """Return the body of a ``call`` block, which shows these messages, people and data."""
         frame, faces = context["frame"], context["faces"]
         basis = (
-            *(data, frame.own, frame.own_face, frame.device),
+            data,
+            frame.own,
+            frame.own_face,
+            frame.device,
             frame.now // HOUR_S,  # the time zone may change
             {feed: faces.get(feed) for feed in people},
             [self._state_of(context, entry) for entry in entries],

@@ -45,8 +45,6 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
     SHORTCUTS_SETTING: ("on", "off"),
 }
 """The choices for each appearance setting. The first is the default."""
-PEERS_ASKED_MIN = 2
-"""The peers that must confirm the newest own message, as in the core."""
 
 
 class FrameBuilder:

@@ -249,7 +249,7 @@ def _course(end: Point, wobble: Wobble) -> tuple[Point, Point, Point, Point]:
 
 
 def _gap_towards(end: Point) -> Point:
-    """Return a point beyond the middle of that gap of the inner ring which leads to a place."""
+    """Return a control point that leads a vein to ``end`` through a gap in the inner ring."""
     angle = math.atan2((end[1] - MIDDLE[1]) / OUTER.height, (end[0] - MIDDLE[0]) / OUTER.width)
     step = math.tau / INNER.places
     gap = INNER.turn + (math.floor((angle - INNER.turn) / step) + 0.5) * step

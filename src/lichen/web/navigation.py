@@ -40,7 +40,7 @@ class Tab(msgspec.Struct, frozen=True):
 
     @property
     def is_in_menu(self) -> bool:
-        """Return whether it has an entry. One that is off has it while it is open or counts."""
+        """Return whether the menu lists it: at the top level, if it is on, open or has a count."""
         return not self.within and (self.is_on or self.is_here or self.number > 0)
 
 

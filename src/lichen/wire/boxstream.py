@@ -123,7 +123,10 @@ class Unboxer:
     def _open_boxes(self, data: bytes, bodies: list[bytes]) -> int:
         """Open every whole header and body; return how many bytes were used."""
         offset, size = 0, len(data)
-        key, nonce, body_bytes, tag = self._key, self._nonce, self._body_bytes, self._body_tag
+        key = self._key
+        nonce = self._nonce
+        body_bytes = self._body_bytes
+        tag = self._body_tag
         scratch = ffi.new(_SCRATCH)
         opened = ffi.buffer(scratch)
         while (end := offset + (body_bytes or HEADER_BYTES)) <= size:

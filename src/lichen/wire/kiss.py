@@ -30,7 +30,7 @@ def encode_frame(frame: bytes) -> bytes:
     return _FEND + _DATA + frame.replace(_FESC, _ESCAPED_FESC).replace(_FEND, _ESCAPED_FEND) + _FEND
 
 
-class FrameReader:
+class KissReader:
     """Finds the data frames in the bytes from a modem, and drops everything else."""
 
     __slots__ = ("_begun",)

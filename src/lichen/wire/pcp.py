@@ -23,7 +23,7 @@ _SUBJECT = slice(_HEADER_BYTES, _HEADER_BYTES + NONCE_BYTES + 1)  # nonce and pr
 _INNER_PORT = slice(40, 42)
 
 
-class Answer(msgspec.Struct, frozen=True):
+class RouterAnswer(msgspec.Struct, frozen=True):
     """A router's answer. ``result`` is 0 for success; what the answer lacks is empty or 0."""
 
     result: int
@@ -49,7 +49,7 @@ def encode_pmp_map(port: int, outer_port: int, lifetime_s: int) -> bytes:
     return struct.pack("!BB2xHHI", _PMP, _PMP_MAP_TCP, port, outer_port, lifetime_s)
 
 
-def parse_answer(request: bytes, data: bytes) -> Answer | None:
+def parse_answer(request: bytes, data: bytes) -> RouterAnswer | None:
     """Parse the answer to one of the requests above."""
     if data[:2] != bytes((request[0], request[1] | _ANSWER)):
         return None
@@ -59,25 +59,25 @@ def parse_answer(request: bytes, data: bytes) -> Answer | None:
         return None
 
 
-def _parse_pcp(request: bytes, data: bytes) -> Answer | None:
+def _parse_pcp(request: bytes, data: bytes) -> RouterAnswer | None:
     result, lifetime_s = struct.unpack_from("!3xBI16x", data)
     if request[1] == _ANNOUNCE:
-        return Answer(result)
+        return RouterAnswer(result)
     if (data[_SUBJECT], data[_INNER_PORT]) != (request[_SUBJECT], request[_INNER_PORT]):
         return None
     port, packed = struct.unpack_from("!H16s", data, _INNER_PORT.stop)
     host = IPv6Address(packed)
-    return Answer(result, str(host.ipv4_mapped or host), port, lifetime_s)
+    return RouterAnswer(result, str(host.ipv4_mapped or host), port, lifetime_s)
 
 
-def _parse_pmp(request: bytes, data: bytes) -> Answer | None:
+def _parse_pmp(request: bytes, data: bytes) -> RouterAnswer | None:
     (result,) = struct.unpack_from("!2xH4x", data)
     if result:
-        return Answer(result)
+        return RouterAnswer(result)
     if request == PMP_ADDRESS_REQUEST:
-        return Answer(0, str(IPv4Address(struct.unpack_from("!8xI", data)[0])))
+        return RouterAnswer(0, str(IPv4Address(struct.unpack_from("!8xI", data)[0])))
     inner, port, lifetime_s = struct.unpack_from("!8x2sHI", data)
-    return Answer(0, "", port, lifetime_s) if inner == request[4:6] else None
+    return RouterAnswer(0, "", port, lifetime_s) if inner == request[4:6] else None
 
 
 def _packed(host: str) -> bytes:

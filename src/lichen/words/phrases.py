@@ -28,7 +28,10 @@ class Phrase(str):
         """Fill in the template."""
         texts = {name: str(value) for name, value in values.items()}
         made = super().__new__(cls, (many if many and n != 1 else template).format_map(texts))
-        made.template, made.values, made.many, made.n = template, values, many, n
+        made.template = template
+        made.values = values
+        made.many = many
+        made.n = n
         return made
 
     def to_json(self) -> dict[str, object]:

@@ -149,7 +149,9 @@ class History:
             self.close(reader, due[0])
         elif tally and is_liar and rng.random() < 0.15:
             self.close(reader, tally)
-        elif rng.random() < (0.4 if reader.circle.steward == reader.feed else 0.15 * is_liar):
+        elif rng.random() < (
+            0.4 if reader.circle.steward == reader.feed else 0.15 if is_liar else 0
+        ):
             self.enter(reader)
         elif len(self.questions) < 3 and rng.random() < 0.15:
             self.ask(reader)

@@ -26,13 +26,22 @@ def ask(kind: str, *options: str, **more: Any) -> Question:
 @pytest.mark.parametrize(
     ("text", "unit", "number"),
     [
-        *(("12,50", "EUR", 1250), ("12.5", "EUR", 1250), ("0,05", "EUR", 5), ("20,-", "EUR", 2000)),
+        ("12,50", "EUR", 1250),
+        ("12.5", "EUR", 1250),
+        ("0,05", "EUR", 5),
+        ("20,-", "EUR", 2000),
         *((text, "EUR", 100_000) for text in ("1.000", "1,000", "1 000", "1'000", "1\u202f000")),
         *((text, "EUR", 123_450) for text in ("1.234,50", "1,234.50", "1 234,5")),
         *((text, "EUR", 500) for text in ("5 eur", "EUR5", "€5", "5 €", " 5 ", "\u0665")),
-        *(("R$ 5", "BRL", 500), ("$5", "CAD", 500), ("5€", "Euro", 500), ("5 €", "€", 500)),
-        *(("3 m²", "m²", 300), ("1,00,000", "INR", 10_000_000)),
-        *(("5", "", 5), ("1,000", "", 1000), ("5 People", "", 5)),
+        ("R$ 5", "BRL", 500),
+        ("$5", "CAD", 500),
+        ("5€", "Euro", 500),
+        ("5 €", "€", 500),
+        ("3 m²", "m²", 300),
+        ("1,00,000", "INR", 10_000_000),
+        ("5", "", 5),
+        ("1,000", "", 1000),
+        ("5 People", "", 5),
     ],
 )
 def test_amounts_are_read(text: str, unit: str, number: int) -> None:
@@ -43,8 +52,15 @@ def test_amounts_are_read(text: str, unit: str, number: int) -> None:
     ("text", "unit"),
     [
         *((text, "EUR") for text in ("", "0", "-5", "1e3", "0.125", "1.234,567", "1.000.50")),
-        *(("5€50", "EUR"), ("$5", "EUR"), ("50¢", "USD"), ("5 €", "hours"), ("1kg500", "kg")),
-        *(("9" * 14, "EUR"), ("9" * 5000, ""), ("2.5", ""), ("5 €", "")),
+        ("5€50", "EUR"),
+        ("$5", "EUR"),
+        ("50¢", "USD"),
+        ("5 €", "hours"),
+        ("1kg500", "kg"),
+        ("9" * 14, "EUR"),
+        ("9" * 5000, ""),
+        ("2.5", ""),
+        ("5 €", ""),
     ],
     ids=lambda text: text[:12],
 )
@@ -58,9 +74,11 @@ def test_doubtful_amounts_are_refused(text: str, unit: str) -> None:
     [
         *((text, "", (5, 10)) for text in ("5,10", "5, 10", "5 10", "10;5", "10,5", "5 , 10,")),
         *((text, "", (1000,)) for text in ("1,000", "1.000", "1 000")),
-        *(("50,100,200", "", (50, 100, 200)), ("1,000, 2,500", "", (1000, 2500))),
+        ("50,100,200", "", (50, 100, 200)),
+        ("1,000, 2,500", "", (1000, 2500)),
         *((text, "EUR", (500, 1000)) for text in ("5,10", "EUR 5, EUR 10", "5,10 EUR", "€5,€10")),
-        *(("10,50", "EUR", (1000, 5000)), ("12,50; 25", "EUR", (1250, 2500))),
+        ("10,50", "EUR", (1000, 5000)),
+        ("12,50; 25", "EUR", (1250, 2500)),
     ],
 )
 def test_steps_are_read(text: str, unit: str, steps: tuple[int, ...]) -> None:
@@ -148,11 +166,21 @@ QUESTIONS = {
 @pytest.mark.parametrize(
     ("name", "text", "indexes"),
     [
-        *(("proposal", "YES", (0,)), ("proposal", "Veto", (3,)), ("proposal", "dis", (1,))),
-        *(("colours", "3", (2,)), ("colours", " dark  BLUE", (2,)), ("colours", "gree", (0,))),
-        *(("numbers", "2", (0,)), ("numbers", "1", (1,)), ("pledge", "2", (0,))),
-        *(("dates", "1,3", (0, 2)), ("dates", "tomorrow", (0,)), ("dates", "24.5.", (2,))),
-        *(("dates", "25 May 3pm", (4,)), ("dates", "Thursday", (0,)), ("slots", "2 1", (0, 1))),
+        ("proposal", "YES", (0,)),
+        ("proposal", "Veto", (3,)),
+        ("proposal", "dis", (1,)),
+        ("colours", "3", (2,)),
+        ("colours", " dark  BLUE", (2,)),
+        ("colours", "gree", (0,)),
+        ("numbers", "2", (0,)),
+        ("numbers", "1", (1,)),
+        ("pledge", "2", (0,)),
+        ("dates", "1,3", (0, 2)),
+        ("dates", "tomorrow", (0,)),
+        ("dates", "24.5.", (2,)),
+        ("dates", "25 May 3pm", (4,)),
+        ("dates", "Thursday", (0,)),
+        ("slots", "2 1", (0, 1)),
     ],
 )
 def test_options_are_found(name: str, text: str, indexes: tuple[int, ...]) -> None:

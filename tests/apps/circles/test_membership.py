@@ -44,7 +44,13 @@ def test_a_circle_from_its_founding_to_a_new_steward(trio: Trio) -> None:
     ana.call(api.Join(key))
     assert [each.feed for each in ben.call(api.GetCircle(key)).applicants] == [ana.id]
     assert [row.event for row in cy.call(api.Minutes(key))] == [
-        *("founded", "name", "admitted", "declined", "steward", "admitted", "left")
+        "founded",
+        "name",
+        "admitted",
+        "declined",
+        "steward",
+        "admitted",
+        "left",
     ]
 
 

@@ -49,7 +49,8 @@ def test_sync_closes_what_is_due_and_the_secret_restores_it(
             bens = OfflineClient(ben)
             async with steward("ana") as ana:
                 ana.shell.lift_guard()
-                anas, people = OfflineClient(ana), [ben.keyring.id] * is_private
+                anas = OfflineClient(ana)
+                people = [ben.keyring.id] if is_private else []
                 await anas.call("social.follow", ben.keyring.id)
                 await bens.call("social.follow", ana.keyring.id)
                 circle = (await api.Create("Mill", is_private, people=people).call(anas)).id

@@ -103,7 +103,8 @@ def test_pages_from_issue_to_merge(visit: Any, project: Any, recps: Any) -> None
         assert issue in await page(site, f"{root}/issues?label=Bug")
         assert issue not in await page(site, f"{root}/issues?label=other")
         await made.peer.private.folded("social_private_search")
-        assert issue[-43:] in await page(site, "/search?q=gutter" + "+is:private" * (not is_public))
+        query = "gutter" if is_public else "gutter+is:private"
+        assert issue[-43:] in await page(site, f"/search?q={query}")
 
         work.git("switch", "-qc", "fix")
         first = work.commit(f"Closes {message_of(issue[-43:])}", {"ä b": LINES})

@@ -111,7 +111,7 @@ def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) 
         author.write(type="post", text="one")
         claims = {author: 1, whole: 3, behind: 1, empty: 0, old: 2, blocked: 2, stranger: 2}
         for each, held in claims.items():
-            said_ms = int(time.time()) * 1000 - (each is old) * 91 * 86_400_000
+            said_ms = int(time.time()) * 1000 - (91 * 86_400_000 if each is old else 0)
             each.add({"type": "mirror", "feeds": {author.id: held}}, said_ms)
         await site.call("mirror.add", {"ids": [each.id for each in people[:-1]]})
         await site.call("moderation.block", {"id": blocked.id})

@@ -13,8 +13,13 @@ from lichen.people.abouts import encode_follow, encode_unfollow
 from lichen.people.network import BLOCKS, FOLLOWS
 
 STEPS = (
-    *("follow", "unfollow", "block", "unblock"),
-    *("private follow", "private unfollow", "private block"),
+    "follow",
+    "unfollow",
+    "block",
+    "unblock",
+    "private follow",
+    "private unfollow",
+    "private block",
 )
 
 

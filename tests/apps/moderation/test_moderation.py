@@ -124,7 +124,7 @@ def test_a_private_block_ends_privately(visit: Any, writer: Any, is_followed: bo
             assert (await text(site, path)).count("Rude") == 1
             await site.call(method, {"id": feed})
             assert last_private(site)["following"] is is_followed
-        assert [*map(type, site.own_messages())] == [dict] * is_followed + [str] * 4
+        assert [*map(type, site.own_messages())] == ([dict] if is_followed else []) + [str] * 4
         await send(site, path, act="block", reason="Spam")
         await send(site, path, act="block", private="yes")
         block, withdrawal, _private = site.own_messages()[-3:]

@@ -38,7 +38,9 @@ def test_lines_are_grouped_by_day_and_author(visit: Visit, writer: Any, seal: An
         await say(site, path, "Now")
         lines = (await site.get(f"{path}.json")).json()["chat"]["lines"]
         assert [(bool(each["day"]), each["is_continued"]) for each in lines] == [
-            *((True, False), (False, True), (True, False))
+            (True, False),
+            (False, True),
+            (True, False),
         ]
 
     visit(scene)

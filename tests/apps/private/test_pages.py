@@ -125,7 +125,9 @@ def test_omitting_the_reader_from_recps_starts_no_other_conversation(
         await site.receive(anna)
         assert (await site.get("/private")).text.count('class="private-end"') == 1
         assert [each["text"] for each in await messages(site, anna.id)] == [
-            *("first", "second", "third")
+            "first",
+            "second",
+            "third",
         ]
 
     visit(scene)

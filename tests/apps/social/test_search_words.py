@@ -98,8 +98,13 @@ def test_facets() -> None:
     content = {"type": "post", "text": text, "root": KEY, "channel": "#Bread"}
     mentions = [{"link": BERT}, "#oven", {"link": "#"}, 7, {"link": BLOB}]
     assert set(facets_of(ANNA, {**content, "mentions": mentions})) == {
-        *(author_facet(ANNA), type_facet("post"), REPLY, IMAGE, mention_facet(BERT)),
-        *(channel_facet("bread"), channel_facet("oven")),
+        author_facet(ANNA),
+        type_facet("post"),
+        REPLY,
+        IMAGE,
+        mention_facet(BERT),
+        channel_facet("bread"),
+        channel_facet("oven"),
     }
     assert facets_of(ANNA, {"type": "x", "root": "no id"}) == [author_facet(ANNA), type_facet("x")]
 

@@ -75,7 +75,7 @@ def test_direct_keys_are_those_of_javascript_peers_whatever_they_sort(vectors: V
 def test_what_is_boxed_opens_for_every_recipient_and_nobody_else(
     plain: bytes, numbers: list[int], with_group: bool, previous: MsgId | None, message_key: bytes
 ) -> None:
-    recipients = [GROUP] * with_group + [KEYS[number] for number in numbers]
+    recipients = ([GROUP] if with_group else []) + [KEYS[number] for number in numbers]
     recipients = recipients[:SLOTS_MAX]
     data = box2(plain, ME.id, previous, recipients, message_key=message_key)
     for key in [GROUP, *KEYS]:

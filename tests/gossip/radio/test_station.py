@@ -11,33 +11,33 @@ from lichen.gossip.radio.frames import Head, Part, tag_of
 from lichen.gossip.radio.interface import FeedsChanged, Heard, ModemChanged, Status
 from lichen.gossip.radio.station import Station
 from lichen.lab.radio.air import Site
-from lichen.lab.radio.scenarios import CHANNEL, Town
+from lichen.lab.radio.scenarios import CHANNEL, RadioTown
 
 FORGER = 0xBAD
 
 
-def row(count: int, *, feeds: int = 3, loss: float = 0.0, duty: float = 100) -> Town:
+def row(count: int, *, feeds: int = 3, loss: float = 0.0, duty: float = 100) -> RadioTown:
     """Return stations in a row, each in range of the next, once they have settled."""
-    town = Town(1, feeds, loss=loss, channel=replace(CHANNEL, duty_percent=duty))
+    town = RadioTown(1, feeds, loss=loss, channel=replace(CHANNEL, duty_percent=duty))
     for _ in range(count):
         town.add(town.air.sites[-1:])
     town.air.run(2 * HOUR_S)
     return town
 
 
-def status_of(town: Town, site: Site) -> Status:
+def status_of(town: RadioTown, site: Site) -> Status:
     assert isinstance(site.core, Station)
     return site.core.status(town.air.now)
 
 
-def write_unheard(town: Town, site: Site, feed: FeedId, sizes: list[int]) -> None:
+def write_unheard(town: RadioTown, site: Site, feed: FeedId, sizes: list[int]) -> None:
     """Give a station messages that came over the internet."""
     town.written[feed] += map(town.rng.octets, sizes)
     site.feeds.lengths[feed] = len(town.written[feed])
     town.air.deliver(site, FeedsChanged([feed]))
 
 
-def forge(town: Town, site: Site, seconds: int, make: Callable[[int], Head | Part]) -> None:
+def forge(town: RadioTown, site: Site, seconds: int, make: Callable[[int], Head | Part]) -> None:
     for second in range(0, seconds, 2):
         body = make(second)
         is_part = isinstance(body, Part)

@@ -3,7 +3,7 @@
 from statistics import fmean
 
 from lichen.gossip.radio.budget import HOUR_S
-from lichen.gossip.radio.interface import Effect, Event, Heard, Transmit, Woke
+from lichen.gossip.radio.interface import Effect, Event, Heard, StationWoke, Transmit
 from lichen.lab.radio import scenarios
 from lichen.lab.radio.air import Air, MemoryFeeds, Site
 
@@ -14,7 +14,7 @@ class Talker:
 
     def handle(self, event: Event, _now: float) -> list[Effect]:
         self.heard += isinstance(event, Heard)
-        return [Transmit(bytes(200))] if isinstance(event, Woke) else []
+        return [Transmit(bytes(200))] if isinstance(event, StationWoke) else []
 
 
 def test_hidden_stations_collide_and_neighbours_take_turns() -> None:
@@ -28,8 +28,8 @@ def test_hidden_stations_collide_and_neighbours_take_turns() -> None:
             ([middle], [middle]) if is_hidden else ([middle, right], [middle, left])
         )
         for _ in range(50):
-            air.deliver(left, Woke())
-            air.deliver(right, Woke())
+            air.deliver(left, StationWoke())
+            air.deliver(right, StationWoke())
             air.run(30)
         return listener.heard
 

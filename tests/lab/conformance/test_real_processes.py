@@ -68,9 +68,19 @@ class Process:
         with self._out.open("wb") as out, (folder / f"p{number}.err").open("wb") as err:
             self.popen = forking.spawn(
                 [
-                    *(sys.executable, str(Path(__file__).with_name("counted_peer.py"))),
-                    *(str(self.counts), "start", "--home", str(self.home.directory), "--json"),
-                    *("--host", "127.0.0.1", "--port", "0", "--no-lan", "--no-web"),
+                    sys.executable,
+                    str(Path(__file__).with_name("counted_peer.py")),
+                    str(self.counts),
+                    "start",
+                    "--home",
+                    str(self.home.directory),
+                    "--json",
+                    "--host",
+                    "127.0.0.1",
+                    "--port",
+                    "0",
+                    "--no-lan",
+                    "--no-web",
                 ],
                 stdout=out,
                 stderr=err,

@@ -19,7 +19,7 @@ from lichen.gossip.events import BlobFailed, BlobStored, ConnectionId
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
-from lichen.store.blobs import EMPTY_BLOB, Draft
+from lichen.store.blobs import EMPTY_BLOB, BlobDraft
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 Until = Callable[..., Any]
@@ -159,7 +159,7 @@ def test_a_full_disk_is_waited_for_and_leaves_nothing(
     monkeypatch.setattr("lichen.gossip.calls.blob_downloads.BLOB_RETRY_S", 0.5)
     tries: list[str] = []
 
-    def fail(draft: Draft, data: bytes) -> None:
+    def fail(draft: BlobDraft, data: bytes) -> None:
         tries.append(draft._path.parent.parent.parent.name)
         raise OSError(errno.ENOSPC, "No space left on device")
 
@@ -169,7 +169,7 @@ def test_a_full_disk_is_waited_for_and_leaves_nothing(
             await link_up(anna, bert)
             blob = keep(anna, PICTURE)
             with monkeypatch.context() as patched:
-                patched.setattr(Draft, "_write_out", fail)
+                patched.setattr(BlobDraft, "_write_out", fail)
                 bert.blobs.want(blob)
                 await until(lambda: len(tries) >= 2)
                 with pytest.raises(ApiError, match="disk full") as caught:
@@ -288,7 +288,7 @@ def test_a_program_that_waits_is_notified_when_a_picture_comes(
 def test_after_a_failed_write_the_rest_is_dropped_and_reported_once(
     open_peer: OpenPeer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def fail(draft: Draft, data: bytes) -> None:
+    def fail(draft: BlobDraft, data: bytes) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
     async def run() -> None:
@@ -298,7 +298,7 @@ def test_after_a_failed_write_the_rest_is_dropped_and_reported_once(
             blob = blob_id_from_bytes(hashlib.sha256(PICTURE).digest())
             write = WriteBlob(*call, blob, (PICTURE,))
             with monkeypatch.context() as patched:
-                patched.setattr(Draft, "_write_out", fail)
+                patched.setattr(BlobDraft, "_write_out", fail)
                 failed = incoming.perform(write)
             assert isinstance(failed, BlobFailed)
             assert not failed.is_peers_fault

@@ -334,8 +334,16 @@ async def test_queries_are_steps_and_anything_else_is_refused(open_letters: Open
         for _level in range(110):
             deep = {"a": deep}
         refused: list[Any] = [
-            *(1, "x", [1], [{"$do": 1}], [{"$map": None}], [{"$map": {"a": {"$x": 1}}}]),
-            *([{"$filter": deep}], [texts] * 30, [{"$reduce": None}], [{"$sort": "x"}]),
+            1,
+            "x",
+            [1],
+            [{"$do": 1}],
+            [{"$map": None}],
+            [{"$map": {"a": {"$x": 1}}}],
+            [{"$filter": deep}],
+            [texts] * 30,
+            [{"$reduce": None}],
+            [{"$sort": "x"}],
         ]
         for query in refused:
             with pytest.raises(ApiError) as caught:

@@ -149,7 +149,7 @@ class Modem:
             await asyncio.shield(self._closing)
 
     async def _read(self, line: "_Tcp | _Serial") -> None:
-        reader = kiss.FrameReader()
+        reader = kiss.KissReader()
         while True:
             for frame in reader.receive_data(await line.read()):
                 asyncio.get_running_loop().call_soon(self._on_frame, *kiss.split_header(frame))

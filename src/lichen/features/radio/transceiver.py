@@ -141,7 +141,7 @@ class Transceiver:
             return interface.ModemChanged(self._was_ready)
         if self._wake_at is not None and self._wake_at <= self._loop.time():
             self._wake_at = None
-            return interface.Woke()
+            return interface.StationWoke()
         return self._heard.pop(0) if self._heard else None
 
     async def _handle(self, event: interface.Event) -> None:
@@ -152,7 +152,7 @@ class Transceiver:
                         self._note_sent(effect.frame)
                 case interface.Unpack():
                     await self._feeds.store(effect.feed, effect.sequence, effect.packed)
-                case interface.WakeAt():
+                case interface.WakeStationAt():
                     self._wake_at = effect.at
 
     def _note_sent(self, frame: bytes) -> None:

@@ -14,7 +14,7 @@ from functools import partial
 from typing import NamedTuple, TypeVar
 
 from lichen.feed.addresses import is_ip, is_public
-from lichen.node.net.http import Request, Response, exchange
+from lichen.node.net.http import HttpRequest, HttpResponse, exchange
 from lichen.node.net.monitor import source_address
 from lichen.node.net.transports.route import SocketAddress
 from lichen.system.sockets import survive_resets
@@ -63,14 +63,14 @@ class Client(ABC):
         """Return once the gateway has shown that it speaks the protocol. This changes nothing."""
 
     @abstractmethod
-    async def map(self, outer_port: int) -> pcp.Answer:
+    async def map(self, outer_port: int) -> pcp.RouterAnswer:
         """Make or renew the mapping, with this outer port if it is free."""
 
     @abstractmethod
     async def unmap(self) -> None:
         """Remove the mapping."""
 
-    async def _ask(self, request: bytes) -> pcp.Answer:
+    async def _ask(self, request: bytes) -> pcp.RouterAnswer:
         parse = partial(pcp.parse_answer, request)
         return await _repeat(self.target, [request], [self.target.gateway], pcp.PORT, parse)
 
@@ -84,7 +84,7 @@ class Pcp(Client):
         """Ask for a sign of life."""
         await self._ask(pcp.encode_announce(self.target.host))
 
-    async def map(self, outer_port: int) -> pcp.Answer:
+    async def map(self, outer_port: int) -> pcp.RouterAnswer:
         """Ask for the mapping."""
         answer = await self._request(outer_port, LIFETIME_S)
         if answer.result:
@@ -96,7 +96,7 @@ class Pcp(Client):
         """Ask for a lifetime of 0."""
         await self._request(0, 0)
 
-    async def _request(self, outer_port: int, lifetime_s: int) -> pcp.Answer:
+    async def _request(self, outer_port: int, lifetime_s: int) -> pcp.RouterAnswer:
         _, host, port, nonce = self.target
         return await self._ask(pcp.encode_map(host, nonce, port, outer_port, lifetime_s))
 
@@ -110,7 +110,7 @@ class NatPmp(Client):
         """Ask for the outer address."""
         await self._ask(pcp.PMP_ADDRESS_REQUEST)
 
-    async def map(self, outer_port: int) -> pcp.Answer:
+    async def map(self, outer_port: int) -> pcp.RouterAnswer:
         """Ask for the outer address, and then for the mapping."""
         outer = await self._ask(pcp.PMP_ADDRESS_REQUEST)
         if outer.result not in {0, _PMP_WITHOUT_ADDRESS}:
@@ -119,7 +119,7 @@ class NatPmp(Client):
         answer = await self._ask(pcp.encode_pmp_map(self.target.port, outer_port, LIFETIME_S))
         if answer.result:
             raise RefusalError(REFUSED)
-        return pcp.Answer(0, outer.host, answer.port, answer.lifetime_s)
+        return pcp.RouterAnswer(0, outer.host, answer.port, answer.lifetime_s)
 
     async def unmap(self) -> None:
         """Ask for a lifetime of 0."""
@@ -143,7 +143,7 @@ class Upnp(Client):
         if not self._services:
             raise OSError("no service forwards ports")
 
-    async def map(self, outer_port: int) -> pcp.Answer:
+    async def map(self, outer_port: int) -> pcp.RouterAnswer:
         """Ask for the outer address, and then for one port after another."""
         host = ""
         for self._service in self._services:  # noqa: B020 (the last one is kept)
@@ -158,7 +158,7 @@ class Upnp(Client):
             if error == _UPNP_CONFLICT and await self._delete():  # some routers cannot renew
                 error = await self._add(LIFETIME_S)
             if not error:
-                return pcp.Answer(0, host, port, LIFETIME_S)
+                return pcp.RouterAnswer(0, host, port, LIFETIME_S)
         raise RefusalError(REFUSED)
 
     async def unmap(self) -> None:
@@ -198,13 +198,13 @@ class Upnp(Client):
             raise OSError("not an answer to the call")
         return fields
 
-    async def _request(self, url: upnp.Url, body: bytes = b"", **more: str) -> Response:
+    async def _request(self, url: upnp.Url, body: bytes = b"", **more: str) -> HttpResponse:
         host = self.target.gateway
         if source_address(host) != self.target.host:
             raise OSError("on this network, the address is not the gateway's")
         headers = {"Accept": "*/*", "Content-Type": 'text/xml; charset="utf-8"', **more}
         method = "POST" if body else "GET"
-        request = Request(method, host, f"{host}:{url.port}", url.target, body, headers)
+        request = HttpRequest(method, host, f"{host}:{url.port}", url.target, body, headers)
         try:
             async with asyncio.timeout(ANSWER_S_MAX):
                 sock = await SocketAddress(socket.AF_INET, (host, url.port)).open()

@@ -215,7 +215,7 @@ class ClassicFormat:
         return Message(key, previous, identity.id, sequence, claimed, content.compact, data)
 
     def _chain_exactly(self, raw: RawMessage) -> ChainedMessage | Rejected:
-        """Take the exact path."""
+        """Check a message like ``chain_alone``, without the fast path."""
         if len(raw.data) > RECEIVED_BYTES_MAX:
             return Rejected(Reason.TOO_LONG, raw.author, raw.sequence)
         try:

@@ -43,7 +43,7 @@ class Members(msgspec.Struct):
 
 
 def read_members(value: JsonValue, author: FeedId, sequence: int) -> Members | Reason:
-    """Check a message's members; the answer is what they hold, or what is wrong.
+    """Check a message's members; return their values, or the reason for rejecting it.
 
     ``author`` and ``sequence`` are claims that were read and checked before: the members only have
     to be the same.

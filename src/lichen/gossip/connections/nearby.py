@@ -83,7 +83,7 @@ class Nearby:
         return is_within_hops and is_signed and event.is_mutual
 
     def _add(self, peer: FeedId, address: str, now: float) -> bool:
-        """Make an address a candidate; return whether it was none."""
+        """Make an address a candidate; return whether it is new."""
         is_new = self._schedule.appeared(Address(address, peer, False, FROM_LAN), now)
         if is_new:
             self._state.timers.set("dial", now)

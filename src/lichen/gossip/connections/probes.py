@@ -110,7 +110,10 @@ class Probes:
                 self._probe(session, now, self._patience_s(session, now))
 
     def _patience_s(self, session: Session, now: float) -> float:
-        """Allow for data ahead of the probe. That of tunnels also crosses their room's link."""
+        """Return a probe's timeout, with time for the data that is queued before it.
+
+        The link to a room or an introducer also carries the data of its tunnels.
+        """
         state = self._state
         has_tunnels = session.peer in state.rooms or session.peer in state.introducers
         ahead = state.sessions.values() if has_tunnels else (session,)
@@ -170,7 +173,10 @@ class Probes:
 
 
 def _is_unanswered(session: Session, now: float) -> bool:
-    """Return whether we sent into silence. What crossed a peer's own notes needs no reply."""
+    """Return whether we sent well after the peer's last data, and have not probed it lately.
+
+    Data that crossed the peer's own notes needs no reply.
+    """
     is_recent = session.test_call or now < session.tested_at + limits.PROBE_S
     return session.sent_at > session.received_at + limits.REPLY_S and not is_recent
 

@@ -341,7 +341,10 @@ class Schedule:
         return True
 
     def search(self, now: float) -> None:
-        """Allow more dials for a while, and make all addresses due but fruitless strangers'."""
+        """Allow more dials for a while, and make the addresses due.
+
+        Those of strangers that were repeatedly dialled in vain keep their backoff.
+        """
         self._search_ends_at = now + limits.SEARCH_S
         if now >= self._refill_at:
             self._scout_at, self._refill_at = -inf, now + limits.BACKOFF_S_MAX

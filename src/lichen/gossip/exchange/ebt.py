@@ -296,7 +296,7 @@ class Ebt:
         return 0 if self._is_withheld(feed) else self._log.audited(feed)
 
     def _is_withheld(self, feed: FeedId) -> bool:
-        """Return whether it is the own feed, and guarded, or forked until the owner decides."""
+        """Return whether this is the own feed while it is guarded or frozen by a fork."""
         return feed == self._own and (self.is_guarded or feed in self.sources.frozen)
 
     def lower_own_note(self, session: EbtSession) -> None:

@@ -68,11 +68,11 @@ class Heard(msgspec.Struct, frozen=True):
     """The call sign in its header, if it had one."""
 
 
-class Woke(msgspec.Struct, frozen=True):
-    """The time of the last ``WakeAt`` has come."""
+class StationWoke(msgspec.Struct, frozen=True):
+    """The time of the last ``WakeStationAt`` has come."""
 
 
-Event = FeedsChanged | ModemChanged | Heard | Woke
+Event = FeedsChanged | ModemChanged | Heard | StationWoke
 
 
 # Effects
@@ -92,13 +92,13 @@ class Unpack(msgspec.Struct, frozen=True):
     packed: bytes
 
 
-class WakeAt(msgspec.Struct, frozen=True):
-    """Deliver ``Woke`` at this time, instead of any earlier request."""
+class WakeStationAt(msgspec.Struct, frozen=True):
+    """Deliver ``StationWoke`` at this time, instead of any earlier request."""
 
     at: float
 
 
-Effect = Transmit | Unpack | WakeAt
+Effect = Transmit | Unpack | WakeStationAt
 
 
 # Status

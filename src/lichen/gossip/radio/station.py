@@ -41,7 +41,7 @@ from lichen.gossip.radio.interface import (
     Status,
     Transmit,
     Unpack,
-    WakeAt,
+    WakeStationAt,
 )
 from lichen.gossip.radio.track import Offer, Track
 from lichen.gossip.timers import NEVER
@@ -69,8 +69,13 @@ CONTENDERS_MAX = 12
 """Random delays grow with the neighbours up to this number, which forged frames can reach."""
 PARTS_HELD_MAX = 8192
 """Parts of incomplete messages, about 3 MB of memory."""
-OWN_SHARE, ASK_SHARE, ANSWER_SHARE, HEAD_SHARE = 1.0, 0.85, 0.8, 0.5
-"""Each kind of frame waits while more than this share of the budget is used."""
+
+# Each kind of frame waits while more than this share of the budget is used.
+OWN_SHARE = 1.0
+ASK_SHARE = 0.85
+ANSWER_SHARE = 0.8
+HEAD_SHARE = 0.5
+
 _ASK_AT, _ANNOUNCE_AT = attrgetter("ask_at"), attrgetter("announce_at")
 
 
@@ -131,7 +136,7 @@ class Station:
         wake_at = min(wake_at, now + INTERVAL_S_MAX)
         if wake_at < self._wake_at:
             self._wake_at = wake_at
-            self._out.append(WakeAt(wake_at))
+            self._out.append(WakeStationAt(wake_at))
         return self._out
 
     def status(self, now: float) -> Status:
@@ -258,7 +263,7 @@ class Station:
                 self._announce_soon(track)
 
     def _is_among_few(self) -> bool:
-        """Draw whether this station is one of the few that react to what many have heard."""
+        """Decide at random whether to react, so that about ``REPEATERS`` neighbours do."""
         return self._rng.random() * len(self._neighbours) < REPEATERS
 
     def _hear_head(self, station: int, track: Track, head: Head) -> None:
@@ -305,7 +310,7 @@ class Station:
             max(self._tracks.values(), key=Track.part_count).parts = {}
 
     def _hold(self, station: int, is_asked_for: bool) -> None:
-        """Wait for a station that sends parts, unless for long nobody here has asked for them."""
+        """Stay quiet while another station sends parts; for a limited time if nobody asked."""
         if is_asked_for or self._now > self._part_at + self._slots(INTERVAL_SLOTS_MIN):
             self._holds_until = self._now + self._slots(HOLD_SLOTS_MAX)
         self._part_at = self._now
@@ -332,7 +337,7 @@ class Station:
         track.announce_at = self._now + self._contention_s() if track.sendable else NEVER
 
     def _announce_later(self, track: Track, announcer: int) -> None:
-        """Restart the timer of a head that a station has said."""
+        """Postpone the next announcement of a head that a station has just announced."""
         if announcer == self.number:
             track.repeats = max(track.repeats - 1, 0)
         elif track.repeats:
@@ -393,7 +398,7 @@ class Station:
         return self.budget.allows_at(self._frame_s_max, share, self._now)
 
     def _agenda(self) -> Iterator[tuple[float, float, Callable[[], bytes | None]]]:
-        """Yield by urgency what waits: its time, its share of the budget, and its next frame."""
+        """Yield the due time, budget share and builder of each waiting frame, by urgency."""
         tracks = [each for each in self._tracks.values() if each.news or each.answer]
         tracks.sort(key=lambda each: (each.feed != self._own, each.answer.count))
         for track in tracks:

@@ -27,7 +27,10 @@ class Offer:
     def add(self, head: int, last: int, held: tuple[int, ...], since: float, at: float) -> None:
         """Plan to send the messages after a head, without the parts that are held."""
         if not self:
-            self.askers, self.count, self.since, self.at = set(), 0, since, at
+            self.askers = set()
+            self.count = 0
+            self.since = since
+            self.at = at
         self.count, self.at = max(self.count, last - head), min(self.at, at)
         for index, sequence in enumerate(range(head + 1, min(head + WINDOW, last) + 1)):
             mask = held[index] if index < len(held) else 0
@@ -135,7 +138,7 @@ class Track:
         self.refusal = Refusal(reason, sequence, asker, since, now)
 
     def part_count(self) -> int:
-        """Return for how many parts there is room."""
+        """Return how many parts the buffered messages have, including the missing ones."""
         return sum(map(len, self.parts.values()))
 
 

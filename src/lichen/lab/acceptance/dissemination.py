@@ -63,7 +63,7 @@ class _Stopwatch(Watcher):
                     self.delays_s.append(peer.world.now - self._published_at[grown.feed, sequence])
 
 
-class Outcome(NamedTuple):
+class SpreadOutcome(NamedTuple):
     """The cost of a series of messages. A message that never arrived has an infinite delay."""
 
     delay_s: float
@@ -103,7 +103,7 @@ class Mesh:
                     world.dispatch(author, events.ReceiptRecalled(connection, 0))
         self.spread(WARM_ROUNDS)
 
-    def spread(self, rounds: int) -> Outcome:
+    def spread(self, rounds: int) -> SpreadOutcome:
         """Let each author publish ``rounds`` times; return the p99 delay and the surplus."""
         world, delays_s = self.world, self._watch.delays_s
         delays_s.clear()
@@ -117,7 +117,7 @@ class Mesh:
         due = AUTHORS * rounds * (sum(peer.is_up for peer in world.peers) - 1)
         ranked = sorted(delays_s) + [inf] * (due - len(delays_s))
         surplus = world.message_count - before - len(delays_s)
-        return Outcome(ranked[ceil(0.99 * due) - 1], 100 * surplus / due)
+        return SpreadOutcome(ranked[ceil(0.99 * due) - 1], 100 * surplus / due)
 
 
 def _figure(name: str, unit: str, values: Mapping[str, float], at_most: float | None) -> Figure:
@@ -126,7 +126,7 @@ def _figure(name: str, unit: str, values: Mapping[str, float], at_most: float | 
 
 
 def _compare(
-    name: str, outcomes: Mapping[str, Outcome], ratio_max: float, surplus_max: float | None
+    name: str, outcomes: Mapping[str, SpreadOutcome], ratio_max: float, surplus_max: float | None
 ) -> list[Figure]:
     delays = {core: 1000 * each.delay_s for core, each in outcomes.items()}
     ratios = {core: delay / delays["flood"] for core, delay in delays.items()}
@@ -162,7 +162,7 @@ def measure_crash(seed: int, size: int) -> list[Figure]:
     return _compare("30 % crash", outcomes, 1.3, None)
 
 
-def sync_newcomer(seed: int, size: int, make_core: Baseline) -> Outcome:
+def sync_newcomer(seed: int, size: int, make_core: Baseline) -> SpreadOutcome:
     """Let a newcomer fetch ``size`` messages of about 700 bytes from neighbours that have all."""
     world = World(seed, latency=_SameDelays(seed))
     world.uplink_bytes_per_s = UPLINK_BYTES_PER_S
@@ -181,7 +181,9 @@ def sync_newcomer(seed: int, size: int, make_core: Baseline) -> Outcome:
     world.run(SYNC_S_MAX)
     copies = sum(count for key, count in world.transmissions.items() if key[0] == newcomer.name)
     stored = len(watch.delays_s)
-    return Outcome(max(watch.delays_s) if stored == size else inf, 100 * (copies - stored) / size)
+    return SpreadOutcome(
+        max(watch.delays_s) if stored == size else inf, 100 * (copies - stored) / size
+    )
 
 
 def measure_first_sync(seed: int, size: int) -> list[Figure]:

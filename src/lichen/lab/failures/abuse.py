@@ -150,7 +150,10 @@ def _sort(
     own = {each.key: orjson.loads(each.content) for each in _messages(target, [target])}
     records = {key for key in own if rules.is_record(own[key])}
     interests = rules.Interests(target.id, {key: key for key in own}, {}, {}, {}, records)
-    opener, index, events, writers = Opener(target.identity), EventIndex(), [], []
+    opener = Opener(target.identity)
+    index = EventIndex()
+    events = []
+    writers = []
     for number, each in enumerate(messages, 1):
         content = orjson.loads(each.content)
         if opener.open(each.content, each.author, each.previous):

@@ -156,7 +156,7 @@ class Hijack(Watcher):
         self._in_time.update(each for each in due if each.is_done)
 
     def _with_path(self, author: LabPeer, carriers: Sequence[LabPeer]) -> list[LabPeer]:
-        """Return whom a chain of carriers reaches, each knowing the next or known by it."""
+        """Return the carriers that the author can reach through others, by known addresses."""
         found, rest = [author], list(carriers)
         for one in found:
             for other in list(rest):

@@ -160,7 +160,7 @@ class _Tables:
 
 
 def _outcomes(town: _Town, store: Records, viewer: FeedId) -> Iterator[tuple[str, bool]]:
-    """Yield what happens, or does not, each time that a viewer types or reads a name."""
+    """Yield an outcome's key and whether it occurred, for each name typed or read by a viewer."""
     contacts, squatted = town.follows[viewer], town.squatted
     seen = faces(store, viewer, contacts)
     bearers = Counter(town.typed[feed]["as shown"] for feed in contacts)
@@ -212,12 +212,14 @@ def measure(seed: int, size: int) -> Result:
         rivals = {REGISTRY: percent(outcomes[f"registry {key}"])}
         return Figure(name, "%", percent(outcomes[key]), at_most, rivals=rivals)
 
-    def assumed(name: str, key: str, rival: float, **bound: float) -> Figure:
-        ours, at_most, at_least = (
-            percent(outcomes[key]),
-            bound.get("at_most"),
-            bound.get("at_least"),
-        )
+    def assumed(
+        name: str,
+        key: str,
+        rival: float,
+        at_most: float | None = None,
+        at_least: float | None = None,
+    ) -> Figure:
+        ours = percent(outcomes[key])
         return Figure(name, "%", ours, at_most, at_least, {REGISTRY: rival}, assumed=(REGISTRY,))
 
     figures = [

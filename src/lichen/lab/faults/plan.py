@@ -16,24 +16,57 @@ PLAN_BYTES_MAX = 1_000_000
 """The size limit of a saved plan. A plan of an hour takes a tenth of it."""
 
 ROLES: Final = (
-    *("mute", "lie", "withhold", "replay", "garbage", "forge", "lower", "splice"),
-    *("equivocate", "old"),
+    "mute",
+    "lie",
+    "withhold",
+    "replay",
+    "garbage",
+    "forge",
+    "lower",
+    "splice",
+    "equivocate",
+    "old",
 )
 """The roles of peers that are not ordinary."""
 
-_KINDS: Final = (
-    *("publish",) * 10,
-    *("burst",) * 3,
-    *("start",) * 4,
-    *("crash", "stop", "restore", "tear", "relapse"),
-    *("cut", "cut", "heal", "heal", "sever", "cut_one_way", "freeze"),
-    *("connect",) * 3,
-    *("clog", "swizzle", "slow", "slow_peer"),
-    *("fill", "empty", "spoil", "spoil", "detour"),
-    *("follow", "unfollow", "block", "unblock", "change_hops"),
-    *("see", "see", "dismiss", "forget_address"),
-    *("push_blob", "keep_blob", "want_blob", "want_blob", "want_blob", "remove_blob"),
-)
+_WEIGHTS: Final = {
+    "publish": 10,
+    "burst": 3,
+    "start": 4,
+    "crash": 1,
+    "stop": 1,
+    "restore": 1,
+    "tear": 1,
+    "relapse": 1,
+    "cut": 2,
+    "heal": 2,
+    "sever": 1,
+    "cut_one_way": 1,
+    "freeze": 1,
+    "connect": 3,
+    "clog": 1,
+    "swizzle": 1,
+    "slow": 1,
+    "slow_peer": 1,
+    "fill": 1,
+    "empty": 1,
+    "spoil": 2,
+    "detour": 1,
+    "follow": 1,
+    "unfollow": 1,
+    "block": 1,
+    "unblock": 1,
+    "change_hops": 1,
+    "see": 2,
+    "dismiss": 1,
+    "forget_address": 1,
+    "push_blob": 1,
+    "keep_blob": 1,
+    "want_blob": 3,
+    "remove_blob": 1,
+}
+"""How often each kind of fault is drawn. The plan of a seed also depends on their order."""
+_KINDS: Final = tuple(kind for kind, weight in _WEIGHTS.items() for _ in range(weight))
 
 
 _ON_LINKS: Final = frozenset(

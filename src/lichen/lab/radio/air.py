@@ -18,10 +18,10 @@ from lichen.gossip.radio.interface import (
     Event,
     FeedsChanged,
     Heard,
+    StationWoke,
     Transmit,
     Unpack,
-    WakeAt,
-    Woke,
+    WakeStationAt,
 )
 from lichen.lab.world.rng import Rng
 
@@ -33,7 +33,7 @@ def real_airtime_s(frame: bytes) -> float:
     return 0.425 + 0.0068 * len(frame)
 
 
-class Core(Protocol):
+class StationCore(Protocol):
     """What decides for a station: ``gossip.radio.Station`` or a baseline."""
 
     def handle(self, event: Event, now: float) -> list[Effect]:
@@ -73,7 +73,7 @@ class MemoryFeeds:
 class Site:
     """One station with its modem."""
 
-    def __init__(self, feeds: MemoryFeeds, core: Core) -> None:
+    def __init__(self, feeds: MemoryFeeds, core: StationCore) -> None:
         self.feeds = feeds
         self.core = core
         self.in_range: list[Site] = []
@@ -123,7 +123,7 @@ class Air:
                         self._at(self.now + SLOT_S, partial(self._contend, site))
                 case Unpack() if site.feeds.add(effect):
                     grown.append(effect.feed)
-                case WakeAt():
+                case WakeStationAt():
                     site.wake_at = effect.at
                     self._at(effect.at, partial(self._wake, site, effect.at))
         if grown:
@@ -135,7 +135,7 @@ class Air:
     def _wake(self, site: Site, at: float) -> None:
         if site.wake_at == at:
             site.wake_at = None
-            self.deliver(site, Woke())
+            self.deliver(site, StationWoke())
 
     def _contend(self, site: Site) -> None:
         # A carrier is noticed one slot after it began.

@@ -10,10 +10,10 @@ from lichen.gossip.radio.interface import (
     Event,
     FeedsChanged,
     Heard,
+    StationWoke,
     Transmit,
     Unpack,
-    WakeAt,
-    Woke,
+    WakeStationAt,
 )
 from lichen.lab.radio.air import MemoryFeeds, real_airtime_s
 from lichen.lab.world.rng import Rng
@@ -22,7 +22,7 @@ JITTER_S = 20.0
 """The spread of repeats; with less, hidden stations collide more often."""
 
 
-class Flood:
+class FloodingStation:
     """Every station repeats every new message of one frame once. Nothing is repaired."""
 
     def __init__(self, feeds: MemoryFeeds, rng: Rng) -> None:
@@ -41,12 +41,12 @@ class Flood:
                         data = self._feeds.written[feed][held - 1]
                         news = Part(frames.tag_of(feed), held, 0, 1, data, is_news=True)
                         self._waiting.append(Transmit(frames.encode_part(0, news)))
-                return [WakeAt(now + self._rng.within(0, JITTER_S))]
+                return [WakeStationAt(now + self._rng.within(0, JITTER_S))]
             case Heard():
                 frame = frames.parse_frame(event.frame)
                 if frame and isinstance(part := frame.body, Part):
                     return [Unpack(self._feeds.tagged(part.tag)[0], part.sequence, part.data)]
-            case Woke():
+            case StationWoke():
                 waiting, self._waiting = self._waiting, []
                 return waiting
         return []
@@ -69,6 +69,6 @@ def pairwise_airtime_s(deliveries: Iterable[bytes], loss: float, rng: Rng) -> fl
         is_confirmed = False
         while not is_confirmed:
             has_arrived = not rng.happens(loss)
-            total_s += airtime_s + has_arrived * receipt_s
+            total_s += airtime_s + (receipt_s if has_arrived else 0.0)
             is_confirmed = has_arrived and not rng.happens(loss)
     return total_s

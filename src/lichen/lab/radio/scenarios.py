@@ -11,7 +11,7 @@ from lichen.gossip.radio.budget import HOUR_S
 from lichen.gossip.radio.interface import Channel, FeedsChanged, ModemChanged
 from lichen.gossip.radio.station import Station
 from lichen.lab.radio.air import Air, MemoryFeeds, Site
-from lichen.lab.radio.baselines import Flood, airtimes_of, pairwise_airtime_s
+from lichen.lab.radio.baselines import FloodingStation, airtimes_of, pairwise_airtime_s
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.rng import Rng
 
@@ -26,7 +26,7 @@ RANGE = 0.27
 """The range of a radio in a square town of side 1: with 30 stations, five neighbours each."""
 
 
-class Outcome(msgspec.Struct, frozen=True):
+class RadioOutcome(msgspec.Struct, frozen=True):
     """The airtime of all stations, the share of listeners served, and when the last one was."""
 
     airtime_s: float
@@ -38,7 +38,7 @@ class Outcome(msgspec.Struct, frozen=True):
     """The airtime that ideal connections need."""
 
 
-class Town:
+class RadioTown:
     """Stations that replicate the same feeds, of which the first ones are their own."""
 
     def __init__(
@@ -68,7 +68,9 @@ class Town:
         feeds = MemoryFeeds(self.written, lengths)
         rng = Rng("station", self._seed, number)
         own = self.feeds[number]
-        core = Flood(feeds, rng) if self._floods else Station(own, feeds, self.channel, rng)
+        core = (
+            FloodingStation(feeds, rng) if self._floods else Station(own, feeds, self.channel, rng)
+        )
         site = Site(feeds, core)
         self.air.sites.append(site)
         for other in in_range:
@@ -90,25 +92,25 @@ class Town:
         return all(held == len(self.written[feed]) for feed, held in site.feeds.lengths.items())
 
 
-def post_to_neighbours(seed: int, *, floods: bool = False) -> Outcome:
+def post_to_neighbours(seed: int, *, floods: bool = False) -> RadioOutcome:
     """Publish a post among ten stations that all hear each other."""
-    town = Town(seed, feeds=10, floods=floods)
+    town = RadioTown(seed, feeds=10, floods=floods)
     for _ in range(10):
         town.add(list(town.air.sites))
     return _spread_post(town)
 
 
-def post_over_hops(seed: int, *, floods: bool = False) -> Outcome:
+def post_over_hops(seed: int, *, floods: bool = False) -> RadioOutcome:
     """Publish a post among 30 stations at random places, connected over several hops."""
-    town = Town(seed, feeds=30, floods=floods)
+    town = RadioTown(seed, feeds=30, floods=floods)
     for earlier in _place(town.rng, 30):
         town.add([town.air.sites[each] for each in earlier])
     return _spread_post(town)
 
 
-def missed_day(seed: int, *, floods: bool = False) -> Outcome:
+def missed_day(seed: int, *, floods: bool = False) -> RadioOutcome:
     """Return a station to ten others; it lacks 100 messages of 50 feeds, 15 of them long."""
-    town = Town(seed, feeds=50, floods=floods)
+    town = RadioTown(seed, feeds=50, floods=floods)
     air, rng = town.air, town.rng
     before = {feed: len(each) for feed, each in town.written.items()}
     sizes = [rng.between(400, 2400) if each < 15 else rng.between(80, 200) for each in range(100)]
@@ -120,7 +122,7 @@ def missed_day(seed: int, *, floods: bool = False) -> Outcome:
     air.run(SETTLE_S)
     began, returning = air.now, town.add(list(air.sites), dict(before))
     air.run(HOUR_S, lambda: town.has_all(returning))
-    return Outcome(
+    return RadioOutcome(
         air.airtime_s(began),
         served=(sum(returning.feeds.lengths.values()) - sum(before.values())) / len(missed),
         duration_s=air.now - began if town.has_all(returning) else inf,
@@ -129,16 +131,16 @@ def missed_day(seed: int, *, floods: bool = False) -> Outcome:
     )
 
 
-def idle_hour(seed: int) -> Outcome:
+def idle_hour(seed: int) -> RadioOutcome:
     """Leave eleven stations with 200 feeds without news; return the mean of two hours."""
-    town = Town(seed, feeds=200)
+    town = RadioTown(seed, feeds=200)
     for _ in range(11):
         town.add(list(town.air.sites))
     town.air.run(SETTLE_S + 2 * HOUR_S)
-    return Outcome(town.air.airtime_s(SETTLE_S) / 2)
+    return RadioOutcome(town.air.airtime_s(SETTLE_S) / 2)
 
 
-def _spread_post(town: Town) -> Outcome:
+def _spread_post(town: RadioTown) -> RadioOutcome:
     air = town.air
     air.run(SETTLE_S + town.rng.within(0, HOUR_S))
     began = air.now
@@ -147,7 +149,7 @@ def _spread_post(town: Town) -> Outcome:
     air.run(WAIT_S, lambda: all(map(town.has_all, listeners)))
     duration_s = air.now - began if all(map(town.has_all, listeners)) else inf
     air.run(began + WAIT_S - air.now)
-    return Outcome(
+    return RadioOutcome(
         air.airtime_s(began),
         served=sum(map(town.has_all, listeners)) / len(listeners),
         duration_s=duration_s,

@@ -59,7 +59,8 @@ class OwnVisit(Visit, frozen=True, kw_only=True):
         if app == OWN_PAGES:
             return self
         fields = {name: getattr(self, name) for name in Visit.__struct_fields__}
-        return Visit(**{**fields, "peer": self.service.peer_for(app)})
+        fields["peer"] = self.service.peer_for(app)
+        return Visit(**fields)
 
 
 class Shown(msgspec.Struct, frozen=True):

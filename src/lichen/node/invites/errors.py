@@ -60,7 +60,7 @@ def flaw_error(flaw: Flaw) -> ApiError:
 
 
 def needs_of(link: FriendLink) -> str:
-    """Return what the user of a link needs if it has no room and no IP address, or else ""."""
+    """Return a note that a link needs Tor or a common friend; "" if it needs neither."""
     parts = parse_addresses(link.friend.address)
     hosts = [part for part in parts if isinstance(part, NetAddress)]
     if link.room or not all(host.is_onion for host in hosts):

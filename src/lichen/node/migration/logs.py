@@ -74,7 +74,10 @@ class LogReader:
             data, is_last = data + piece, not piece
             # A record that starts before this offset is complete in the data, or never will be.
             limit = len(data) - (0 if is_last else LINE_BYTES_MAX + _FRAME_BYTES)
-            lines, ends, at, size = [], [], 0, len(data)
+            lines = []
+            ends = []
+            at = 0
+            size = len(data)
             while at < limit:
                 length = _length(data, at)[0] if at + 4 <= size else 0
                 end = at + length + _FRAME_BYTES

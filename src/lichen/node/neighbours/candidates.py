@@ -22,8 +22,12 @@ from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.store.views.queries import EVERYTHING, LogPage
 
-METERED, PUBS, FORGOTTEN, STRANGERS = "metered", "pubs", "pubs-forgotten", "tell_strangers"
-"""Names of settings."""
+# Names of settings.
+METERED = "metered"
+PUBS = "pubs"
+FORGOTTEN = "pubs-forgotten"
+STRANGERS = "tell_strangers"
+
 
 CLOCKS_MAX = 128  # the latest saved clocks that are loaded
 EARLY_CLOCK_BYTES_MAX = 1 << 20  # read before the first dial; the rest follows later

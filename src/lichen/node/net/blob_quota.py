@@ -209,11 +209,9 @@ def _linking(context: Context, marks: Sequence[int]) -> dict[int, list[int]]:
 def linked_only_by(context: Context, feed: FeedId, blobs: Iterable[BlobId]) -> list[BlobId]:
     """Return those of the blobs that a feed links, and no other. Call it in a thread."""
     marks = {link_mark(blob): blob for blob in blobs}
-    its, public, private = (
-        _numbers_of(context, feed),
-        _linking(context, [*marks]),
-        _private(context),
-    )
+    its = _numbers_of(context, feed)
+    public = _linking(context, [*marks])
+    private = _private(context)
     links = {blob: [*public.get(mark, ()), *private.get(mark, ())] for mark, blob in marks.items()}
     return [blob for blob, numbers in links.items() if numbers and its.issuperset(numbers)]
 

@@ -17,7 +17,7 @@ from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.errors import ApiError, cannot_read, store_errors
 from lichen.node.values import finish
-from lichen.store.blobs import EMPTY_BLOB, Draft
+from lichen.store.blobs import EMPTY_BLOB, BlobDraft
 from lichen.store.errors import BlobMissing, BlobRefused, StoreError
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, is_private_file
@@ -238,7 +238,7 @@ class _Incoming:
 
     def __init__(self, store: Store) -> None:
         self._blobs = store.blobs
-        self._drafts: dict[tuple[ConnectionId, int], Draft | None] = {}
+        self._drafts: dict[tuple[ConnectionId, int], BlobDraft | None] = {}
         """None means that a write has failed, and the remaining data is dropped."""
 
     def perform(

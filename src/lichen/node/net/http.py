@@ -55,7 +55,7 @@ _FAILURES = {
 }
 
 
-class Request(NamedTuple):
+class HttpRequest(NamedTuple):
     """An HTTP request; ``body`` is JSON or empty, unless ``headers`` say otherwise."""
 
     method: str
@@ -66,7 +66,7 @@ class Request(NamedTuple):
     headers: Mapping[str, str] = {}
 
 
-class Response(NamedTuple):
+class HttpResponse(NamedTuple):
     """An HTTP response; ``location`` is empty if there is none."""
 
     status: int
@@ -88,7 +88,7 @@ class HttpClient:
         scheme, host, port, target = _parse_url(url)
         authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
         data = b"" if body is None else orjson.dumps(body)
-        request = Request(method, host, authority, target, data)
+        request = HttpRequest(method, host, authority, target, data)
         async with _request_errors(host):
             context = await tls_context() if scheme == "https" else None
             sockets = await self._find_public(host, port)
@@ -180,7 +180,7 @@ def _parse_url(url: str) -> tuple[str, str, int, str]:
     return parts.scheme, host, port, target
 
 
-def _follow(request: Request, scheme: str, port: int, response: Response) -> Request:
+def _follow(request: HttpRequest, scheme: str, port: int, response: HttpResponse) -> HttpRequest:
     """Return the request that a redirect asks for. Raises ApiError if it leaves the origin."""
     with suppress(ApiError, ValueError):
         url = urljoin(f"{scheme}://{request.authority}{request.target}", response.location)
@@ -202,8 +202,8 @@ def _parse_json(body: bytes) -> JsonValue:
 
 
 async def exchange(
-    sock: socket.socket, context: ssl.SSLContext | None, request: Request
-) -> Response:
+    sock: socket.socket, context: ssl.SSLContext | None, request: HttpRequest
+) -> HttpResponse:
     """Send a request, read the response and close. Raises OSError, or ValueError with a reason."""
     import h11  # noqa: PLC0415 (slow, and rarely needed)
 
@@ -218,7 +218,10 @@ async def exchange(
         sock=sock, ssl=context, server_hostname=request.host.rstrip(".") if context else None
     )
     http = h11.Connection(h11.CLIENT)
-    status, location, body, bytes_left = 0, b"", bytearray(), ANSWER_BYTES_MAX
+    status = 0
+    location = b""
+    body = bytearray()
+    bytes_left = ANSWER_BYTES_MAX
     try:
         head = h11.Request(method=request.method, target=request.target, headers=headers)
         writer.write(http.send(head) + http.send(h11.Data(request.body)))
@@ -240,4 +243,4 @@ async def exchange(
         raise ValueError("not-http") from error
     finally:
         writer.transport.abort()
-    return Response(status, location.decode(errors="replace"), bytes(body))
+    return HttpResponse(status, location.decode(errors="replace"), bytes(body))

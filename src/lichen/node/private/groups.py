@@ -409,7 +409,12 @@ class Groups:
         if not is_left and own not in members:  # the owner's own entry is not folded yet
             members = (*members, own)
         return GroupInfo(
-            *(group.id, group.root, membership.creator, members, is_left, membership.invited_by),
+            id=group.id,
+            root=group.root,
+            creator=membership.creator,
+            members=members,
+            is_left=is_left,
+            invited_by=membership.invited_by,
             is_earlier=membership.is_earlier,
             is_exposed=self.memberships.is_exposed(group.id),
             former=former,

@@ -69,7 +69,10 @@ class ReferencesView:
 
 
 def _proved_by(row: FoldRow) -> set[str]:
-    """Return the ids that a message proves. A group's root is known from the invitation."""
+    """Return the ids of messages that the author of this one must have had.
+
+    A group's root does not count, since its id is in the invitation.
+    """
     if isinstance(row.content, str) or _PROVING_MEMBERS.isdisjoint(row.content):
         return set()
     links = links_in(row.content)

@@ -37,7 +37,7 @@ from lichen.node.runtime.hub import Hub, notify_ingested
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.receipts import Copies
 from lichen.node.tasks import wait_at_most
-from lichen.store.auditor import Audited, AuditNews
+from lichen.store.auditor import AuditNews, FeedsAudited
 from lichen.store.errors import StoreError
 from lichen.store.ingest import IngestResult
 from lichen.store.local import SavedAddress
@@ -173,7 +173,7 @@ class Shell:
 
     def audited(self, news: AuditNews) -> None:
         """Report a result of the signature audit to the core."""
-        if isinstance(news, Audited):
+        if isinstance(news, FeedsAudited):
             self.deliver(events.Audited(news.feeds))
         else:
             self.deliver(events.AuditFailed(news.feed, news.sequence, news.source))

@@ -59,7 +59,10 @@ def elect(
     is_active = np.ones(graph.peers, dtype=bool)
     joined_at = np.zeros(graph.peers, dtype=np.int64)
     probability: Floats = np.full(graph.peers, P_MAX)
-    rounds, beeps, announced, copies = 0, 0, 0, 0
+    rounds = 0
+    beeps = 0
+    announced = 0
+    copies = 0
     while is_active.any() and rounds < ROUNDS_MAX:
         rounds += 1
         if schedule is Schedule.SWEEP:

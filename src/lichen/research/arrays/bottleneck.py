@@ -31,7 +31,7 @@ class Rule(StrEnum):
     COLONY = "colony"
 
 
-class Control(msgspec.Struct, frozen=True):
+class CongestionControl(msgspec.Struct, frozen=True):
     """A rule with its parameters."""
 
     rule: Rule
@@ -55,7 +55,7 @@ class _Flows:
 
     __slots__ = ("alpha", "control", "cut_at", "flying", "has_lost", "left", "rng", "window")
 
-    def __init__(self, control: Control, flows: int, rng: ArrayRng) -> None:
+    def __init__(self, control: CongestionControl, flows: int, rng: ArrayRng) -> None:
         self.control, self.rng = control, rng
         self.alpha = np.full(flows, FLOOR)
         self.left = np.zeros(flows)
@@ -94,7 +94,7 @@ class _Flows:
 
 
 def carry(
-    control: Control, capacity: Floats, buffer: float, begins_s: Floats, rng: ArrayRng
+    control: CongestionControl, capacity: Floats, buffer: float, begins_s: Floats, rng: ArrayRng
 ) -> Carried:
     """Send through the link; ``capacity`` is packets a second, step by step."""
     steps, flows = len(capacity), len(begins_s)

@@ -14,7 +14,7 @@ import numpy as np
 from lichen.research.rng import ArrayRng, Floats, Ints
 
 
-class Control(msgspec.Struct, frozen=True):
+class RateControl(msgspec.Struct, frozen=True):
     """The parameters of flow control."""
 
     step: float
@@ -31,7 +31,7 @@ class Reconciled(msgspec.Struct, frozen=True):
 
 
 def reconcile(
-    wanted: Floats, packet: int, seconds: int, control: Control | None, rng: ArrayRng
+    wanted: Floats, packet: int, seconds: int, control: RateControl | None, rng: ArrayRng
 ) -> Reconciled:
     """Simulate updates and reconciliation. ``wanted`` is each participant's desired rate."""
     count = len(wanted)

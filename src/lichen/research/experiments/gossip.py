@@ -42,7 +42,7 @@ SHARES: Final = 20
 """Points of the curve of delays."""
 
 
-class Watch(Watcher):
+class DelayWatcher(Watcher):
     """Measures the delay and the hops of messages."""
 
     def __init__(self, world: World, honest: set[int]) -> None:
@@ -96,7 +96,7 @@ class Gossip:
         others = list(range(feeds, peers))
         faulty = min(round(float(values["byzantine"]) * peers), len(others))
         self.faulty = set(self.rng.sample(others, faulty))
-        self.watch = self.world.watcher = Watch(self.world, set(range(peers)) - self.faulty)
+        self.watch = self.world.watcher = DelayWatcher(self.world, set(range(peers)) - self.faulty)
         self.messages = 0
         self._populate(feeds)
 

@@ -32,7 +32,7 @@ TEXT_CHARACTERS: Final = (40, 600)
 WRITTEN_MS: Final = 1_700_000_000_000.0
 
 
-class Watch(Watcher):
+class NewcomerWatcher(Watcher):
     """Measures when the newcomer has all of a feed."""
 
     def __init__(self, world: World, newcomer: LabPeer, lengths: dict[FeedId, int]) -> None:
@@ -72,7 +72,7 @@ def _join(seed: int, values: Values, feeds: int, near: int) -> ResultRow:
     newcomer.addresses = {host.address: Address(host.address, host.id)}
     rng = Rng(seed, "joining")
     lengths = _write(world, host, feeds, int(values["messages"]), rng)
-    watch = world.watcher = Watch(world, newcomer, lengths)
+    watch = world.watcher = NewcomerWatcher(world, newcomer, lengths)
     for peer in (host, newcomer):
         world.admit(peer)
     while len(watch.whole_s) < feeds and world.now < END_S:

@@ -9,7 +9,7 @@ from lichen.research.arrays.bottleneck import (
     ROUND_TRIP_S,
     STEP_S,
     Carried,
-    Control,
+    CongestionControl,
     Rule,
     carry,
 )
@@ -159,7 +159,7 @@ def _seconds_to_use(done: Carried, capacity: Floats, phase: int) -> float:
 
 
 def _one_flow(
-    effort: Effort, control: Control, buffer: int, runs: int
+    effort: Effort, control: CongestionControl, buffer: int, runs: int
 ) -> tuple[list[float], list[float]]:
     """Return utilisation, loss, queue, and the seconds that each of the three changes takes."""
     capacity: Floats = np.repeat(np.array(CAPACITIES), round(CHANGE_S / STEP_S))
@@ -176,7 +176,7 @@ def _one_flow(
 def _closed_loop(effort: Effort) -> dict[str, float]:
     found: dict[str, float] = {}
     for rule, buffer in CLOSED:
-        values, changes = _one_flow(effort, Control(rule), buffer, CLOSED_RUNS)
+        values, changes = _one_flow(effort, CongestionControl(rule), buffer, CLOSED_RUNS)
         for name, value in zip(CLOSED_NAMES, (*values, changes[0]), strict=True):
             found[f"{name}, {rule}, buffer {buffer}"] = value
         if (rule, buffer) == (Rule.COLONY, 50):
@@ -189,7 +189,7 @@ def _closed_loop(effort: Effort) -> dict[str, float]:
         ours, windows = (found[f"{name}, {rule}, buffer 50"] for rule in (Rule.COLONY, Rule.WINDOW))
         found[f"{name}, colony against AIMD"] = ours / windows
     for gain in RAW:
-        values, _changes = _one_flow(effort, Control(Rule.RAW, gain), 50, CLOSED_RUNS)
+        values, _changes = _one_flow(effort, CongestionControl(Rule.RAW, gain), 50, CLOSED_RUNS)
         found[f"loss in %, raw rule, gain {gain:g}"] = values[1]
     return found
 
@@ -234,7 +234,7 @@ def _fairness(effort: Effort, flows: int) -> tuple[float, float]:
     begins: Floats = np.arange(flows, dtype=np.float64) * CHANGE_S
     capacity = np.full((flows + LAST) * slots, CAPACITIES[0])
     rng = effort.rng("fairness", flows)
-    served = carry(Control(Rule.COLONY), capacity, 50, begins, rng).served
+    served = carry(CongestionControl(Rule.COLONY), capacity, 50, begins, rng).served
     shares = [served[-count * slots :].sum(axis=0) for count in (1, LAST)]
     return fairness(shares[0]), fairness(shares[1])
 

@@ -112,7 +112,10 @@ def _drifts(effort: Effort) -> dict[str, float]:
     found = {}
     for where, (kind, peers) in DRIFT_NETS.items():
         rng = effort.rng("drift", kind, peers)
-        slots, beeps, faults, forgetful = [], [], 0, 0
+        slots = []
+        beeps = []
+        faults = 0
+        forgetful = 0
         for _run in range(effort.runs(DRIFT_GRAPHS)):
             graph = KINDS[kind](peers, rng)
             made = elect_adrift(graph, DRIFT, rng)

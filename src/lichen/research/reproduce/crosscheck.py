@@ -19,7 +19,7 @@ from lichen.lab.world.rng import Rng
 from lichen.lab.world.tuning import rare_collections
 from lichen.lab.world.world import World
 from lichen.research.arrays.flood import flood, settled
-from lichen.research.experiments.gossip import Watch, quantile
+from lichen.research.experiments.gossip import DelayWatcher, quantile
 from lichen.research.graphs.generators import random_regular, scale_free
 from lichen.research.graphs.graph import Graph
 from lichen.research.reproduce.table import Effort, Figure, Table, within
@@ -81,7 +81,7 @@ def _world(
         world.peers[0].publish()
     world.run(world.now + PAUSE_S)
     copies, byte_count = -world.message_count, -world.byte_count
-    watch = world.watcher = Watch(world, set(range(graph.peers)))
+    watch = world.watcher = DelayWatcher(world, set(range(graph.peers)))
     for _ in range(MESSAGES):
         world.peers[0].publish()
         world.run(world.now + PAUSE_S)

@@ -2,17 +2,17 @@
 
 import numpy as np
 
-from lichen.research.arrays.reconcile import Control, fairness, reconcile
+from lichen.research.arrays.reconcile import RateControl, fairness, reconcile
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, at_most
 from lichen.words import N_
 
 PARTICIPANTS = 128
 PACKET = 100
 SECONDS = 300
-CASES: dict[str, tuple[float, Control | None]] = {
+CASES: dict[str, tuple[float, RateControl | None]] = {
     "half of capacity": (0.75, None),
     "twice capacity": (3.0, None),
-    "twice capacity, controlled": (3.0, Control(step=0.02, share=0.2)),
+    "twice capacity, controlled": (3.0, RateControl(step=0.02, share=0.2)),
 }
 """Updates a second that each wants. In a second a participant takes part in two exchanges and gets
 200 updates, of 128 origins: 1.56 of each."""

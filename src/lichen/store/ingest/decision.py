@@ -185,7 +185,7 @@ class _OptimisticPass:
         self._note(verdicts)
 
 
-class Answer(msgspec.Struct, eq=False):
+class BatchAnswer(msgspec.Struct, eq=False):
     """Collects the result of one batch."""
 
     source: FeedId | None
@@ -241,7 +241,7 @@ class _FeedTip:
         self.is_as_predicted = not is_forked
         """Nothing was rejected, so the outcomes of the optimistic pass still apply."""
         self.kept: list[Kept] = []
-        self.answer: Answer | None = None
+        self.answer: BatchAnswer | None = None
         """The answer that reports the last accepted message."""
         self.unaudited: list[tuple[int, int, FeedId | None]] = []
         self.first = self.last = 0
@@ -259,7 +259,7 @@ class _FeedTip:
         place = sequence - self.kept[0].sequence if self.kept else -1
         return self.kept[place] if 0 <= place < len(self.kept) else None
 
-    def answer_to(self, answer: Answer, first: int) -> None:
+    def answer_to(self, answer: BatchAnswer, first: int) -> None:
         """Report the messages from ``first`` on in another answer."""
         self.end_stretch()
         self.answer = answer
@@ -307,7 +307,7 @@ class Settlement:
 
     def settle(self, claim: Claimed, outcomes: Iterator[Outcome]) -> IngestResult:
         """Decide a batch, given the outcomes of the optimistic pass."""
-        answer = Answer(claim.source)
+        answer = BatchAnswer(claim.source)
         tips, messages = self._tips, self.messages
         # Hot loop: most messages are as the optimistic pass assumed.
         for raw in claim.batch:
@@ -341,7 +341,7 @@ class Settlement:
         return tip
 
     def _decide(
-        self, raw: Candidate, outcome: Outcome, tip: _FeedTip, answer: Answer
+        self, raw: Candidate, outcome: Outcome, tip: _FeedTip, answer: BatchAnswer
     ) -> Kept | None:
         """Decide a message that failed the first pass, or follows one; None if not accepted."""
         feed = raw.author
@@ -370,7 +370,7 @@ class Settlement:
         return outcome
 
     def _settle_held(
-        self, raw: Candidate, feed_format: FeedFormat, tip: _FeedTip, answer: Answer
+        self, raw: Candidate, feed_format: FeedFormat, tip: _FeedTip, answer: BatchAnswer
     ) -> None:
         """Decide a message whose sequence is already taken."""
         held_key, held_data = self._held(raw.author, raw.sequence, tip)
@@ -397,7 +397,7 @@ class Settlement:
         held: bytes,
         feed_format: FeedFormat,
         tip: _FeedTip,
-        answer: Answer,
+        answer: BatchAnswer,
     ) -> None:
         """Decide a message that contradicts a stored one: a fork if it is validly signed."""
         feed = raw.author

@@ -61,7 +61,7 @@ def later(ms: float, steps: int) -> float:
 
 
 def kept_times(earlier: Iterable[float | None], last_ms: float, now_ms: float) -> Iterator[float]:
-    """Yield times of receipt for messages that another program received earlier, or not (None).
+    """Yield receive times for imported messages, given the other program's times or None.
 
     Programs resume from such a time, so it is preserved exactly if it is after the last one and not
     in the future. Otherwise it becomes the next step, which leaves space for the following times.

@@ -137,7 +137,7 @@ def _look_at(folder: Path) -> FoundBackup | None:
 
 
 def _unfinished_folder(folder: Path, identity: Identity) -> Path:
-    """Return one name for each identity, so that none removes the work of another."""
+    """Return the folder for a backup in progress. Each identity has and removes only its own."""
     return folder / f"{_UNFINISHED}{parts.derive_key(identity, b'unfinished')[1][:4].hex()}"
 
 
@@ -184,7 +184,7 @@ class EncryptedBackup(Backup):
 
     @contextmanager
     def _temporary_folders(self) -> Iterator[None]:
-        """Remove them before the block too, since a killed run leaves them."""
+        """Remove the temporary folders after the block, and those of a killed run before it."""
         self._remove_temporary()
         try:
             self._refuse_inside(self.path)

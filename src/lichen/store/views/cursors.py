@@ -57,8 +57,20 @@ class Cursor:
     """
 
     __slots__ = (
-        *("_has_new", "_keys", "_loose", "_samples", "_stored", "changes", "folded", "is_early"),
-        *("planned", "reached", "rewinds", "title", "types", "view"),
+        "_has_new",
+        "_keys",
+        "_loose",
+        "_samples",
+        "_stored",
+        "changes",
+        "folded",
+        "is_early",
+        "planned",
+        "reached",
+        "rewinds",
+        "title",
+        "types",
+        "view",
     )
 
     def __init__(self, view: View) -> None:

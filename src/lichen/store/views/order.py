@@ -161,7 +161,7 @@ def _is_late(wanted: Wanted) -> bool:
 
 
 def near_feeds(db: apsw.Connection, own: FeedId) -> list[list[FeedId]]:
-    """Return the own feed, those it follows, those whom these follow, each feed once."""
+    """Return the feeds at zero, one and two hops from the owner, as three lists."""
     rings, known = [[own]], {own}
     for _ in range(2):
         asked = "[" + ",".join(str(feed_mark(feed)) for feed in rings[-1]) + "]"

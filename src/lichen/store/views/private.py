@@ -147,8 +147,10 @@ class PrivateVotesView:
             " WHERE excluded.sequence > sequence",
             [
                 (
-                    *(message_mark(vote.link), readers_mark(_readers(row))),
-                    *(feed_mark(row.author), row.sequence),
+                    message_mark(vote.link),
+                    readers_mark(_readers(row)),
+                    feed_mark(row.author),
+                    row.sequence,
                     plain_expression(vote.expression) if vote.value > 0 else None,
                 )
                 for row in rows

@@ -27,8 +27,12 @@ class StatementsView:
         version: int,
         is_private: bool,
     ) -> None:
-        self.name, self.title, self.types, self.version = name, title, types, version
-        self._subjects_of, self._is_private = subjects_of, is_private
+        self.name = name
+        self.title = title
+        self.types = types
+        self.version = version
+        self._subjects_of = subjects_of
+        self._is_private = is_private
         self.schema = f"""
         CREATE TABLE {name}(
             received_no INTEGER PRIMARY KEY, key TEXT NOT NULL, author TEXT NOT NULL,

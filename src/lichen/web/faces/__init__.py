@@ -53,7 +53,10 @@ def _leaf(canvas: Canvas, traits: Traits) -> None:
 
 def _ring(canvas: Canvas, traits: Traits) -> None:
     thallus, inner, mark = traits.palette.thallus, traits.palette.inner, traits.palette.mark
-    lobes, turn, rim, fruit = traits.lobes, traits.turn, traits.palette.rim, traits.fruit
+    lobes = traits.lobes
+    turn = traits.turn
+    rim = traits.palette.rim
+    fruit = traits.fruit
     canvas.storey(lobes + 3, 44.5, turn, fill=thallus, edge=rim, width=1.8)
     canvas.storey(lobes + 3, 37, turn + 0.3, fill=mix(thallus, mark, 0.5), edge=rim, width=1.2)
     canvas.fill(patch(25, canvas.wobble, lobes, 0.16, turn), inner, shade(inner, -0.1))

@@ -96,7 +96,7 @@ OVERRIDE_WORDS = SENTENCES["guard"]
 
 
 class Comeback(msgspec.Struct, frozen=True):
-    """What has come back, who was asked for it, and who else could be."""
+    """The progress of getting the own feed back, and the peers that were or could be asked."""
 
     returned: Returned
     people: list[FeedId]

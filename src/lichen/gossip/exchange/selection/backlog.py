@@ -102,7 +102,7 @@ class BacklogBalancer:
     def _is_sooner(
         self, taker: EbtSession, share: int, source: EbtSession, load: int, is_waiting: bool
     ) -> bool:
-        """Return whether a peer would be done with its share before the source with its load."""
+        """Return whether ``taker`` would send ``share`` sooner than ``source`` sends ``load``."""
         new, old = self._paces[taker.connection], self._paces[source.connection]
         is_ahead = share * old.per_s < load * new.per_s
         if old.seconds >= TRIAL_S and new.per_s > QUICKER_MIN * old.per_s:
