@@ -94,7 +94,7 @@ def test_the_remedy_for_a_missing_method_is_the_restart(
 def test_a_replaced_peer_that_cannot_import_says_why(
     beside: Any, replaced: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setitem(sys.modules, "lichen.features.recovery.service.backups", None)
+    monkeypatch.setitem(sys.modules, "lichen.api.blobs", None)
     warning, error = map(json.loads, beside("identity", "backups", "--json").stderr.splitlines())
     assert error["message"] == "Lichen was updated while it was running."
     assert warning["warning"] == f"{error['message']} {error['hint']}"

@@ -11,8 +11,6 @@ from inspect import signature
 
 from lichen.apps.social.rules import Claim, believable_ms, choose_value, name_skeleton
 from lichen.apps.social.view import NamesView
-from lichen.node.app import finish, phrase_json, to_json
-from lichen.node.home import sync_directory
 from lichen.store.maintenance.manifest import sync
 from lichen.store.log import Log
 from lichen.words.words import Words
@@ -24,6 +22,8 @@ signature(Log.last_no_at).bind(None, received_ms=0)
 import lichen.lab.experiments.experiment
 from lichen.apps.social.reading import names
 from lichen.apps.social.reading.faces import Reaction, own_vote, reactions
+from lichen.node.app import finish, phrase_json, to_json
+from lichen.node.home import sync_directory
 
 assert lichen.lab.experiments.experiment is import_module("lichen.research.experiments.experiment")
 assert names is import_module("lichen.people.names")

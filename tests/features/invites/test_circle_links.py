@@ -160,7 +160,7 @@ def test_both_sides_resume_after_restarts(
 ) -> None:
     async def scene() -> None:
         with monkeypatch.context() as patch:
-            patch.setattr(CircleLinks, "start", lambda _self: None)
+            patch.setattr(CircleLinks, "_resume", lambda _self: None)
             async with peer("ana") as ana, peer("cy") as cy:
                 circle = await found(ana, is_private=True)
                 await use(cy, (await make(ana, circle))["link"])
@@ -256,7 +256,7 @@ def test_a_link_that_lies(peer: Any, until: Any) -> None:
 
 def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
-    monkeypatch.setattr(CircleLinks, "start", lambda _self: None)
+    monkeypatch.setattr(CircleLinks, "_resume", lambda _self: None)
     with peers() as (ana, cy):
         group: Any = ana.call("groups.create", {"name": "Street"})
         circle = ana.publish({"type": "circle", "name": "<b>Mill", "recps": [group["id"]]}).key
