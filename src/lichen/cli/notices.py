@@ -1,6 +1,8 @@
 """Warnings about the state of the peer: incomplete views and paused publishing."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
+
+from msgspec import UnsetType
 
 from lichen.cli.members import member, number_member, text_member
 from lichen.cli.output import Output
@@ -11,6 +13,7 @@ from lichen.words import parse_phrase, phrase_of
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
+    from lichen.api.requests.health import Pause, Phrases, PublishingState
 
 GUARD_WAITS = _(
     "Publishing is paused until two other computers confirm that your newest message is here."
@@ -54,27 +57,66 @@ def phrase_member(record: JsonValue, name: str) -> str:
     )
 
 
-def pause_words(answer: JsonValue) -> list[str]:
-    """Return the cause and the remedy if an answer says that publishing is paused."""
-    pause = member(answer, "paused")
-    return [] if pause is None else [phrase_member(pause, name) for name in ("words", "remedy")]
+def translated(phrase: JsonValue, plain: str = "") -> str:
+    """Return a phrase from a result in the user's language, or ``plain`` if it is null."""
+    return WORDS.translate(parse_phrase(phrase) or plain)
 
 
-def warn_if_paused(out: Output, answer: JsonValue) -> None:
+class Explained(Protocol):
+    """A result that has a cause and a remedy."""
+
+    @property
+    def words(self) -> str:
+        """The cause, in English."""
+
+    @property
+    def remedy(self) -> str:
+        """The remedy, in English."""
+
+    @property
+    def phrases(self) -> "Phrases":
+        """Both in translatable form."""
+
+
+def words_and_remedy(result: Explained) -> list[str]:
+    """Return the cause and the remedy in the user's language."""
+    phrases = result.phrases
+    return [translated(phrases.words, result.words), translated(phrases.remedy, result.remedy)]
+
+
+def pause_words(pause: "Pause | UnsetType | None") -> list[str]:
+    """Return the cause and the remedy if publishing is paused."""
+    return words_and_remedy(pause) if pause else []
+
+
+def warn_if_paused(out: Output, pause: "Pause | UnsetType | None") -> None:
     """Warn if publishing is paused."""
-    for words in pause_words(answer):
+    for words in pause_words(pause):
         out.warning(words)
 
 
-def publishing_words(answer: JsonValue) -> list[str]:
-    """Return what publishing waits for and the remedy, from a status or the report of a sync."""
-    found = member(answer, "publishing")
-    if found is None:  # an older peer is running, whose guard counts any answer
+class PublishingReport(Protocol):
+    """A status, or the report of a sync."""
+
+    @property
+    def publishing(self) -> "PublishingState | UnsetType | None":
+        """The state of publishing, which an older peer omits."""
+
+    @property
+    def paused(self) -> "Pause | UnsetType | None":
+        """The pause, if there is one."""
+
+    @property
+    def is_guarded(self) -> bool:
+        """Whether publishing waits for other peers."""
+
+
+def publishing_words(report: PublishingReport) -> list[str]:
+    """Return what publishing waits for and the remedy; nothing if it is allowed."""
+    if not report.publishing:  # an older peer is running, whose guard counts any answer
         waiting = _("waiting until other peers have been asked for your feed")
-        return pause_words(answer) or ([waiting] if member(answer, "isGuarded") else [])
-    if text_member(found, "state") == "allowed":
-        return []
-    return [phrase_member(found, name) for name in ("words", "remedy")]
+        return pause_words(report.paused) or ([waiting] if report.is_guarded else [])
+    return [] if report.publishing.state == "allowed" else words_and_remedy(report.publishing)
 
 
 def newest_words(newest: JsonValue) -> list[str]:

@@ -1,8 +1,6 @@
 """``open``: sign a browser in to the web app of the running peer."""
 
 import asyncio
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -12,13 +10,14 @@ from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
 from lichen.cli.members import text_member
 from lichen.cli.session import Session
+from lichen.cli.web_client import web_client
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.system.desktop.session import has_screen
 from lichen.system.shell import browser_address
 
 if TYPE_CHECKING:
-    from lichen.api.client import Client
+    pass
 
 
 def open_file(file: Path) -> bool:
@@ -31,26 +30,6 @@ def open_file(file: Path) -> bool:
         return webbrowser.open(browser_address(file))
     except (webbrowser.Error, OSError):
         return False
-
-
-@asynccontextmanager
-async def web_client(session: Session) -> AsyncIterator["Client"]:
-    """Connect to the running peer. Raises ApiError unless it has a web app."""
-    async with session.client() as client:
-        if not client.is_live:
-            raise ApiError(
-                Exit.UNREACHABLE.slug,
-                _("No peer is running here, so there is no page to open."),
-                _("Start it: lichen start --open"),
-            )
-        manifest = await client.call("manifest")
-        if not isinstance(manifest, dict) or "web" not in manifest:
-            raise ApiError(
-                Exit.UNREACHABLE.slug,
-                _("The running peer has no web app."),
-                _("Start it again without --no-web."),
-            )
-        yield client
 
 
 @command(
