@@ -7,7 +7,8 @@ import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
 
-from lichen.api.call import OwnCall
+from lichen.api.call import OwnCall, own_methods
+from lichen.api.requests import blobs as api
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
@@ -18,14 +19,14 @@ from lichen.node.errors import ApiError, ServerError
 from lichen.node.interface.app import Binary, Item, Method, answer, source
 from lichen.node.net.blob_quota import KINDS, QUOTA_BYTES_MAX, QUOTA_BYTES_MIN, quota_of, survey
 from lichen.node.net.blobs import ADDED, PINNED
-from lichen.node.values import to_json
+from lichen.node.runtime.service import Service
 from lichen.store.blobs import EMPTY_BLOB
 from lichen.words import N_, phrase_of
 
 
-async def add_file(call: OwnCall) -> JsonValue:
-    """Store the file ``{path}`` as a blob, have peers fetch it, and return its id."""
-    return await call.service.blobs.add_file(Path(call.path("blobs.addFile")))
+async def add_file(service: Service, request: api.AddFile) -> BlobId:
+    """Store a file as a blob. Raises ApiError."""
+    return await service.blobs.add_file(Path(request.path))
 
 
 async def has(call: OwnCall) -> JsonValue:
@@ -101,11 +102,11 @@ async def want(call: OwnCall) -> JsonValue:
     return is_waiting or blobs.want(blob)
 
 
-async def push(call: OwnCall) -> JsonValue:
-    """Have peers fetch the stored blob with an id, and return true."""
-    blob = _stored_id(call)
+async def push_blob(service: Service, request: api.PushBlob) -> bool:
+    """Have peers fetch a stored blob. Raises ApiError."""
+    blob = _stored_id(service, request.id)
     if blob != EMPTY_BLOB:
-        call.service.blobs.push(blob)
+        service.blobs.push(blob)
     return True
 
 
@@ -114,28 +115,19 @@ async def remove(call: OwnCall) -> JsonValue:
     return await call.service.blobs.remove(one_id(call))
 
 
-async def pin(call: OwnCall) -> JsonValue:
-    """Protect the blob with an id from deletion by the quota, and return whether it is pinned.
-
-    ``{id, isPinned: false}`` unpins it.
-    """
-    blob = _stored_id(call)
-    is_pinned = call.options().get("isPinned", True) is not False
-    mark = call.service.blobs.mark(blob)
-    if mark != ADDED and (is_pinned or mark in {PINNED, None}):  # added blobs always stay
-        call.service.blobs.set_mark(blob, PINNED if is_pinned else None)
-    return is_pinned
+async def pin_blob(service: Service, request: api.PinBlob) -> bool:
+    """Pin or unpin a stored blob. Raises ApiError."""
+    blob = _stored_id(service, request.id)
+    mark = service.blobs.mark(blob)
+    if mark != ADDED and (request.is_pinned or mark in {PINNED, None}):  # added blobs always stay
+        service.blobs.set_mark(blob, PINNED if request.is_pinned else None)
+    return request.is_pinned
 
 
-async def quota_usage(call: OwnCall) -> JsonValue:
-    """Return the disk usage of blobs: ``{quota, total, kinds: {KIND: {count, size}}}``.
-
-    ``{quota}`` first sets the quota in bytes, and deletes blobs to meet it. The kinds are
-    ``followed``, ``near`` and ``others``, and the undeletable ``own``, ``pinned`` and ``private``.
-    """
-    quota = call.options().get("quota")
-    if quota is not None:
-        if not isinstance(quota, int) or not QUOTA_BYTES_MIN <= quota <= QUOTA_BYTES_MAX:
+async def blob_quota(service: Service, request: api.BlobQuota) -> api.BlobUsage:
+    """Change or read the quota, and return the disk usage. Raises ApiError."""
+    if request.quota is not None:
+        if not QUOTA_BYTES_MIN <= request.quota <= QUOTA_BYTES_MAX:
             raise ApiError(
                 "usage",
                 N_(
@@ -144,41 +136,36 @@ async def quota_usage(call: OwnCall) -> JsonValue:
                     most=QUOTA_BYTES_MAX,
                 ),
             )
-        await call.service.blob_quota.change(quota)
-    kinds: dict[str, dict[str, int]] = {kind: {"count": 0, "size": 0} for kind in KINDS}
-    for each in await asyncio.to_thread(survey, call.service.context):
-        kinds[each.kind]["count"] += 1
-        kinds[each.kind]["size"] += each.held.size
-    total = call.service.store.blobs.total_bytes
-    return {"quota": quota_of(call.service.context), "total": total, "kinds": to_json(kinds)}
+        await service.blob_quota.change(request.quota)
+    sizes: dict[str, list[int]] = {kind: [] for kind in KINDS}
+    for each in await asyncio.to_thread(survey, service.context):
+        sizes[each.kind].append(each.held.size)
+    return api.BlobUsage(
+        quota=quota_of(service.context),
+        total=service.store.blobs.total_bytes,
+        kinds={kind: api.KindUsage(len(found), sum(found)) for kind, found in sizes.items()},
+    )
 
 
-async def attach(call: OwnCall) -> JsonValue:
-    """Store a file for a message. Takes ``{path, private, description}``.
-
-    Returns ``{link, name, type, size, markdown, hasLocation}``. A picture is scaled down and loses
-    its location and camera data; ``hasLocation`` is true for a recording that contains a location.
-    ``private`` encrypts the file. Peers get it once a message that links it is published.
-    """
-    options = call.options()
-    path, description = call.path("blobs.attach"), options.get("description")
-    made = await attach_path(call.peer, Path(path), is_private=bool(options.get("private")))
-    markdown = made.markdown(description if isinstance(description, str) else "")
-    return {
-        "link": made.link,
-        "name": made.name,
-        "type": made.type,
-        "size": made.size,
-        "markdown": markdown,
-        "hasLocation": made.has_location,
-    }
+async def attach_file(service: Service, request: api.AttachFile) -> api.AttachedFile:
+    """Store a file for a message. Raises ApiError."""
+    made = await attach_path(service.peer_for(""), Path(request.path), is_private=request.private)
+    return api.AttachedFile(
+        link=made.link,
+        name=made.name,
+        type=made.type,
+        size=made.size,
+        markdown=made.markdown(request.description),
+        has_location=made.has_location,
+    )
 
 
-async def ls(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream the ids of the stored blobs; with ``{meta: true}``, ``{id, size}`` of each."""
-    with_size = bool(call.options().get("meta"))
-    for number, (blob, found) in enumerate(call.service.store.blobs.sizes().items()):
-        yield {"id": blob, "size": found} if with_size else blob
+async def list_blobs(
+    service: Service, request: api.ListBlobs
+) -> AsyncIterator[BlobId | api.BlobRow]:
+    """Yield the stored blobs."""
+    for number, (blob, found) in enumerate(service.store.blobs.sizes().items()):
+        yield api.BlobRow(blob, found) if request.meta else blob
         if number % 1000 == 0:
             await asyncio.sleep(0)
 
@@ -197,7 +184,10 @@ def _ids(call: OwnCall) -> tuple[list[BlobId], bool]:
 def one_id(call: OwnCall) -> BlobId:
     """Return the blob id of a call, given bare or as ``{id}``. Raises ApiError."""
     first = call.arg()
-    blob = first.get("id") if isinstance(first, dict) else first
+    return _parse_id(first.get("id") if isinstance(first, dict) else first)
+
+
+def _parse_id(blob: JsonValue) -> BlobId:
     if not is_blob_id(blob):
         raise ApiError(
             "usage", N_("{id} is not a blob id.", id=repr(blob)), N_("Expected format: &…=.sha256")
@@ -205,8 +195,9 @@ def one_id(call: OwnCall) -> BlobId:
     return blob
 
 
-def _stored_id(call: OwnCall) -> BlobId:
-    if call.service.blobs.size(blob := one_id(call)) is None:
+def _stored_id(service: Service, text: str) -> BlobId:
+    blob = _parse_id(text)
+    if service.blobs.size(blob) is None:
         raise _missing(blob)
     return blob
 
@@ -220,16 +211,11 @@ def _missing(blob: BlobId) -> ApiError:
 
 
 METHODS: dict[str, Method] = {
-    "blobs.addFile": answer(add_file),
     "blobs.has": answer(has, reads="always"),
     "blobs.size": answer(size, reads="always"),
     "blobs.get": source(get, reads="always"),
     "blobs.getSlice": source(get_slice, reads="always"),
     "blobs.want": answer(want),
-    "lichen.pushBlob": answer(push),
     "blobs.rm": answer(remove),
-    "blobs.attach": answer(attach),
-    "blobs.pin": answer(pin),
-    "blobs.room": answer(quota_usage),
-    "lichen.listBlobs": source(ls, reads="always"),
+    **own_methods(add_file, attach_file, pin_blob, blob_quota, push_blob, list_blobs),
 }

@@ -5,9 +5,12 @@ import time
 from collections.abc import Sequence
 
 import msgspec
+from msgspec.structs import asdict
 
-from lichen.api.call import OwnCall
-from lichen.api.saved_settings import save_setting
+from lichen.api.call import OwnCall, own_methods
+from lichen.api.client import OfflineClient
+from lichen.api.requests import connections as api
+from lichen.api.saved_settings import SAVED
 from lichen.feed.canonical import JsonValue
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_feed_id
@@ -29,6 +32,7 @@ from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, MODES
 from lichen.node.net.transports.proxy import find_problem, set_proxy
 from lichen.node.runtime.home import HOPS_MAX
+from lichen.node.runtime.service import Service
 from lichen.node.values import phrase_json, to_json
 from lichen.words import N_
 
@@ -37,14 +41,12 @@ async def connect(call: OwnCall) -> JsonValue:
     """Connect to a multiserver address, and keep it connected. Returns ``{peer, address}``."""
     address, peer = parse_peer_address(call.arg())
     await reach(call.service.context, events.Address(address, peer))
-    return {"peer": peer, "address": address}
+    return to_json(api.PeerAddress(peer, address))
 
 
-async def trust(call: OwnCall) -> JsonValue:
-    """Trust the peer with an id again, after it sent invalid signatures. Returns ``{peer}``."""
-    peer = call.arg()
-    peer = clean_pasted(peer) if isinstance(peer, str) else peer
-    service = call.service
+async def trust(service: Service, request: api.Trust) -> api.AffectedPeer:
+    """Trust a distrusted peer again. Raises ApiError."""
+    peer = clean_pasted(request.peer)
     if not is_feed_id(peer) or peer not in service.shell.core.snapshot().distrusted:
         raise ApiError(
             "not-found",
@@ -53,12 +55,17 @@ async def trust(call: OwnCall) -> JsonValue:
         )
     service.store.local.trust(peer)
     service.shell.deliver(events.PeerTrusted(peer))
-    return {"peer": peer}
+    return api.AffectedPeer(peer)
 
 
-async def peers(call: OwnCall) -> JsonValue:
-    """Return the connected peers: ``{peer, address, source, since_s, …}`` with message counts."""
-    return to_json(with_dates(call.service.shell.core.snapshot().peers))
+async def list_peers(service: Service, _request: api.ListPeers) -> list[api.ConnectedPeer]:
+    """Return the connected peers."""
+    return connected_peers(service.shell.core.snapshot().peers)
+
+
+def connected_peers(peers: Sequence[PeerStatus]) -> list[api.ConnectedPeer]:
+    """Return the peers in a snapshot of the core as results."""
+    return [api.ConnectedPeer(**asdict(peer)) for peer in with_dates(peers)]
 
 
 def with_dates(peers: Sequence[PeerStatus]) -> list[PeerStatus]:
@@ -70,65 +77,51 @@ def with_dates(peers: Sequence[PeerStatus]) -> list[PeerStatus]:
     return [msgspec.structs.replace(peer, since_s=round(began + peer.since_s, 3)) for peer in peers]
 
 
-async def nearby(call: OwnCall) -> JsonValue:
-    """Return the unconnected peers on the local network, the most recently seen first.
-
-    Each is ``{peer, address, is_verified, seen_s_ago}``.
-    """
-    staged = call.service.shell.core.snapshot().staged
+async def list_nearby(service: Service, _request: api.ListNearby) -> list[api.NearbyPeer]:
+    """Return the unconnected peers on the local network."""
+    staged = service.shell.core.snapshot().staged
     now = asyncio.get_running_loop().time()
     return [
-        {
-            "peer": each.peer,
-            "address": each.address,
-            "is_verified": each.is_verified,
-            "seen_s_ago": round(now - each.seen_at, 1),
-        }
+        api.NearbyPeer(each.peer, each.address, each.is_verified, round(now - each.seen_at, 1))
         for each in sorted(staged, key=lambda each: -each.seen_at)
     ]
 
 
-async def lan(call: OwnCall) -> JsonValue:
-    """Return the state of local discovery: ``{mode, is_chosen, is_open, problems}``.
-
-    ``"announce"``, ``"listen"`` or ``"off"`` sets the mode first. A proxy rules out announcing.
-    """
-    if (mode := call.arg()) is not None:
-        if not isinstance(mode, str) or mode not in MODES:
+async def set_lan(service: Service, request: api.SetLan) -> api.LanState:
+    """Change or read the mode of local discovery. Raises ApiError."""
+    if (mode := request.mode) is not None:
+        if mode not in MODES:
             modes = ", ".join(MODES)
             words = N_("The mode for the local network must be one of: {modes}.", modes=modes)
             raise ApiError("usage", words)
-        if mode == ANNOUNCE and call.service.route.proxy is not None:
+        if mode == ANNOUNCE and service.route.proxy is not None:
             raise ApiError(
                 "refused",
                 N_("While a proxy is set, you are not announced on the local network."),
                 N_("Turn the proxy off in Settings, or run: lichen proxy off"),
             )
-        await call.service.set_lan(mode)
-    return to_json(call.service.lan)
+        await service.set_lan(mode)
+    return lan_state(service)
 
 
-async def proxy(call: OwnCall) -> JsonValue:
-    """Return ``{proxy, problem}``: the proxy's address and why it fails, each null if none.
-
-    An address, ``"tor"`` or ``"off"`` sets it first. A proxy that does not answer is still saved.
-    """
-    if (text := call.arg()) is not None:
-        await set_proxy(call.service.context, text if isinstance(text, str) else "")
-    route = call.service.route
-    return {
-        "proxy": route.shown,
-        "problem": None if route.proxy is None else await find_problem(route.proxy),
-    }
+def lan_state(service: Service) -> api.LanState:
+    """Return the state of local discovery."""
+    return api.LanState(**asdict(service.lan))
 
 
-async def addresses(call: OwnCall) -> JsonValue:
-    """Return the address book, with the state of dialling for each address.
+async def choose_proxy(service: Service, request: api.SetProxy) -> api.ProxyState:
+    """Change or read the proxy, and test it. Raises ApiError."""
+    if request.address is not None:
+        await set_proxy(service.context, request.address)
+    route = service.route
+    return api.ProxyState(
+        proxy=route.shown,
+        problem=None if route.proxy is None else await find_problem(route.proxy),
+    )
 
-    Each is ``{address, peer, source, autoconnect, failures, next_in_s, is_dialling, last_error,
-    last_error_words}``.
-    """
-    service = call.service
+
+async def list_addresses(service: Service, _request: api.ListAddresses) -> list[api.KnownAddress]:
+    """Return the address book."""
     found = service.shell.core.snapshot().addresses
     if service.listeners is None:
         found = tuple(
@@ -148,22 +141,18 @@ async def addresses(call: OwnCall) -> JsonValue:
     return [_describe_address(each, now) for each in found]
 
 
-def _describe_address(status: AddressStatus, now: float) -> JsonValue:
-    words = explain_failure(status.last_error) if status.last_error else None
-    return {**_with_delay(status, now), "last_error_words": words}
-
-
-def _with_delay(status: AddressStatus | Choice, now: float) -> dict[str, JsonValue]:
-    """Return the members of a struct, with ``next_in_s`` for the core's local time ``next_at``."""
-    members, due = _members(status), status.next_at
+def _describe_address(status: AddressStatus, now: float) -> api.KnownAddress:
+    members = asdict(status)
     del members["next_at"]
-    return {**members, "next_in_s": None if due is None else max(0.0, round(due - now, 1))}
+    return api.KnownAddress(
+        **members,
+        next_in_s=_seconds_until(status.next_at, now),
+        last_error_words=explain_failure(status.last_error) if status.last_error else None,
+    )
 
 
-def _members(value: object) -> dict[str, JsonValue]:
-    members = to_json(value)
-    assert isinstance(members, dict), "a struct becomes an object"
-    return members
+def _seconds_until(due: float | None, now: float) -> float | None:
+    return None if due is None else max(0.0, round(due - now, 1))
 
 
 async def disconnect(call: OwnCall) -> JsonValue:
@@ -177,7 +166,7 @@ async def disconnect(call: OwnCall) -> JsonValue:
     if peer not in known:
         raise ApiError("not-found", N_("Not connected to {peer}.", peer=peer))
     service.shell.deliver(events.PeerDismissed(peer))
-    return {"peer": peer}
+    return to_json(api.AffectedPeer(peer))
 
 
 async def forget(call: OwnCall) -> JsonValue:
@@ -197,83 +186,104 @@ async def forget(call: OwnCall) -> JsonValue:
         )
     service.shell.deliver(events.AddressForgotten(address))
     service.candidates.forget(known[address])
-    return {"address": address}
+    return to_json(api.Forgotten(address))
 
 
-async def set_hops(call: OwnCall) -> JsonValue:
-    """Return how many hops are replicated. A number from 0 to 8 sets it first."""
-    if (hops := call.arg()) is not None:
-        if type(hops) is not int or not 0 <= hops <= HOPS_MAX:
+async def set_hops(service: Service, request: api.SetHops) -> int:
+    """Change or read how many hops are replicated. Raises ApiError."""
+    if request.hops is not None:
+        if not 0 <= request.hops <= HOPS_MAX:
             raise ApiError(
                 "usage", N_("Steps must be a whole number from 0 to {most}.", most=HOPS_MAX)
             )
-        call.service.set_hops(hops)
-    return call.service.hops_max
+        service.set_hops(request.hops)
+    return service.hops_max
 
 
-async def why(call: OwnCall) -> JsonValue:
-    """Return why peers are connected or not: ``{links, candidates, advice}`` and some totals.
-
-    The items of ``links`` and ``candidates`` are those of ``lichen peers --why --json``.
-    """
-    core, now = call.service.shell.core, asyncio.get_running_loop().time()
+async def explain_peers(service: Service, _request: api.ExplainPeers) -> api.Explanation:
+    """Return why peers are connected or not."""
+    core, now = service.shell.core, asyncio.get_running_loop().time()
     choices = core.choices(now)
-    advised = advice_for(core, choices)
-    return {
-        **_members(choices),
-        "links": [_describe(each, now, is_connected=True) for each in choices.links],
-        "candidates": [_describe(each, now, is_connected=False) for each in choices.candidates],
-        "advice": str(advised),
-        "phrases": [phrase_json(describe_slots(choices)), phrase_json(advised)],
-    }
+    advice = advice_for(core, choices)
+    totals = asdict(choices)
+    del totals["links"], totals["candidates"]
+    return api.Explanation(
+        **totals,
+        links=[_explain(each, now, is_connected=True) for each in choices.links],
+        candidates=[_explain(each, now, is_connected=False) for each in choices.candidates],
+        advice=advice,
+        phrases=[phrase_json(describe_slots(choices)), phrase_json(advice)],
+    )
 
 
-def _describe(choice: Choice, now: float, *, is_connected: bool) -> JsonValue:
+def _explain(choice: Choice, now: float, *, is_connected: bool) -> api.ExplainedChoice:
     sentences = [REASONS[choice.why], *describe_feeds(choice)]
-    return {
-        **_with_delay(choice, now),
-        "is_connected": is_connected,
-        "words": " ".join(sentences),
-        "phrases": {
-            "met": phrase_json(describe_source(choice.source)),
-            "words": [phrase_json(each) for each in sentences],
-        },
-    }
+    members = asdict(choice)
+    del members["next_at"]
+    return api.ExplainedChoice(
+        **members,
+        next_in_s=_seconds_until(choice.next_at, now),
+        is_connected=is_connected,
+        words=" ".join(sentences),
+        phrases=api.ChoicePhrases(
+            met=phrase_json(describe_source(choice.source)),
+            words=[phrase_json(each) for each in sentences],
+        ),
+    )
 
 
-async def metered(call: OwnCall) -> JsonValue:
-    """Return ``{is_metered, dialled_max}``. True or false first sets whether data is metered."""
-    call.switch("lichen.metered", call.service.candidates.set_metered)
-    choices = call.service.shell.core.choices(asyncio.get_running_loop().time())
-    return {"is_metered": choices.is_metered, "dialled_max": choices.dialled_max}
+async def set_metered(service: Service, request: api.SetMetered) -> api.MeteredState:
+    """Change or read whether data is metered."""
+    if request.on is not None:
+        service.candidates.set_metered(request.on)
+    choices = service.shell.core.choices(asyncio.get_running_loop().time())
+    return api.MeteredState(choices.is_metered, choices.dialled_max)
 
 
-async def pubs(call: OwnCall) -> JsonValue:
-    """Return whether announced pubs are dialled. True or false sets it first."""
-    call.switch("lichen.pubs", call.service.candidates.set_pubs)
-    return call.service.candidates.uses_pubs
+async def set_pubs(service: Service, request: api.SetPubs) -> bool:
+    """Change or read whether announced pubs are dialled."""
+    if request.on is not None:
+        service.candidates.set_pubs(request.on)
+    return service.candidates.uses_pubs
 
 
-async def tell_strangers(call: OwnCall) -> JsonValue:
-    """Return whether every peer learns of blobs and group members. True or false sets it first."""
-    call.switch("lichen.tellStrangers", call.service.candidates.set_strangers)
-    return call.service.candidates.discloses_to_strangers
+async def tell_strangers(service: Service, request: api.TellStrangers) -> bool:
+    """Change or read whether every peer learns of blobs and group members."""
+    if request.on is not None:
+        service.candidates.set_strangers(request.on)
+    return service.candidates.discloses_to_strangers
+
+
+async def save_setting(service: Service, request: api.SaveSetting) -> bool:
+    """Apply a setting through its own method, and save it durably. Raises ApiError."""
+    name, value = request.name, request.value
+    if name not in SAVED:
+        raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(SAVED)))
+    setter, default = SAVED[name]
+    await setter.parse([default if value is None else value]).call(OfflineClient(service))
+    local = service.store.local
+    kept = None if value is None else local.setting(name)
+    await asyncio.wrap_future(local.set_setting(name, kept, is_durable=True))
+    return True
 
 
 METHODS: dict[str, Method] = {
-    "conn.connect": answer(connect),
-    "conn.disconnect": answer(disconnect),
-    "conn.peers": answer(peers, reads="always"),
-    "conn.addresses": answer(addresses, reads="always"),
-    "conn.forget": answer(forget),
-    "lichen.nearby": answer(nearby, reads="always"),
-    "lichen.why": answer(why, reads="always"),
-    "lichen.trust": answer(trust),
-    "lichen.setHops": answer(set_hops, reads="without arguments"),
-    "lichen.lan": answer(lan, reads="without arguments"),
-    "lichen.proxy": answer(proxy, reads="without arguments"),
-    "lichen.metered": answer(metered, reads="without arguments"),
-    "lichen.pubs": answer(pubs, reads="without arguments"),
-    "lichen.tellStrangers": answer(tell_strangers, reads="without arguments"),
-    "lichen.saveSetting": answer(save_setting),
+    # These three have the names of ssb-conn, and parse their arguments themselves.
+    api.Connect.METHOD: answer(connect),
+    api.Disconnect.METHOD: answer(disconnect),
+    api.Forget.METHOD: answer(forget),
+    **own_methods(
+        list_peers,
+        list_addresses,
+        list_nearby,
+        explain_peers,
+        trust,
+        set_hops,
+        set_lan,
+        choose_proxy,
+        set_metered,
+        set_pubs,
+        tell_strangers,
+        save_setting,
+    ),
 }

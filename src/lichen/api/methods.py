@@ -1,7 +1,7 @@
 """The table of all methods, and the basic ones: identity, messages and follows.
 
 A method has the name that it has in ssb-server; Lichen's additions mostly start with ``lichen.``.
-The docstrings of handlers in this package are the text of docs/reference/api.md.
+The docstrings of requests and of untyped handlers are the text of docs/reference/api.md.
 """
 
 import asyncio
@@ -11,8 +11,10 @@ from functools import partial
 
 import msgspec
 
-from lichen.api import stop
-from lichen.api.call import OwnCall
+from lichen.api import health, stop
+from lichen.api.call import OwnCall, own_methods
+from lichen.api.requests import Number
+from lichen.api.requests.messages import GetHops, NewMessage, PublishMany, ResolvePrefix
 from lichen.features import load_features
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
@@ -25,6 +27,7 @@ from lichen.node.interface.app import App, Call, Encoded, Item, Method, answer
 from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored, open_with
+from lichen.node.runtime.service import Service
 from lichen.store.log import Stored
 from lichen.words import N_, phrase_of
 
@@ -67,13 +70,10 @@ def _with_options(content: JsonValue) -> JsonValue:
     return content
 
 
-async def publish_many(call: OwnCall) -> JsonValue:
-    """Publish a list of contents, all or none, and return ``{key, sequence}`` of each."""
-    contents = call.arg()
-    if not isinstance(contents, list):
-        raise ApiError("usage", N_("{method} takes a list of contents.", method="publishMany"))
-    messages = await call.service.publish(contents)
-    return [{"key": message.key, "sequence": message.sequence} for message in messages]
+async def publish_many(service: Service, request: PublishMany) -> list[NewMessage]:
+    """Publish all contents or none. Raises ApiError."""
+    messages = await service.publish(request.contents)
+    return [NewMessage(message.key, message.sequence) for message in messages]
 
 
 async def get(call: OwnCall) -> Item:
@@ -129,13 +129,12 @@ def _with_sigil(pasted: str) -> str:
         ) from error
 
 
-async def resolve(call: OwnCall) -> JsonValue:
-    """Return a list of ids that start with a prefix. Takes ``(prefix, "feed" | "msg" | "any")``."""
-    prefix = call.arg()
-    kind = call.args[1] if len(call.args) > 1 else "any"
-    if not isinstance(prefix, str) or not prefix:
+async def resolve_prefix(service: Service, request: ResolvePrefix) -> list[str]:
+    """Return the ids that start with a prefix. Raises ApiError."""
+    if not request.prefix:
         raise ApiError("usage", N_("Specify an id or the beginning of one."))
-    return [*await call.peer.ids_with_prefix(_with_sigil(prefix), str(kind))]
+    prefix = _with_sigil(request.prefix)
+    return list(await service.peer_for("").ids_with_prefix(prefix, request.kind))
 
 
 async def is_following(call: OwnCall) -> JsonValue:
@@ -159,9 +158,9 @@ def _edge(call: OwnCall) -> int | None:
     return edges.get(FeedId(clean_pasted(target)))
 
 
-async def hops(call: OwnCall) -> JsonValue:
-    """Return ``{FEED: hops}``. Blocked and unfollowed feeds have negative hops."""
-    return {str(feed): far for feed, far in call.service.shell.core.hops().items()}
+async def get_hops(service: Service, _request: GetHops) -> dict[FeedId, Number]:
+    """Return the distance of each feed in the follow graph."""
+    return dict(service.shell.core.hops())
 
 
 async def graph(call: OwnCall) -> JsonValue:
@@ -170,7 +169,7 @@ async def graph(call: OwnCall) -> JsonValue:
     # In a thread, because it waits for the view.
     for contact in await asyncio.to_thread(call.service.store.contacts):
         found.setdefault(contact.source, {})[contact.target] = contact.value
-    return found  # type: ignore[return-value]
+    return {**found}
 
 
 METHODS: dict[str, Method] = {
@@ -181,9 +180,7 @@ METHODS: dict[str, Method] = {
     "friends.isFollowing": answer(is_following, reads="always"),
     "friends.isBlocking": answer(is_blocking, reads="always"),
     "friends.graph": answer(graph, reads="always"),
-    "lichen.hops": answer(hops, reads="always"),
-    "lichen.publishMany": answer(publish_many),
-    "lichen.resolve": answer(resolve, reads="always"),
+    **own_methods(get_hops, publish_many, resolve_prefix),
 }
 MODULES = ("status", "connections", "ssb_server.methods", "blobs", "pause")
 """The other modules of this package that have methods."""
@@ -195,7 +192,7 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     A table is imported when a name is looked up that no earlier table has.
     """
     return ChainMap(
-        METHODS | stop.METHODS,  # stopping imports nothing, so it works after an update
+        METHODS | health.METHODS | stop.METHODS,  # imported already, so they work after an update
         *(later(f"lichen.api.{module}:METHODS") for module in MODULES),
         *(later(partial(_methods_for, app)) for app in apps),
         *(later(partial(dict, feature.methods)) for feature in load_features()),

@@ -8,15 +8,14 @@ import asyncio
 import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
-from functools import partial
 
 import uvicorn
 
-from lichen.api.call import OwnCall
 from lichen.api.methods import methods_of
+from lichen.api.requests.web import LoginLink, OpenWeb
 from lichen.features.devices.listener.server import DeviceServer
 from lichen.node.errors import ApiError
-from lichen.node.interface.app import Item, answer
+from lichen.node.interface.methods import typed_methods
 from lichen.node.logs import log
 from lichen.node.runtime.apps import are_built_in, check_names
 from lichen.node.runtime.service import Service
@@ -58,7 +57,7 @@ class WebServer:
         self.application = Application(site, self.access, self.port)
         self.devices = DeviceServer(service, site)
         self._service = service
-        self._methods = {"web.open": answer(partial(_open_link, self)), **self.devices.methods}
+        self._methods = typed_methods([_open_link], lambda _call: self) | self.devices.methods
         service.methods.update(self._methods)
         self.listener = listener
         self._server = _Server(
@@ -164,14 +163,10 @@ async def open_web(
         await task
 
 
-async def _open_link(server: WebServer, call: OwnCall) -> Item:
-    """Return a one-time login link: ``{url, file, seconds}``.
-
-    With ``{link}``, it leads to the page that shows this ``ssb:`` link.
-    """
-    shown = call.options().get("link")
+async def _open_link(server: WebServer, request: OpenWeb) -> LoginLink:
+    """Return a one-time login link. Raises ApiError."""
     try:
-        link = server.open_link(path_for_link(shown) if isinstance(shown, str) and shown else "/")
+        link = server.open_link(path_for_link(request.link) if request.link else "/")
     except OSError as error:
         raise ApiError(
             "failed",
@@ -180,7 +175,7 @@ async def _open_link(server: WebServer, call: OwnCall) -> Item:
             ),
             N_("Free up disk space, and check that you own the data directory."),
         ) from error
-    return {"url": link.url, "file": str(link.file), "seconds": limits.LINK_S_MAX}
+    return LoginLink(link.url, str(link.file), limits.LINK_S_MAX)
 
 
 def _listen(port: int | None) -> socket.socket:

@@ -1,14 +1,16 @@
-"""Whether a peer works and may publish, and how to stop it.
+"""Whether a peer works and may publish, how to allow publishing, and how to stop the peer.
 
 Every command beside a running peer imports this module, so it imports no other results.
 """
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Self
 
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET, Struct, UnsetType
 
-from lichen.api.requests import OwnRequest, Record
-from lichen.node.interface.requests import Json
+from lichen.api.requests import Number, OwnRequest, Record
+from lichen.feed.canonical import JsonValue
+from lichen.node.interface.requests import Json, members_in
 from lichen.node.values import phrase_json
 
 if TYPE_CHECKING:
@@ -84,6 +86,57 @@ class GetHealth(OwnRequest[Health]):
     """Report ``indexing`` while the views lag behind."""
     version: bool = False
     """Add ``version`` and ``isReplaced`` to the result."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Refuse no arguments: a monitor would take the error for a failing peer."""
+        members = members_in(args, ())
+        return cls(ready=bool(members.get("ready")), version=bool(members.get("version")))
+
+
+class Folding(Struct, frozen=True):
+    """The backlog of the view that lags most: ``messages`` of ``total``, at ``rate`` a second."""
+
+    messages: int
+    total: int
+    rate: Number
+    left_s: Number | None
+
+
+class GetFolding(OwnRequest[Folding | None]):
+    """Return how far the views lag behind the log, or null."""
+
+    METHOD = "lichen.folding"
+    READS = "always"
+
+
+class Obstacles(Record, frozen=True):
+    """What still stops publishing, as in ``status``."""
+
+    is_guarded: bool
+    paused: Pause | None
+
+
+class ConfirmOnlyCopy(OwnRequest[Obstacles]):
+    """Confirm that no other copy of this data directory is in use, which ends a ``copy`` pause."""
+
+    METHOD = "lichen.confirmOnlyCopy"
+
+
+class ContinueBranch(OwnRequest[Obstacles]):
+    """Continue the owner's forked feed on this branch, which ends a ``fork`` pause."""
+
+    METHOD = "lichen.continueBranch"
+
+
+class LiftGuard(OwnRequest[bool]):
+    """Confirm that this key publishes only here, and return true.
+
+    This ends the wait for two peers and a ``copy`` pause, but not a ``fork`` pause. It also lets
+    the peer publish by itself again.
+    """
+
+    METHOD = "lichen.liftGuard"
 
 
 class Stopping(Record, frozen=True):

@@ -84,11 +84,7 @@ METHODS: dict[str, Method] = {
     "createFeedStream": _stream("messages:create_feed_stream"),
     "messagesByType": _stream("messages:messages_by_type"),
     "links": _stream("links:links"),
-    "lichen.createLogStream": source(own.create_log_stream, reads="always"),
-    "lichen.createUserStream": source(own.create_user_stream, reads="always"),
-    "lichen.createHistoryStream": source(own.create_history_stream, reads="always"),
-    "lichen.messagesByType": source(own.messages_by_type, reads="always"),
-    "lichen.links": source(own.links, reads="always"),
+    **own.METHODS,
     "help": _help(""),
     **{f"{name}.help": _help(name) for name in _WITH_HELP},
 }

@@ -17,7 +17,7 @@ from starlette.routing import Route
 from starlette.types import Receive, Scope, Send
 
 from lichen.api.call import OwnCall
-from lichen.api.status import health_of
+from lichen.api.health import health_of
 from lichen.features.tokens.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.node.errors import ApiError, store_errors

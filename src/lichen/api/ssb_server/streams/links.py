@@ -9,6 +9,7 @@ import orjson
 
 from lichen.api import streams as own
 from lichen.api.call import OwnCall
+from lichen.api.requests.streams import LinkStream
 from lichen.api.ssb_server.private import visible_row
 from lichen.api.ssb_server.streams.engine import (
     Options,
@@ -94,7 +95,8 @@ def links(call: OwnCall) -> AsyncIterator[Item]:
     options = options_of(call, is_required=True)
     asked = _Links(call, options)
     if "." in asked.rel and len(asked.dest) > 1:
-        return own.links(call)  # only Lichen names a link by its path, as in vote.link
+        # Only Lichen names a link by its path, as in vote.link.
+        return own.METHODS[LinkStream.METHOD].run(call)
     return stream(call, flow_of({**options, "limit": None}), asked.old, asked.new, LINKS.ready)
 
 

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from lichen.api import streams as own
 from lichen.api.call import OwnCall
+from lichen.api.requests.streams import LogStream
 from lichen.api.ssb_server.private import visible_row
 from lichen.api.ssb_server.streams.engine import (
     PAGE_ITEMS_MAX,
@@ -47,7 +48,8 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the log in the order of receipt. Bounds are times of receipt."""
     options = options_of(call)
     if options.get("type") is not None or options.get("author") is not None:
-        return own.create_log_stream(call)  # only Lichen has these options
+        # Only Lichen has these options.
+        return own.create_log_stream(call.service, LogStream.parse(call.args))
     if options.get("raw"):
         return create_raw_log_stream(call)
     log, bounds, form = call.service.store.log, bounds_of(options), ItemFormat(call, options)

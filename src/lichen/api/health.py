@@ -1,0 +1,40 @@
+"""The health check, which monitors use and every command makes first."""
+
+from typing import Literal
+
+from msgspec import UNSET
+
+from lichen.api.call import own_methods
+from lichen.api.requests.health import GetHealth, Health, Pause
+from lichen.node.runtime.installation import is_replaced
+from lichen.node.runtime.service import Service
+from lichen.store.store import Store
+from lichen.version import __version__
+
+BEHIND_MAX = 200
+"""Messages that the views of a ready peer may lag behind, since new ones keep arriving."""
+
+
+def health_of(store: Store, *, needs_views: bool) -> Literal["ok", "failing", "paused", "indexing"]:
+    """Return whether the store and publishing work, and optionally whether views are complete."""
+    if store.trouble is not None or store.health.damage:
+        return "failing"
+    if store.pause is not None:
+        return "paused"
+    behind = store.views.behind() if needs_views else None
+    return "ok" if behind is None or behind.messages <= BEHIND_MAX else "indexing"
+
+
+async def get_health(service: Service, request: GetHealth) -> Health:
+    """Return the state of the peer in one word."""
+    status = health_of(service.store, needs_views=request.ready)
+    pause = Pause.of(service.store.pause) if status == "paused" else None
+    return Health(
+        status=status,
+        paused=pause or UNSET,
+        version=__version__ if request.version else UNSET,
+        is_replaced=is_replaced() if request.version else UNSET,
+    )
+
+
+METHODS = own_methods(get_health)

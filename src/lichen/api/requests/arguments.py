@@ -1,0 +1,88 @@
+"""Base classes for methods that take one object of options, or the value of a setting."""
+
+from collections.abc import Sequence
+from typing import Self
+
+import msgspec
+from msgspec import inspect
+
+from lichen.api.requests import OwnRequest, OwnStreamRequest
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.requests import BaseRequest, Result, type_info, wrong_call
+from lichen.words import N_
+
+
+class _Options(BaseRequest[Result]):
+    """Takes one object, or else only the positional members.
+
+    A boolean member is the truth of any value, as in the options of ssb-db.
+    """
+
+    @classmethod
+    def options_in(cls, args: Sequence[JsonValue]) -> dict[str, JsonValue]:
+        """Return the options of a call, before their types are checked."""
+        if args and isinstance(args[0], dict):
+            return args[0]
+        return dict(zip(cls.POSITIONAL, args, strict=False))
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError, naming the member."""
+        options, info = cls.options_in(args), type_info(cls)
+        assert isinstance(info, inspect.StructType), "a request is a struct"
+        members: dict[str, JsonValue] = {}
+        for field in info.fields:
+            name = field.encode_name
+            if name in options and isinstance(field.type, inspect.BoolType):
+                members[name] = bool(options[name])
+            elif options.get(name) is not None:
+                members[name] = options[name]
+        try:
+            return msgspec.convert(members, cls)
+        except msgspec.ValidationError as error:
+            raise wrong_call(cls.METHOD, error) from error
+
+    def to_args(self) -> list[JsonValue]:
+        """Return one object, because options after a bare argument would be ignored."""
+        return BaseRequest.to_args(self)
+
+
+class OptionsRequest(_Options[Result], OwnRequest[Result]):
+    """A request that is one object of options, for one ``Result``."""
+
+
+class OptionsStreamRequest(_Options[Result], OwnStreamRequest[Result]):
+    """A request that is one object of options, for any number of ``Result``."""
+
+
+class SettingRequest(OwnRequest[Result], forbid_unknown_fields=True):
+    """A request that reads a setting, after changing it if a value is given.
+
+    It refuses unknown members: a misspelt one would leave the setting as it is, without an error.
+    """
+
+    READS = "without arguments"
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Return the request for the first argument. Raises ApiError."""
+        return super().parse(args[:1])
+
+
+class SwitchRequest(SettingRequest[Result]):
+    """A request for a setting that is on or off."""
+
+    POSITIONAL = ("on",)
+
+    on: bool | None = None
+    """True or false sets it first."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Return the request for true, false or null. Raises ApiError."""
+        try:
+            return super().parse(args)
+        except ApiError as error:
+            message = N_("{method} takes true or false.", method=cls.METHOD)
+            raise ApiError("usage", message) from error
