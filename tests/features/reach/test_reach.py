@@ -84,7 +84,7 @@ def test_a_choice_without_a_running_peer_holds_from_the_next_start(
 ) -> None:
     async def run() -> None:
         async with opened(tmp_path) as service:
-            assert not any(each.is_chosen for each in Reach.of(service).status().values())
+            assert not Reach.of(service).status().chosen()
         async with opened(tmp_path, listens=False) as service:
             told = await switch(service, "mapping")
             assert (told["isChosen"], told["state"], told["cause"]) == (True, "off", "not-running")
@@ -162,7 +162,7 @@ def test_a_proxy_leaves_only_the_onion(tmp_path: Path, way: StandIn) -> None:
             assert Reach.of(service).addresses.offered == ()
             await until(lambda: way.steps == ["begun", "ended"])
             for name in ("mapping", "introducer"):
-                assert Reach.of(service).status()[name].now.cause == "proxy"
+                assert Reach.of(service).status().by_name()[name].cause == "proxy"
                 with pytest.raises(ApiError, match="With a proxy"):
                     await switch(service, name)
             assert not (await switch(service, "introducer", False))["isChosen"]
@@ -181,6 +181,7 @@ def test_a_proxy_leaves_only_the_onion(tmp_path: Path, way: StandIn) -> None:
     [
         {},
         {"way": "mapping"},
+        {"way": "introducer", "on": None},
         {"way": "friends", "on": True},
         {"way": "mapping", "on": True, "waitS": 1e9},
         {"way": "onion", "on": True, "control": "11.77.0.1:9051"},

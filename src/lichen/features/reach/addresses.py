@@ -22,7 +22,11 @@ from lichen.node.runtime.context import Context
 from lichen.node.values import to_json
 from lichen.people.network import FOLLOWS
 
-MAPPING, IPV6, ONION, INTRODUCER = WAYS = ("mapping", "ipv6", "onion", "introducer")
+MAPPING = "mapping"
+IPV6 = "ipv6"
+ONION = "onion"
+INTRODUCER = "introducer"
+WAYS = (MAPPING, IPV6, ONION, INTRODUCER)
 SETTING = "reach-uses"
 """The last use of each way. It exists once this peer has offered an address."""
 PER_WAY_MAX = 2

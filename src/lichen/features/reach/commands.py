@@ -9,14 +9,11 @@ import click
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.members import list_member, member, number_member, text_member
-from lichen.cli.notices import phrase_member
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.terminal import text_width
 from lichen.cli.words import WORDS, _
-from lichen.features.maintenance.commands.storage import size_member
-from lichen.feed.canonical import JsonValue
+from lichen.features.reach import api
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -35,43 +32,41 @@ _TITLES = {
 _STATES = {"off": _("off"), "trying": _("trying"), "ready": _("ready"), "failed": _("failed")}
 
 
-async def reach_rows(client: "Client", ways: JsonValue, *shown: str) -> list[tuple[str, str]]:
-    """Return labels and lines about these ways, or else about the chosen ones."""
-    names, rows = Names(client), []
-    for name in shown or [each for each in _TITLES if member(ways, each, "isChosen")]:
-        way = member(ways, name)
-        through = [str(each) for each in list_member(way, "through")]
-        await names.learn(
-            [*through, *(text_member(use, "peer") for use in list_member(way, "uses"))]
-        )
+async def reach_rows(client: "Client", ways: api.Ways, *shown: str) -> list[tuple[str, str]]:
+    """Return labels and lines about the ways named in ``shown``, or else about the chosen ones."""
+    names = Names(client)
+    rows = []
+    for name in shown or ways.chosen():
+        way = ways.by_name()[name]
+        through = way.through if isinstance(way, api.FriendsWay) else ()
+        await names.learn([*through, *(use.peer for use in way.uses)])
         rows.append((_TITLES[name], _state_words(way)))
-        lines = [*map(names.name, through)] or [*map(str, list_member(way, "addresses"))]
-        lines += [phrase_member(way, "explanation"), *_evidence(way, names)]
+        lines = [names.name(peer) for peer in through] or list(way.addresses)
+        lines += [way.explain(WORDS), *_usage_lines(way, names)]
         rows += [("", line) for line in lines if line]
     return rows
 
 
-def _state_words(way: JsonValue) -> str:
-    state = text_member(way, "state")
-    if state == "off" and member(way, "isChosen"):
+def _state_words(way: api.WayStatus) -> str:
+    if way.state == "off" and way.is_chosen:
         return _("waiting")
-    return _("works") if state == "ready" and member(way, "uses") else _STATES[state]
+    return _("works") if way.state == "ready" and way.uses else _STATES[way.state]
 
 
-def _evidence(way: JsonValue, names: Names) -> list[str]:
-    """Return how much a way is used."""
-    if member(way, "limit"):
-        used, limit = size_member(way, "usedBytes"), size_member(way, "limit")
+def _usage_lines(way: api.WayStatus, names: Names) -> list[str]:
+    if isinstance(way, api.IntroducerWay) and way.limit:
+        used, limit = WORDS.size(way.used_bytes), WORDS.size(way.limit)
         return [_("{used} of {limit} used today").format(used=used, limit=limit)]
-    lines = [
-        _("{name} last came in this way: {time}").format(
-            name=names.name(text_member(use, "peer")),
-            time=WORDS.ago(number_member(use, "at"), time.time()),
-        )
-        + (" (IPv6)" if member(use, "way") == "ipv6" else "")
-        for use in list_member(way, "uses")
-    ]
-    return lines or ([_("No friend has used it yet.")] if member(way, "addresses") else [])
+    if way.addresses and not way.uses:
+        return [_("No friend has used it yet.")]
+    return [_use_words(use, names) for use in way.uses]
+
+
+def _use_words(use: api.LastUse, names: Names) -> str:
+    words = _("{name} last came in this way: {time}").format(
+        name=names.name(use.peer), time=WORDS.ago(use.at, time.time())
+    )
+    return f"{words} (IPv6)" if use.way == "ipv6" else words
 
 
 def print_rows(out: Output, rows: list[tuple[str, str]]) -> None:
@@ -84,16 +79,14 @@ def print_rows(out: Output, rows: list[tuple[str, str]]) -> None:
 @command("status", examples=("lichen reach status", "lichen reach status --json | jq .mapping"))
 async def status_command(session: Session) -> None:
     """Show how friends can reach this peer, and which way one of them has used."""
-    ways = await _show(session, tuple(_TITLES), "lichen.reach")
-    if not any(member(ways, name, "isChosen") for name in _TITLES):
+    ways = await _show(session, api.GetReach(), *_TITLES)
+    if not ways.chosen():
         session.out.info(_("To choose a way: lichen reach --help"))
 
 
-async def _show(
-    session: Session, shown: tuple[str, ...], method: str, *args: JsonValue
-) -> JsonValue:
+async def _show(session: Session, request: api.GetReach | api.SetReach, *shown: str) -> api.Ways:
     async with session.client() as client:
-        ways = await client.call(method, *args)
+        ways = await request.call(client)
         session.out.end_progress()
         if session.out.is_json:
             session.out.line_of_json(ways)
@@ -103,14 +96,14 @@ async def _show(
     return ways
 
 
-async def _choose(session: Session, way: str, is_on: bool, **options: JsonValue) -> Exit:
-    choice = {"way": way, "on": is_on, "waitS": WAIT_S, **options}
-    if is_on and session.out.is_error_tty:
+async def _choose(session: Session, request: api.SetReach) -> Exit:
+    if request.on and session.out.is_error_tty:
         session.out.progress(_("Trying…"))
-    now = member(await _show(session, (way,), "lichen.setReach", choice), way)
-    if member(now, "addresses"):
+    ways = await _show(session, request, request.way)
+    way = ways.by_name()[request.way]
+    if way.addresses:
         session.out.info(_("Next: lichen invite friend"))
-    elif member(now, "state") in {"trying", "failed"}:
+    elif way.state in {"trying", "failed"}:
         session.out.info(_("Lichen keeps trying until you switch this off."))
         return Exit.UNREACHABLE
     return Exit.DONE
@@ -123,13 +116,13 @@ async def on_command(session: Session) -> Exit:
     Friends learn your home address, and anybody who scans it finds the port. Exit code 5 if the
     running peer got no address; the choice is saved all the same.
     """
-    return await _choose(session, "mapping", True)
+    return await _choose(session, api.SetReach("mapping", on=True, wait_s=WAIT_S))
 
 
 @command("off", examples=("lichen reach off",))
 async def off_command(session: Session) -> Exit:
     """Close the port in the router again. The other ways have the option --off."""
-    return await _choose(session, "mapping", False)
+    return await _choose(session, api.SetReach("mapping", on=False, wait_s=WAIT_S))
 
 
 @command(
@@ -158,7 +151,10 @@ async def onion_command(
     peer got no address; the choice is saved all the same.
     """
     file = password_file and absolute_path(Path(password_file))
-    return await _choose(session, "onion", not is_off, control=control, passwordFile=file)
+    request = api.SetReach(
+        "onion", on=not is_off, wait_s=WAIT_S, control=control, password_file=file
+    )
+    return await _choose(session, request)
 
 
 @command(
@@ -172,12 +168,16 @@ async def introduce_command(session: Session, limit: str | None, is_off: bool) -
 
     You see who talks to whom and how much, but not what they say.
     """
-    return await _choose(session, "introducer", not is_off, limit=limit)
+    return await _choose(session, api.SetReach("introducer", on=not is_off, limit=limit))
 
 
 reach_command = command_group(
     "reach",
     _("Let friends connect to you without a server."),
-    *(status_command, on_command, off_command, onion_command, introduce_command),
+    status_command,
+    on_command,
+    off_command,
+    onion_command,
+    introduce_command,
     default="status",
 )

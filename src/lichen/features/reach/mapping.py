@@ -28,7 +28,8 @@ RETRY_S = 60.0  # after a failure: a router needs about as long to restart
 RENEW_S_MIN = 2.0  # whatever lifetime the router grants
 REMOVE_S_MAX = 1.0  # the exit waits for this; what is not removed expires
 
-PORT_SETTING, NONCE_SETTING = "mapping-port", "mapping-nonce"
+PORT_SETTING = "mapping-port"
+NONCE_SETTING = "mapping-nonce"
 
 _EXPLANATIONS = {
     "proxy": N_("With a proxy, your router is not asked: that would reveal where you are."),
@@ -54,13 +55,17 @@ async def keep_mapped(context: Context, port: int, report: Report) -> None:
     The cause is that of IPv4: ``pcp``, ``nat-pmp``, ``upnp``, ``public`` for a machine that needs
     no mapping, or why there is none. An IPv6 address comes last, and alone makes the way ready.
     """
-    states = [WayState("trying"), WayState("trying")]
-    report(states[0])
+    ipv4 = ipv6 = WayState("trying")
+    report(ipv4)
 
     def update(is_ipv6: bool, state: WayState) -> None:
-        before = _join(*states)
-        states[is_ipv6] = state
-        if (joined := _join(*states)) != before:
+        nonlocal ipv4, ipv6
+        before = _join(ipv4, ipv6)
+        if is_ipv6:
+            ipv6 = state
+        else:
+            ipv4 = state
+        if (joined := _join(ipv4, ipv6)) != before:
             report(joined)
 
     async with asyncio.TaskGroup() as tasks:
@@ -103,7 +108,8 @@ class _Lease:
         host = global_ipv6() if self._is_ipv6 else source_address(WORLD[0])
         if self._context.route.proxy is not None:
             raise RefusalError("proxy")
-        if self._context.settings.host not in {"", host, (EVERY_IPV4, EVERY_IPV6)[self._is_ipv6]}:
+        every_host = EVERY_IPV6 if self._is_ipv6 else EVERY_IPV4
+        if self._context.settings.host not in {"", host, every_host}:
             raise RefusalError("not-listening")
         if not host:
             raise RefusalError("no-gateway")

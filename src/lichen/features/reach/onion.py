@@ -80,7 +80,7 @@ async def keep_onion(context: Context, _port: int, report: Report) -> None:
 
 
 class _OnionListener:
-    """The port on loopback to which Tor passes connections, which tells them from all others."""
+    """A separate port on loopback for Tor, so that connections through the onion are recognized."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -148,7 +148,7 @@ async def _serve(context: Context, listener: _OnionListener) -> AsyncGenerator[W
 
 
 async def _find_tor(context: Context) -> Control:
-    """Return the first control connection that lets us in, or raise the most telling error."""
+    """Return the first control connection that authenticates, or raise the most specific error."""
     chosen, file = (context.store.local.setting(each) for each in (CONTROL, PASSWORD_FILE))
     faults = []
     for place in [chosen] if isinstance(chosen, str) else USUAL_CONTROLS:

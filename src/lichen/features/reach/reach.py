@@ -9,12 +9,12 @@ from collections.abc import Callable
 from contextlib import suppress
 from pkgutil import resolve_name
 
-import msgspec
+from msgspec.structs import asdict
 
-from lichen.features.reach.addresses import Addresses, Use
+from lichen.features.reach import api
+from lichen.features.reach.addresses import Addresses
 from lichen.features.reach.introducer import Introducer
 from lichen.features.reach.way import Way, WayState
-from lichen.feed.message import FeedId
 from lichen.feed.rooms import room_of
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
@@ -22,6 +22,7 @@ from lichen.node.runtime.context import Context
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
+from lichen.node.values import phrase_json
 from lichen.words import N_
 
 END_S_MAX = 2.0  # for a way to undo what it has set up; the exit waits this long
@@ -38,21 +39,6 @@ _PROXY = N_("With a proxy, only Tor is used. This way could show where you are."
 _BROKEN = N_("Something went wrong inside Lichen. It tries again in a minute.")
 _USED_UP = N_("Today's limit is used up.")
 _NOT_RUNNING = N_("This starts when your Lichen runs.")
-
-
-class WayStatus(msgspec.Struct, frozen=True):
-    """What the owner is told about a way."""
-
-    is_chosen: bool
-    now: WayState
-    """Its state is ``off`` for a chosen way, too, while it has to wait: see the cause."""
-    uses: dict[str, Use] = {}
-    """The evidence that it works. The mapping has one for IPv4 and one for ``ipv6``."""
-    through: tuple[FeedId, ...] = ()
-    """The friends who introduce this peer."""
-    limit: int | None = None
-    """The bytes a day that this peer passes on for friends."""
-    used_bytes: int = 0
 
 
 class _Runner:
@@ -135,7 +121,7 @@ class Reach(Part):
         await asyncio.gather(*(each.task for each in self._runners.values() if each.task))
 
     def on_network_change(self) -> None:
-        """Ask the router again, after sleep or on another network. Tor sees to the onion."""
+        """Ask the router again, after sleep or on another network. Tor reconnects by itself."""
         self._apply(restarted="mapping")
 
     async def choose(self, name: str, is_on: bool, *, has_changed: bool = False) -> None:
@@ -160,32 +146,44 @@ class Reach(Part):
         """Wait briefly while a way is trying."""
         await self._wait(timeout_s, name, lambda _state: False)
 
-    def status(self) -> dict[str, WayStatus]:
-        """Return ``mapping``, ``onion``, ``friends`` (who introduce us) and ``introducer``."""
-        used, serving = self.addresses.used(), self.introducer.status()
-
-        def describe(name: str, state: WayState, *kinds: str) -> WayStatus:
-            is_chosen = self._is_chosen(name)
-            if self._is_barred(name):
-                state = WayState("off", (), "proxy", _PROXY)
-            elif not is_chosen:
-                state = WayState("off")
-            elif not self._port:
-                state = WayState("off", (), "not-running", _NOT_RUNNING)
-            uses = {kind: used[kind] for kind in kinds if kind in used}
-            return WayStatus(
-                is_chosen, state, uses, tuple(filter(None, map(room_of, state.addresses)))
-            )
-
+    def status(self) -> api.Ways:
+        """Return the state of all ways."""
+        serving = self.introducer.status()
         own = WayState("off", (), "limit", _USED_UP) if serving.is_used_up else WayState("ready")
-        return {
-            "mapping": describe("mapping", self._runners["mapping"].state, "mapping", "ipv6"),
-            "onion": describe("onion", self._runners["onion"].state, "onion"),
-            "friends": describe("friends", WayState("ready", serving.addresses), "introducer"),
-            "introducer": msgspec.structs.replace(
-                describe("introducer", own), limit=serving.limit, used_bytes=serving.used_bytes
+        introducer = self._status_of("introducer", own)
+        friends = self._status_of("friends", WayState("ready", serving.addresses), "introducer")
+        through = tuple(peer for address in friends.addresses if (peer := room_of(address)))
+        return api.Ways(
+            mapping=self._status_of("mapping", self._runners["mapping"].state, "mapping", "ipv6"),
+            onion=self._status_of("onion", self._runners["onion"].state, "onion"),
+            friends=api.FriendsWay(**asdict(friends), through=through),
+            introducer=api.IntroducerWay(
+                **asdict(introducer), limit=serving.limit, used_bytes=serving.used_bytes
             ),
-        }
+        )
+
+    def _status_of(self, name: str, state: WayState, *kinds: str) -> api.WayStatus:
+        """Return the status of a way, with the last use of these kinds of address."""
+        is_chosen = self._is_chosen(name)
+        if self._is_barred(name):
+            state = WayState("off", (), "proxy", _PROXY)
+        elif not is_chosen:
+            state = WayState("off")
+        elif not self._port:
+            state = WayState("off", (), "not-running", _NOT_RUNNING)
+        explanation = state.explanation or ""
+        used = self.addresses.used()
+        return api.WayStatus(
+            is_chosen=is_chosen,
+            state=state.state,
+            addresses=state.addresses,
+            cause=state.cause,
+            explanation=str(explanation),
+            phrases={"explanation": phrase_json(explanation)},
+            uses=tuple(
+                api.LastUse(kind, use.peer, use.at_s) for kind in kinds if (use := used.get(kind))
+            ),
+        )
 
     def _is_chosen(self, name: str) -> bool:
         if name in WAYS:

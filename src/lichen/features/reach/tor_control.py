@@ -64,7 +64,7 @@ class Control:
         self._writer = writer
 
     def close(self) -> None:
-        """Hang up, at which Tor removes the services that were added here."""
+        """Close the connection. Tor then removes the services that were added through it."""
         self._writer.transport.abort()
 
     async def read_line(self, ends_at: float | None = None) -> bytes:

@@ -5,18 +5,18 @@ by itself, and undoes what it has set up before it ends. A change of network res
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Literal
 
 import msgspec
 
+from lichen.features.reach.api import State
 from lichen.node.runtime.context import Context
 from lichen.words import Phrase
 
 
 class WayState(msgspec.Struct, frozen=True):
-    """How far a way has got."""
+    """The state that a running way reports."""
 
-    state: Literal["off", "trying", "ready", "failed"]
+    state: State
     addresses: tuple[str, ...] = ()
     """The multiserver addresses that friends can dial."""
     cause: str = ""
