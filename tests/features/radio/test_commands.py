@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from commanding import run_command
 
+from lichen.features.radio.api import AddRadio, Setup
 from lichen.features.radio.setup import parse_setup
-from lichen.features.radio.status import Setup
 from lichen.node.errors import ApiError
 
 TYPED = {"device": "127.0.0.1:1", "bitrate": "1200", "duty": "10"}
@@ -43,7 +43,9 @@ def test_a_modem_is_added_changed_and_removed(tmp_path: Path) -> None:
 
 def test_numbers_are_read_as_people_type_them() -> None:
     typed = {"bitrate": "1,200 bit/s", "duty": "0,100 %", "baud": "9 600", "keyingMs": "300MS"}
-    assert parse_setup(TYPED | typed) == Setup("127.0.0.1:1", 1200, 0.1, "", 9600, 300)
+    assert parse_setup(AddRadio.parse([TYPED | typed])) == Setup(
+        "127.0.0.1:1", 1200, 0.1, "", 9600, 300
+    )
 
 
 @pytest.mark.parametrize(
@@ -63,4 +65,4 @@ def test_numbers_are_read_as_people_type_them() -> None:
 )
 def test_a_wrong_setting_is_refused_with_its_cause(typed: dict[str, str], cause: str) -> None:
     with pytest.raises(ApiError, match=cause):
-        parse_setup(TYPED | typed)
+        parse_setup(AddRadio.parse([TYPED | typed]))

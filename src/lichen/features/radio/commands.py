@@ -8,13 +8,11 @@ import click
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.members import member, number_member, text_member
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
-from lichen.features.radio import status as texts
-from lichen.features.radio.status import ModemStatus, parse_status
+from lichen.features.radio import api, texts
 
 
 @command(
@@ -33,30 +31,48 @@ from lichen.features.radio.status import ModemStatus, parse_status
 @click.option(
     "--baud",
     metavar="N",
-    default=str(texts.BAUD),
+    default=str(api.BAUD),
     show_default=True,
     help=_("Speed of the serial port"),
 )
 @click.option(
     "--keying-ms",
     metavar="N",
-    default=str(texts.KEYING_MS),
+    default=str(api.KEYING_MS),
     show_default=True,
     help=_("The milliseconds that each transmission takes besides its data."),
 )
-async def add_command(session: Session, listen_only: bool, keying_ms: str, **typed: str) -> None:
+async def add_command(
+    session: Session,
+    *,
+    device: str,
+    bitrate: str,
+    duty: str | None,
+    listen_only: bool,
+    call: str | None,
+    baud: str,
+    keying_ms: str,
+) -> None:
     """Add a KISS modem, or change its settings. DEVICE is a serial port or HOST:PORT."""
+    request = api.AddRadio(
+        device=device,
+        bitrate=bitrate,
+        duty=duty or "",
+        listen_only=listen_only,
+        call_sign=call or "",
+        baud=baud,
+        keying_ms=keying_ms,
+    )
     async with session.client() as client:
-        options = {**typed, "listenOnly": listen_only, "keyingMs": keying_ms}
-        added = await client.call("lichen.addRadio", options)  # type: ignore[arg-type]
-        status = parse_status(await client.call("lichen.radio"))
+        added = await request.call(client)
+        status = await api.GetRadio().call(client)
     out = session.out
-    out.value(added, text_member(added, "device"))
+    out.value(added, added.device)
     out.flush()
-    if member(added, "duty"):
+    if added.duty:
         out.info(WORDS.translate(texts.CARRIES))
-        if member(added, "call"):
-            count = texts.count_encrypted(int(number_member(added, "encrypted")))
+        if added.call:
+            count = texts.count_encrypted(added.encrypted)
             out.alert(f"{WORDS.translate(texts.WAITS_BEHIND)} {WORDS.translate(count)}")
         if not status.is_allowed:
             out.info(_not_allowed())
@@ -67,8 +83,8 @@ async def add_command(session: Session, listen_only: bool, keying_ms: str, **typ
 @click.argument("device", default="")
 async def remove_command(session: Session, device: str) -> None:
     """Remove a modem. Your consent stays, so other stations still send your messages."""
-    removed = await session.call("lichen.removeRadio", device)
-    session.out.value(removed, text_member(removed, "device"))
+    removed = await session.ask(api.RemoveRadio(device))
+    session.out.value(removed, removed.device)
 
 
 @command("allow", examples=("lichen radio allow", "lichen radio allow --withdraw"))
@@ -78,13 +94,14 @@ async def allow_command(session: Session, withdraw: bool, yes: bool) -> Exit:
     """Publish your consent that any station may send your messages. You need no modem."""
     out = session.out
     if not withdraw:
-        (out.info if yes else out.warning)("\n".join(map(WORDS.translate, texts.DISCLOSURES)))
+        show = out.info if yes else out.warning
+        show("\n".join(map(WORDS.translate, texts.DISCLOSURES)))
         if not yes and not out.can_ask():
             raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
         if not yes and not out.confirm(_("Allow your messages on air?")):
             out.info(_("Nothing was published."))
             return Exit.REFUSED
-    answer = await session.call("lichen.allowRadio", not withdraw)
+    answer = await session.ask(api.AllowRadio(not withdraw))
     out.value(answer, WORDS.translate(texts.WITHDRAWAL if withdraw else texts.ALLOWED))
     return Exit.DONE
 
@@ -92,12 +109,13 @@ async def allow_command(session: Session, withdraw: bool, yes: bool) -> Exit:
 @command("status", examples=("lichen radio status", "lichen radio status --json"))
 async def status_command(session: Session) -> None:
     """Show each modem, the stations heard, the airtime used, and what is waiting."""
+    out = session.out
     async with session.client() as client:
-        answer, names = await client.call("lichen.radio"), Names(client)
-        status, out = parse_status(answer), session.out
+        status = await api.GetRadio().call(client)
         if out.is_json:
-            out.line_of_json(answer)
+            out.line_of_json(status)
             return
+        names = Names(client)
         await names.learn(w.feed for each in status.modems for w in each.outgoing + each.incoming)
     out.text(WORDS.translate(texts.ALLOWED) if status.is_allowed else _not_allowed())
     for modem in status.modems:
@@ -110,7 +128,7 @@ def _not_allowed() -> str:
     return f"{WORDS.translate(texts.NOT_ALLOWED)} {_('See: lichen radio allow')}"
 
 
-def _lines(modem: ModemStatus, names: Names, out: Output) -> Iterator[str]:
+def _lines(modem: api.ModemStatus, names: Names, out: Output) -> Iterator[str]:
     now = time.time()
     title = safe_line(f"{modem.device} {modem.call}")
     yield f"{out.style(title, 'bold')}  {modem.bitrate} bit/s  {modem.describe(WORDS)}"
@@ -126,5 +144,8 @@ def _lines(modem: ModemStatus, names: Names, out: Output) -> Iterator[str]:
 radio_command = command_group(
     "radio",
     _("Exchange messages over a radio modem."),
-    *(add_command, remove_command, allow_command, status_command),
+    add_command,
+    remove_command,
+    allow_command,
+    status_command,
 )

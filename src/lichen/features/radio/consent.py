@@ -48,7 +48,8 @@ class Consents:
                     case {"type": "radio", "allowed": bool(is_allowed)}:
                         its = changes.get(stored.feed, [])
                         is_new = not its or stored.sequence > its[-1]  # the newest are read twice
-                        if is_new and is_allowed != len(its) % 2:
+                        was_allowed = len(its) % 2 == 1
+                        if is_new and is_allowed != was_allowed:
                             changes.setdefault(stored.feed, its).append(stored.sequence)
             # In this order, so that ``covered`` in another thread never misses a withdrawal.
             self.changes = changes

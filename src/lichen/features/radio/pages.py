@@ -1,14 +1,15 @@
 """Network → Radio: the modems with their stations, their settings, and consent."""
 
 from lichen.api.client import OfflineClient
-from lichen.features.radio import has_radio, radios_of
+from lichen.appkit.forms import form_page, read_form
+from lichen.features.radio import api, has_radio, radios_of
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, Watch, digest_of
 from lichen.node.later import later
 
 PATH = "/network/radio"
-_texts = later("lichen.features.radio.status")
+_texts = later("lichen.features.radio.texts")
 
 
 def summary(visit: OwnVisit) -> list[tuple[str, str, str]]:
@@ -21,7 +22,7 @@ def summary(visit: OwnVisit) -> list[tuple[str, str, str]]:
     ]
 
 
-async def show_radio(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+async def show_radio(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the modems and the consent."""
     radios = radios_of(visit.service)
     status = await radios.status()
@@ -29,6 +30,7 @@ async def show_radio(visit: OwnVisit, error: ApiError | None = None) -> Answer:
     data = {
         "status": status,
         "texts": _texts,
+        "defaults": api.AddRadio,  # callable, so that the JSON twin omits it
         "encrypted": await radios.count_encrypted() if has_call else 0,
         "faces": await visit.peer.faces(
             {each.feed for modem in status.modems for each in modem.outgoing + modem.incoming}
@@ -62,24 +64,32 @@ async def watch_radio(visit: OwnVisit) -> JsonValue:
 
 
 async def act_on_radio(visit: OwnVisit) -> Answer:
-    """Do what the form's button says."""
-    call, form = OfflineClient(visit.service).call, visit.form
-    try:
-        match form.get("act"):
-            case "add":
-                chosen: dict[str, JsonValue] = {**form}
-                if "listenOnly" in form:
-                    chosen |= {"listenOnly": True, "duty": None}
-                await call("lichen.addRadio", chosen)
-            case "remove":
-                await call("lichen.removeRadio", form.get("device", ""))
-            case "allow" | "withdraw" as act:
-                await call("lichen.allowRadio", act == "allow")
-    except ApiError as error:
-        return await show_radio(visit, error)
+    """Add or remove a modem, or give or withdraw consent. Raises ApiError."""
+    client = OfflineClient(visit.service)
+    match visit.form.get("act"):
+        case "add":
+            await _read_settings(visit).call(client)
+        case "remove":
+            await read_form(visit, api.RemoveRadio, "device").call(client)
+        case "allow" | "withdraw" as act:
+            await api.AllowRadio(act == "allow").call(client)
     return Moved(PATH)
 
 
-PAGES = (Page(PATH, show_radio), Page(PATH, act_on_radio, "POST"))
+def _read_settings(visit: OwnVisit) -> api.AddRadio:
+    form = visit.form
+    is_listening = "listenOnly" in form
+    return api.AddRadio(
+        device=form.get("device", ""),
+        bitrate=form.get("bitrate", ""),
+        duty="" if is_listening else form.get("duty", ""),
+        listen_only=is_listening,
+        call_sign=form.get("call", ""),
+        baud=form.get("baud", ""),
+        keying_ms=form.get("keyingMs", ""),
+    )
+
+
+PAGES = form_page(PATH, show_radio, act_on_radio)
 WATCHES = (Watch("web.radio", watch_radio, is_polled=True),)
 PRIVATE_PAGES = (PATH,)

@@ -8,11 +8,11 @@ from functools import cached_property, partial
 import msgspec
 
 from lichen.features.radio import SETTING
+from lichen.features.radio.api import ModemStatus, RadioStatus, Setup
 from lichen.features.radio.consent import TYPE, Consents
 from lichen.features.radio.feeds import Replicated, is_encrypted
 from lichen.features.radio.ledger import Ledger, Spent
 from lichen.features.radio.modem import parse_device
-from lichen.features.radio.status import ModemStatus, RadioStatus, Setup
 from lichen.features.radio.transceiver import Transceiver
 from lichen.gossip.radio.budget import HOUR_S, Budget
 from lichen.node.errors import ApiError, store_errors
@@ -26,9 +26,10 @@ from lichen.store.origin import ORIGIN_FILE
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
 
-REST_S_MIN, REST_S_MAX = 0.02, 2.0
+REST_S_MIN = 0.02
+REST_S_MAX = 2.0
 REST_FACTOR = 20
-"""After looking for changes, the pause is so many times as long, to leave a large sync its time."""
+"""The pause after a search for changes, as a multiple of its duration, so that a sync goes on."""
 
 
 class Radios(Part):
@@ -42,7 +43,7 @@ class Radios(Part):
         self._watching: asyncio.Task[None] | None = None
         self._lock = asyncio.Lock()
         self._counted = 0, 0
-        """Up to which sequence the own feed has how many encrypted messages."""
+        """The last own sequence that was examined, and the count of encrypted messages up to it."""
 
     @cached_property
     def _ledger(self) -> Ledger:
@@ -144,7 +145,8 @@ class Radios(Part):
         if self._watching is not None and not but:
             self._watching.cancel()
             await asyncio.wait([self._watching])
-            self._watching, self._context.shell.on_handled = None, lambda: None
+            self._watching = None
+            self._context.shell.on_handled = lambda: None
 
     async def _change(self, setups: dict[str, Setup]) -> None:
         saved = to_json([*setups.values()])
@@ -190,7 +192,7 @@ class Radios(Part):
         return running.status(stopped) if running else stopped
 
     def _was_just_restored(self) -> bool:
-        """Return whether the folder was made in the last hour, for messages that are older."""
+        """Return whether the folder was made in the last hour, but has older messages."""
         with suppress(OSError):
             made_s = (self._context.home.directory / ORIGIN_FILE).stat().st_mtime
             is_recent = time.time() - made_s < HOUR_S

@@ -1,60 +1,40 @@
-"""The methods for radio modems, and for the owner's consent to radio."""
+"""The methods for radio modems, and for the owner's consent to radio.
 
-import msgspec
+A peer imports this module when it lists or searches its methods, so modems are imported on use.
+"""
 
-from lichen.api.call import OwnCall
-from lichen.features.radio.radios import Radios
-from lichen.features.radio.setup import parse_setup
-from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
-from lichen.node.interface.app import Method, answer
-from lichen.node.values import to_json
-from lichen.words import N_
+from msgspec.structs import asdict
+
+from lichen.api.call import own_methods
+from lichen.features.radio import api, radios_of
+from lichen.node.runtime.service import Service
 
 
-async def status(call: OwnCall) -> JsonValue:
-    """Return ``{isAllowed, modems}``: the owner's consent, and each modem's settings and state.
-
-    ``state`` is ``stopped``, ``connecting``, ``ready``, ``listening``, or ``failed`` with a
-    ``fault``. ``airtimeS`` of ``airtimeSMax`` are used, until ``resumesAt`` if something waits for
-    that. ``stations`` are ``{number, call, heardAt, frames}``. ``outgoing`` and ``incoming`` are
-    ``{feed, count, since, reason}``, where the reason is ``queued``, ``budget``, ``modem``,
-    ``withheld``, ``too-far`` or ``unanswered``. Times are Unix times.
-    """
-    return to_json(await Radios.of(call.service).status())
+async def get_radio(service: Service, _request: api.GetRadio) -> api.RadioStatus:
+    """Return the consent and the modems. Raises ApiError."""
+    return await radios_of(service).status()
 
 
-async def add(call: OwnCall) -> JsonValue:
-    """Add a modem or change it. Takes ``{device, bitrate, duty, call, baud, keyingMs}``.
+async def add_radio(service: Service, request: api.AddRadio) -> api.AddedModem:
+    """Add a modem, or change its settings. Raises ApiError."""
+    from lichen.features.radio.setup import parse_setup  # noqa: PLC0415 (most peers have no modem)
 
-    ``duty`` is the percentage of any hour in which it may send; ``listenOnly: true`` replaces it.
-    Returns the settings, with ``encrypted``: how many own messages its call sign keeps off the air.
-    """
-    radios, setup = Radios.of(call.service), parse_setup(call.options())
+    setup = parse_setup(request)
+    radios = radios_of(service)
     await radios.add(setup)
-    count = await radios.count_encrypted() if setup.call and setup.duty else 0
-    return to_json({**msgspec.to_builtins(setup), "encrypted": count})
+    encrypted = await radios.count_encrypted() if setup.call and setup.duty else 0
+    return api.AddedModem(**asdict(setup), encrypted=encrypted)
 
 
-async def remove(call: OwnCall) -> JsonValue:
-    """Remove the modem with this device, or the only one, and return its settings."""
-    return to_json(await Radios.of(call.service).remove(str(call.arg() or "")))
+async def remove_radio(service: Service, request: api.RemoveRadio) -> api.Setup:
+    """Remove a modem. Raises ApiError."""
+    return await radios_of(service).remove(request.device)
 
 
-async def allow(call: OwnCall) -> JsonValue:
-    """Publish consent to radio (true) or its withdrawal (false); return ``{isAllowed}``.
-
-    Consent covers all earlier messages. Nothing is published if nothing would change.
-    """
-    if not isinstance(chosen := call.arg(), bool):
-        raise ApiError("usage", N_("{method} takes true or false.", method="lichen.allowRadio"))
-    await Radios.of(call.service).allow(chosen)
-    return {"isAllowed": chosen}
+async def allow_radio(service: Service, request: api.AllowRadio) -> api.RadioConsent:
+    """Publish consent or its withdrawal. Raises ApiError."""
+    await radios_of(service).allow(request.is_allowed)
+    return api.RadioConsent(request.is_allowed)
 
 
-METHODS: dict[str, Method] = {
-    "lichen.radio": answer(status, reads="always"),
-    "lichen.addRadio": answer(add),
-    "lichen.removeRadio": answer(remove),
-    "lichen.allowRadio": answer(allow),
-}
+METHODS = own_methods(get_radio, add_radio, remove_radio, allow_radio)

@@ -2,11 +2,9 @@
 
 import math
 import re
-from collections.abc import Mapping
 
+from lichen.features.radio.api import BAUD, KEYING_MS, AddRadio, Setup
 from lichen.features.radio.modem import parse_device
-from lichen.features.radio.status import BAUD, KEYING_MS, Setup
-from lichen.feed.canonical import JsonValue
 from lichen.gossip.radio.budget import HOUR_S, airtime_max
 from lichen.gossip.radio.interface import Channel
 from lichen.node.errors import ApiError
@@ -17,11 +15,13 @@ _UNIT = re.compile(r"\s|%$|ms$|bits?/s$|bps$|baud$|bd$")
 _THOUSANDS = re.compile(r"[1-9][0-9]{0,2}(\.[0-9]{3})+")
 
 
-def parse_setup(options: Mapping[str, JsonValue]) -> Setup:
+def parse_setup(request: AddRadio) -> Setup:
     """Return settings in normal form. Raises ApiError."""
-    typed = {name: "" if value is None else str(value).strip() for name, value in options.items()}
-    duty, call = typed.get("duty", ""), typed.get("call", "")
-    if (options.get("listenOnly") is True) == bool(duty):
+    duty = str(request.duty).strip()
+    call = request.call_sign.strip()
+    baud = str(request.baud).strip() or str(BAUD)
+    keying_ms = str(request.keying_ms).strip() or str(KEYING_MS)
+    if request.listen_only == bool(duty):
         raise ApiError(
             "usage",
             N_("Choose either a share of airtime or listening only."),
@@ -33,12 +33,12 @@ def parse_setup(options: Mapping[str, JsonValue]) -> Setup:
         words = N_("{call} is not a call sign such as DL1ABC or DL1ABC-7.", call=call)
         raise ApiError("usage", words) from None
     setup = Setup(
-        parse_device(typed.get("device", "")),
-        round(_number(typed.get("bitrate", ""), N_("Speed on air"), 10, 10**7)),
-        _number(duty or "0", N_("Share of airtime"), 0, 100),
-        call,
-        round(_number(typed.get("baud") or str(BAUD), N_("Speed of the serial port"), 50, 10**7)),
-        round(_number(typed.get("keyingMs") or str(KEYING_MS), N_("Keying time"), 0, 10_000)),
+        device=parse_device(request.device.strip()),
+        bitrate=round(_number(str(request.bitrate).strip(), N_("Speed on air"), 10, 10**7)),
+        duty=_number(duty or "0", N_("Share of airtime"), 0, 100),
+        call=call,
+        baud=round(_number(baud, N_("Speed of the serial port"), 50, 10**7)),
+        keying_ms=round(_number(keying_ms, N_("Keying time"), 0, 10_000)),
     )
     least = math.ceil(airtime_max(channel_of(setup)) / HOUR_S * 10_000) / 100
     if 0 < setup.duty < least:

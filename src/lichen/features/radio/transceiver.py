@@ -7,11 +7,11 @@ from collections.abc import Awaitable, Callable, Iterable
 
 import msgspec
 
+from lichen.features.radio.api import ModemStatus, Setup, StationHeard, Waiting
 from lichen.features.radio.feeds import Replicated, StationFeeds
 from lichen.features.radio.ledger import Spent
 from lichen.features.radio.modem import Modem
 from lichen.features.radio.setup import channel_of
-from lichen.features.radio.status import ModemStatus, Setup, StationHeard, Waiting
 from lichen.feed.message import FeedId
 from lichen.gossip.radio import interface
 from lichen.gossip.radio.frames import Part, parse_frame, tag_of
@@ -84,7 +84,7 @@ class Transceiver:
         await self._task
 
     def status(self, stopped: ModemStatus) -> ModemStatus:
-        """Add to the status that the modem would have without a running peer."""
+        """Return ``stopped`` with the state and the counts of the running station."""
         status, fault = self._station.status(self._loop.time()), self._fault or self._modem.fault
         began = time.time() - self._loop.time()
 

@@ -1,30 +1,20 @@
-"""The settings and the status of modems, and the texts on them that page and commands share."""
+"""The requests and results of radio. Every web app imports them, so they import no modem."""
+
+from collections.abc import Sequence
+from typing import Self
 
 import msgspec
 
+from lichen.api.requests import Number, OwnRequest, Record
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.words import N_, N_many, Phrase, Words, parse_phrase
+from lichen.node.interface.requests import members_in
+from lichen.words import N_, N_many, Words, parse_phrase
 
 BAUD = 115_200
 """The usual speed of the serial port of a LoRa board."""
 KEYING_MS = 450
 """What Dire Wolf adds to each transmission."""
-CARRIES = N_("Listeners learn whose messages a station carries, and can find out where it stands.")
-DISCLOSURES = (
-    N_("Anybody in range can read all your public messages, the earlier ones too."),
-    N_("Private messages stay encrypted, but listeners learn who writes them, when and how much."),
-    CARRIES,
-    N_("Blocks do not keep listeners out, and what was heard cannot be recalled."),
-)
-"""What to say before consent."""
-ALLOWED = N_("Your messages may go on air.")
-WITHDRAWAL = N_("After a withdrawal, your later messages stay off the air. Earlier ones do not.")
-NOT_ALLOWED = N_("Your own messages do not go on air until you allow it.")
-WAITS_BEHIND = N_(
-    "With a call sign nothing encrypted is sent. Over radio, your messages wait at the first "
-    "private message or bookmark that a listener lacks."
-)
 _STATES = {
     "stopped": N_("Lichen is not running."),
     "connecting": N_("Connecting…"),
@@ -41,18 +31,26 @@ _REASONS = {
 }
 
 
-class Setup(msgspec.Struct, frozen=True, rename="camel"):
-    """The settings of one modem. ``duty`` is the percentage of airtime, 0 for listening only."""
+class Setup(Record, frozen=True):
+    """The settings of one modem."""
 
     device: str
     bitrate: int
     duty: float
+    """The percentage of any hour in which it may send; 0 for listening only."""
     call: str = ""
     baud: int = BAUD
     keying_ms: int = KEYING_MS
 
 
-class StationHeard(msgspec.Struct, frozen=True, rename="camel"):
+class AddedModem(Setup, frozen=True, kw_only=True):
+    """The settings of a modem that was just added or changed."""
+
+    encrypted: int
+    """How many own messages its call sign keeps off the air."""
+
+
+class StationHeard(Record, frozen=True):
     """Another station. It can claim any number and call sign."""
 
     number: int
@@ -66,13 +64,14 @@ class StationHeard(msgspec.Struct, frozen=True, rename="camel"):
         return self.call or f"#{self.number:04x}"
 
 
-class Waiting(msgspec.Struct, frozen=True):
-    """Messages of one feed that have not crossed yet."""
+class Waiting(Record, frozen=True):
+    """Messages of one feed that are still to be sent or received."""
 
     feed: FeedId
     count: int
     since: float
     reason: str
+    """``queued``, ``budget``, ``modem``, ``withheld``, ``too-far`` or ``unanswered``."""
 
     def describe(self, words: Words, now: float) -> str:
         """Return how many wait, for how long, and why."""
@@ -87,16 +86,19 @@ class Waiting(msgspec.Struct, frozen=True):
 
 
 class ModemStatus(Setup, frozen=True, kw_only=True):
-    """A modem and its station. Times are in seconds since 1970."""
+    """A modem and its station. Times are Unix times."""
 
     state: str
     """``stopped``, ``connecting``, ``ready``, ``listening``, or ``failed`` with a ``fault``."""
     fault: str = ""
     phrase: dict[str, object] | None = None
+    """The fault in a form that can be translated."""
     airtime_s: float
+    """The seconds used in the last hour, of ``airtimeSMax``."""
     airtime_s_max: float
     is_airtime_unknown: bool
     resumes_at: float | None = None
+    """When sending resumes, if something waits for airtime."""
     stations: tuple[StationHeard, ...] = ()
     outgoing: tuple[Waiting, ...] = ()
     incoming: tuple[Waiting, ...] = ()
@@ -127,18 +129,81 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
         return " ".join(map(words.translate, texts))
 
 
-class RadioStatus(msgspec.Struct, frozen=True, rename="camel"):
+class RadioStatus(Record, frozen=True):
     """The owner's consent, and all modems."""
 
     is_allowed: bool
     modems: tuple[ModemStatus, ...]
 
 
-def parse_status(answer: JsonValue) -> RadioStatus:
-    """Read the result of ``lichen.radio``."""
-    return msgspec.convert(answer, RadioStatus)
+class RadioConsent(Record, frozen=True):
+    """Whether the owner's messages may go on air."""
+
+    is_allowed: bool
 
 
-def count_encrypted(count: int) -> Phrase:
-    """Return the sentence that follows ``WAITS_BEHIND``."""
-    return N_many("You have {n} such message.", "You have {n} such messages.", count)
+class GetRadio(OwnRequest[RadioStatus]):
+    """Return the owner's consent, and each modem's settings and state."""
+
+    METHOD = "lichen.radio"
+    READS = "always"
+
+
+class AddRadio(OwnRequest[AddedModem]):
+    """Add a modem, or change its settings.
+
+    Needs ``device``, ``bitrate``, and either ``duty`` or ``listenOnly``. Numbers may be texts such
+    as ``1,200 bit/s``.
+    """
+
+    METHOD = "lichen.addRadio"
+
+    device: str = ""
+    """A serial port, or ``HOST:PORT``."""
+    bitrate: Number | str = ""
+    """The speed on air, in bit/s."""
+    duty: Number | str = ""
+    """The percentage of any hour in which it may send."""
+    listen_only: bool = False
+    call_sign: str = msgspec.field(default="", name="call")  # ``call`` sends a request
+    """The call sign, on amateur radio bands."""
+    baud: Number | str = BAUD
+    """The speed of the serial port."""
+    keying_ms: Number | str = KEYING_MS
+    """The milliseconds that each transmission takes besides its data."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Read each setting as a text, so that ``parse_setup`` can explain a wrong one."""
+        members = members_in(args, cls.POSITIONAL)
+        texts = {name: str(value) for name, value in members.items() if value is not None}
+        return super().parse([{**texts, "listenOnly": members.get("listenOnly") is True}])
+
+
+class RemoveRadio(OwnRequest[Setup], forbid_unknown_fields=True):
+    """Remove a modem, and return its settings."""
+
+    METHOD = "lichen.removeRadio"
+    POSITIONAL = ("device",)
+
+    device: str = ""
+    """May be omitted if there is only one modem."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Read a bare argument of any type as a text. Raises ApiError."""
+        if args and not isinstance(args[0], dict):
+            return cls(str(args[0] or ""))
+        return super().parse(args)
+
+
+class AllowRadio(OwnRequest[RadioConsent], forbid_unknown_fields=True):
+    """Publish consent to radio, or its withdrawal.
+
+    Consent covers all earlier messages. Nothing is published if nothing would change.
+    """
+
+    METHOD = "lichen.allowRadio"
+    POSITIONAL = ("isAllowed",)
+
+    is_allowed: bool

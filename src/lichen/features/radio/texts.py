@@ -1,0 +1,24 @@
+"""The texts on consent and call signs that the page and the commands share."""
+
+from lichen.words import N_, N_many, Phrase
+
+CARRIES = N_("Listeners learn whose messages a station carries, and can find out where it stands.")
+DISCLOSURES = (
+    N_("Anybody in range can read all your public messages, the earlier ones too."),
+    N_("Private messages stay encrypted, but listeners learn who writes them, when and how much."),
+    CARRIES,
+    N_("Blocks do not keep listeners out, and what was heard cannot be recalled."),
+)
+"""What to say before consent."""
+ALLOWED = N_("Your messages may go on air.")
+WITHDRAWAL = N_("After a withdrawal, your later messages stay off the air. Earlier ones do not.")
+NOT_ALLOWED = N_("Your own messages do not go on air until you allow it.")
+WAITS_BEHIND = N_(
+    "With a call sign nothing encrypted is sent. Over radio, your messages wait at the first "
+    "private message or bookmark that a listener lacks."
+)
+
+
+def count_encrypted(count: int) -> Phrase:
+    """Return the sentence that follows ``WAITS_BEHIND``."""
+    return N_many("You have {n} such message.", "You have {n} such messages.", count)
