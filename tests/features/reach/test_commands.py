@@ -15,8 +15,17 @@ ADDRESS = f"net:11.77.0.1:8008~shs:{ANA[1:45]}"
 
 
 def ways(**chosen: dict[str, Any]) -> dict[str, Any]:
+    off = {
+        "state": "off",
+        "addresses": [],
+        "cause": "",
+        "explanation": "",
+        "phrases": {},
+        "uses": [],
+    }
+    extra = {"friends": {"through": []}, "introducer": {"limit": None, "usedBytes": 0}}
     return {
-        name: {"isChosen": name in chosen, "state": "off", **chosen.get(name, {})}
+        name: {"isChosen": name in chosen, **off, **extra.get(name, {}), **chosen.get(name, {})}
         for name in ("mapping", "onion", "friends", "introducer")
     }
 

@@ -1,4 +1,4 @@
-"""The JSON twins do not say where the owner can be reached."""
+"""The page on the ways to be reached, and its JSON twin."""
 
 from typing import Any
 
@@ -21,5 +21,19 @@ def test_a_token_for_public_data_learns_nothing_of_the_ways(visit: Any) -> None:
             answer = await site.get(path, {"authorization": f"Bearer {token}"})
             assert not answer.is_server_error
             assert words not in answer.text, path
+
+    visit(scene)
+
+
+def test_the_form_switches_a_way_on_only_for_true(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        form = {"way": "introducer", "limit": "250 MB"}
+        for wrong in ({}, {"on": "no"}, {"on": "true", "limit": "lots"}):
+            refused = await site.post("/network/reach", form | wrong)
+            assert refused.status_code == 400
+            assert not (await site.call("lichen.reach"))["introducer"]["isChosen"]
+        assert 'value="lots"' in refused.text
+        assert (await site.post("/network/reach", form | {"on": "true"})).status_code == 303
+        assert "of 250 MB used today" in (await site.get("/network/reach")).text
 
     visit(scene)
