@@ -8,8 +8,7 @@ from contextlib import aclosing, closing
 from itertools import islice
 from pathlib import Path
 
-import msgspec
-
+from lichen.features.offline.api import ReadReport, Rejection, WriteReport
 from lichen.features.offline.formats import (
     Blob,
     BrokenBundleError,
@@ -20,7 +19,6 @@ from lichen.features.offline.formats import (
     write_bundle,
 )
 from lichen.feed.boxes.texts import read_recps
-from lichen.feed.canonical import JsonValue
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.feed.refs import blob_id_from_bytes, msg_key_bytes
@@ -107,18 +105,6 @@ def own_clock(context: Context, feeds: list[FeedId]) -> Clock:
     )
 
 
-class WriteReport(msgspec.Struct):
-    """The progress of writing a bundle."""
-
-    file: str
-    recipient: FeedId
-    feeds: int = 0
-    messages: int = 0
-    blobs: int = 0
-    bytes: int = 0
-    done: bool = False
-
-
 class BundleWriter:
     """Writes the messages that a friend would get over a connection, and their blobs.
 
@@ -172,7 +158,8 @@ class BundleWriter:
     def _runs(self, feed: FeedId) -> Iterator[list[bytes]]:
         store = self._service.store
         first, last = self._friend.feeds.get(feed, 0) + 1, self._service.shell.sendable(feed)
-        self._report.feeds += first <= last
+        if first <= last:
+            self._report.feeds += 1
         while first <= last:
             run = store.log.run(feed, first, last, limits.RUN_BYTES_MAX)
             has_key = self._service.format.has_key
@@ -210,35 +197,6 @@ class BundleWriter:
             yield Blob(blob, data)
 
 
-class Rejection(msgspec.Struct, frozen=True):
-    """The first rejected message of a feed."""
-
-    author: FeedId | None
-    sequence: int
-    reason: str
-
-
-class ReadReport(msgspec.Struct, rename="camel"):
-    """The progress of reading a bundle; docs/guides/scripting.md explains the members."""
-
-    file: str
-    maker: FeedId
-    recipient: FeedId
-    accepted: int = 0
-    duplicates: int = 0
-    unwanted: int = 0
-    gaps: int = 0
-    refused: int = 0
-    forks: int = 0
-    rejected: list[Rejection] = []
-    blobs: int = 0
-    blobs_refused: int = 0
-    blobs_too_large: int = 0
-    is_broken: bool = False
-    done: bool = False
-    paused: JsonValue = None
-
-
 class BundleReader:
     """Imports one bundle, which is trusted no more than a stranger on the network.
 
@@ -253,7 +211,7 @@ class BundleReader:
         self._taken: set[FeedId] = set()
         self._rejected: set[FeedId | None] = set()
         self._has_blobs = False
-        self.tally = ReadReport(str(path), head.clock.id, head.recipient)
+        self.report = ReadReport(str(path), head.clock.id, head.recipient, blobs_too_large=0)
 
     async def run(self) -> AsyncGenerator[ReadReport, None]:
         """Import what is valid and wanted, yielding progress. Raises ApiError, ``StoreError``."""
@@ -265,29 +223,29 @@ class BundleReader:
                 async for batch in batches:
                     if batch:
                         await finish(self._ingest(batch))
-                    yield self.tally
+                    yield self.report
             replicated = frozenset(await replicated_feeds(service))
-            if not self.tally.unwanted:
+            if not self.report.unwanted:
                 break
         if self._has_blobs:
             async with aclosing(in_threads(self._store_blobs(replicated))) as blobs:
                 async for stored in blobs:
                     service.blobs.report(stored)
-                    yield self.tally
+                    yield self.report
             await service.blob_quota.evict()
-        self.tally.done = True
-        yield self.tally
+        self.report.done = True
+        yield self.report
 
     def _pieces(self) -> Generator[bytes | Blob, None, None]:
         try:
             yield from read_pieces(self._path)
         except BrokenBundleError:
-            self.tally.is_broken = True
+            self.report.is_broken = True
 
     def _batches(self, feeds: frozenset[FeedId]) -> Generator[list[RawMessage], None, None]:
         """Yield the messages of some feeds, unless earlier ones are missing."""
-        tally, log = self.tally, self._service.store.log
-        tally.unwanted = 0
+        report, log = self.report, self._service.store.log
+        report.unwanted = 0
         fits: dict[FeedId, bool] = {}
         batch: list[RawMessage] = []
         with closing(self._pieces()) as pieces:
@@ -297,30 +255,31 @@ class BundleReader:
                     break
                 raw = self._service.format.parse(piece)
                 if not isinstance(raw, RawMessage):
-                    tally.is_broken = True
+                    report.is_broken = True
                 elif raw.author not in feeds:
-                    tally.unwanted += raw.author not in self._taken
+                    if raw.author not in self._taken:
+                        report.unwanted += 1
                 elif fits.setdefault(raw.author, raw.sequence <= log.received(raw.author) + 1):
                     batch.append(raw)
                 else:
-                    tally.gaps += 1
+                    report.gaps += 1
                 if number % INGEST_BATCH_MAX == 0:
                     yield batch
                     batch = []
         yield batch
 
     async def _ingest(self, batch: list[RawMessage]) -> None:
-        tally = self.tally
+        report = self.report
         result = await asyncio.wrap_future(self._service.store.ingest(batch))
         self._service.shell.ingested(result, ELSEWHERE)
-        tally.accepted += sum(grown.last - grown.first + 1 for grown in result.progress)
-        tally.duplicates += len(result.duplicates)
-        tally.refused += len(result.rejected)
-        tally.forks += len(result.forks)
+        report.accepted += sum(grown.last - grown.first + 1 for grown in result.progress)
+        report.duplicates += len(result.duplicates)
+        report.refused += len(result.rejected)
+        report.forks += len(result.forks)
         for each in result.rejected:
             if each.author not in self._rejected and len(self._rejected) < REJECTIONS_LISTED_MAX:
                 self._rejected.add(each.author)
-                tally.rejected.append(Rejection(each.author, each.sequence, each.reason.value))
+                report.rejected.append(Rejection(each.author, each.sequence, each.reason.value))
 
     def _store_blobs(
         self, replicated: frozenset[FeedId]
@@ -329,6 +288,7 @@ class BundleReader:
         blobs, bytes_max = self._service.store.blobs, self._service.blobs.bytes_max
         missing = missing_blobs(self._service.context, replicated)
         linked: set[BlobId] = set()
+        too_large = 0
         with closing(self._pieces()) as pieces:
             for piece in pieces:
                 if not isinstance(piece, Blob) or blobs.size(piece.id) is not None:
@@ -336,10 +296,11 @@ class BundleReader:
                 while piece.id not in linked and (blob := next(missing, None)) is not None:
                     linked.add(blob)
                 if blob_id_from_bytes(hashlib.sha256(piece.data).digest()) != piece.id:
-                    self.tally.blobs_refused += 1
+                    self.report.blobs_refused += 1
                 elif piece.id in linked and len(piece.data) > bytes_max:
-                    self.tally.blobs_too_large += 1
+                    too_large += 1
+                    self.report.blobs_too_large = too_large
                 elif piece.id in linked:
                     blobs.add(piece.data, bytes_max)
-                    self.tally.blobs += 1
+                    self.report.blobs += 1
                     yield events.BlobStored(piece.id, len(piece.data))

@@ -10,12 +10,10 @@ import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import suppress
 from functools import partial
-from typing import Annotated, Literal
 
-import msgspec
-
+from lichen.api.requests.health import Pause, PublishingState
+from lichen.features.offline.api import PeerReport, PeerState, Sync, SyncReport
 from lichen.features.recovery.shares import answer_drills
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip import events
@@ -26,9 +24,8 @@ from lichen.node.errors import ApiError
 from lichen.node.net.connect import parse_peer_address, refuse_blocked
 from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import automatic
-from lichen.node.runtime.publishing import publishing_json
+from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
-from lichen.node.values import pause_json
 from lichen.store.errors import OwnFeedForked
 from lichen.words import N_
 
@@ -39,46 +36,8 @@ QUIET_S = 1.0
 STRAGGLERS_S_MAX = 5.0
 """How long more peers may take to store the own feed, once enough have it."""
 
-State = Literal["has-all", "behind", "other-branch", "not-replicating", "no-feeds", "unreachable"]
-
-
-class Goal(msgspec.Struct, frozen=True):
-    """The goal of a sync. ``peers``: ids or addresses of those who must have the own feed."""
-
-    timeout: Annotated[float, msgspec.Meta(ge=0)] = 60.0
-    replicas: Annotated[int, msgspec.Meta(ge=0)] = 1
-    peers: tuple[str, ...] = ()
-
-
-class PeerReport(msgspec.Struct, frozen=True):
-    """The result for one peer. ``sequence``: its last receipt, perhaps from an earlier sync."""
-
-    id: FeedId
-    state: State
-    sequence: int
-    received: int
-    sent: int
-    reason: str | None
-
-
-class Report(msgspec.Struct, frozen=True, rename="camel"):
-    """The progress of a sync; docs/guides/scripting.md explains the members."""
-
-    outcome: Literal["done", "partly-done", "unreachable"]
-    sequence: int
-    replicas: int
-    replicas_wanted: int
-    lacking: list[FeedId]
-    received: int
-    behind: int
-    is_caught_up: bool
-    is_timed_out: bool
-    peers: list[PeerReport]
-    done: bool
-    paused: JsonValue = None
-    limited_feeds: list[FeedId] = []
-    is_guarded: bool = False
-    publishing: JsonValue = None
+Goal = Sync
+"""What a run is to achieve: the request of ``lichen.sync``."""
 
 
 class SyncRun:
@@ -118,20 +77,21 @@ class SyncRun:
         log = self._service.store.log
         return log.count() - log.received(self._service.keyring.id)
 
-    async def run(self) -> AsyncGenerator[Report, None]:
+    async def run(self) -> AsyncGenerator[SyncReport, None]:
         """Yield a report whenever the progress changes, and a final one."""
         self._service.shell.deliver(events.LinksChanged(dials_all=True))
         try:
             self._dial()
             await self._apps_want_more()
-            report = None
+            previous = None
             while True:
                 self._poll()
                 is_over = self._is_over() and not await self._apps_want_more()
                 if is_over or self._now() >= self._began + self._goal.timeout:
                     yield self._report(is_done=True, is_timed_out=not is_over)
                     return
-                if report != (report := self._report()):
+                if (report := self._report()) != previous:
+                    previous = report
                     yield report
                 await asyncio.sleep(POLL_S)
         finally:
@@ -142,7 +102,8 @@ class SyncRun:
 
         What the apps publish becomes part of the goal.
         """
-        service, before, self._app_answers = self._service, self._app_answers, []
+        service = self._service
+        before, self._app_answers = self._app_answers, []
         own_count = partial(service.store.log.received, service.keyring.id)
         count_before, is_settled = own_count(), False
         with suppress(TimeoutError), automatic():
@@ -236,7 +197,8 @@ class SyncRun:
     def _is_over(self) -> bool:
         quiet_s = self._now() - self._quiet_since
         # The guard lifts only while a peer runs, so a brief one must wait for it.
-        if quiet_s < QUIET_S + self._is_guard_due * GUARD_QUIET_S or self._broken_off:
+        quiet_s_min = QUIET_S + GUARD_QUIET_S if self._is_guard_due else QUIET_S
+        if quiet_s < quiet_s_min or self._broken_off:
             return False
         is_met = self._is_met()
         if is_met and self._named:
@@ -249,7 +211,7 @@ class SyncRun:
         has_waited_for_lan = self._now() - self._began > limits.LAN_ANNOUNCE_S + QUIET_S
         return has_waited_for_lan or not self._service.lan.is_open
 
-    def _state(self, peer: FeedId) -> State:
+    def _state(self, peer: FeedId) -> PeerState:
         seen = self._seen.get(peer, {}).values()
         if not any(each.keeps_feeds for each in seen):
             is_there = any(each.peer == peer and each.has_begun for each in self._open)
@@ -267,7 +229,7 @@ class SyncRun:
         holders = self._holders()
         return len(holders) >= self._goal.replicas and holders.issuperset(self._named)
 
-    def _report(self, *, is_done: bool = False, is_timed_out: bool = False) -> Report:
+    def _report(self, *, is_done: bool = False, is_timed_out: bool = False) -> SyncReport:
         peers = [self._peer(peer) for peer in {**self._named, **self._seen, **self._reasons}]
         is_reached = any(each.state not in {"unreachable", "no-feeds"} for each in peers)
         is_moving = not self._has_asked or any(
@@ -276,7 +238,7 @@ class SyncRun:
         is_caught_up = is_reached and not (self._broken_off or is_moving)
         pause, holders = self._service.store.pause, self._holders()
         is_complete = is_caught_up and self._is_met() and not isinstance(pause, OwnFeedForked)
-        return Report(
+        return SyncReport(
             outcome="done" if is_complete else "partly-done" if is_reached else "unreachable",
             sequence=self._sequence,
             replicas=len(holders),
@@ -287,10 +249,12 @@ class SyncRun:
             is_caught_up=is_caught_up,
             is_timed_out=is_timed_out,
             is_guarded=self._service.shell.is_guarded,
-            publishing=publishing_json(self._service.context) if is_done else None,
+            publishing=PublishingState.of(publishing_of(self._service.context))
+            if is_done
+            else None,
             peers=peers,
             done=is_done,
-            paused=pause_json(pause),
+            paused=Pause.of(pause),
             limited_feeds=self._service.feed_limit.feeds(),
         )
 

@@ -7,32 +7,12 @@ import click
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.members import count_member, list_member, member, text_member, with_counts
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.terminal import short_id
-from lichen.cli.words import _
-from lichen.feed.canonical import JsonValue
-
-_LEFT_OUT = {
-    "unwanted": _(
-        "Messages of people whom you block or who are too many steps away: {count}. To get them, "
-        "follow their authors and read the bundle again. It was made by {maker}"
-    ),
-    "gaps": _(
-        "Messages that need earlier ones which you lack: {count}. Read older bundles first, or "
-        "give your friend a new clock file."
-    ),
-    "refused": _("Messages that were rejected: {count}."),
-    "forks": _("Feeds that turned out to be forked: {count}."),
-    "blobsRefused": _("Files whose content does not match their id: {count}."),
-    "blobsTooLarge": _(
-        "Files above your size limit: {count}. To get them, raise the setting blob_limit and read "
-        "the bundle again."
-    ),
-}
-_PROBLEMS = ("gaps", "refused", "forks", "blobsRefused")
+from lichen.cli.words import WORDS, _
+from lichen.features.offline import api
 
 _file_argument = click.argument("file", type=click.Path(path_type=Path))
 _force_option = click.option("--force", is_flag=True, help=_("Replace the file if it exists."))
@@ -46,7 +26,7 @@ async def clock_command(session: Session, file: Path, force: bool) -> None:
 
     It names the feeds that you keep and the files that you lack, and contains no messages.
     """
-    made = await session.call("lichen.makeClock", {"path": absolute_path(file), "force": force})
+    made = await session.ask(api.MakeClock(absolute_path(file), force))
     session.out.value(made, _("Your clock is in {path}").format(path=file))
     session.out.flush()
     session.out.info(_("Your friend continues with: lichen bundle make FILE --clock CLOCK"))
@@ -89,23 +69,24 @@ async def make_command(
     else can be read by whoever has the bundle. The file appears when it is complete.
     """
     out = session.out
-    record: JsonValue = None
     async with session.client() as client:
-        request: JsonValue = {
-            "path": absolute_path(file),
-            "clock": absolute_path(clock) if clock else None,
-            "recipient": await resolve_id(client, friend, FEED) if friend else None,
-            "blobs": not no_blobs,
-            "force": force,
-        }
-        async for record in client.source("lichen.makeBundle", request):
+        request = api.MakeBundle(
+            path=absolute_path(file),
+            clock=absolute_path(clock) if clock else None,
+            recipient=await resolve_id(client, friend, FEED) if friend else None,
+            blobs=not no_blobs,
+            force=force,
+        )
+        async for report in request.stream(client):
             if out.is_error_tty:
-                out.progress(_packed(record))
-        names, recipient = Names(client), text_member(record, "recipient")
-        await names.learn([recipient])
+                out.progress(_written_words(report))
+        names = Names(client)
+        await names.learn([report.recipient])
     out.end_progress()
-    words = _("The bundle for {name} is in {path}").format(name=names.name(recipient), path=file)
-    out.value(record, f"{words}\n{_packed(record)}")
+    words = _("The bundle for {name} is in {path}").format(
+        name=names.name(report.recipient), path=file
+    )
+    out.value(report, f"{words}\n{_written_words(report)}")
     out.flush()
     out.info(_("Your friend continues with: lichen bundle read FILE"))
 
@@ -124,42 +105,80 @@ async def read_command(session: Session, file: Path, force: bool) -> int:
     everything before the cut is kept. Reading a bundle twice does no harm.
     """
     out = session.out
-    record: JsonValue = None
-    request: JsonValue = {"path": absolute_path(file), "force": force}
     async with session.client() as client:
-        async for record in client.source("lichen.readBundle", request):
-            if member(record, "done"):
-                _report_read(out, record)
+        async for report in api.ReadBundle(absolute_path(file), force).stream(client):
+            if report.done:
+                _report_read(out, report)
             elif out.is_error_tty:
-                out.progress(_unpacked(record))
-    warn_if_paused(out, record)
-    if not any(member(record, name) for name in _PROBLEMS):
+                out.progress(_read_words(report))
+    warn_if_paused(out, report.paused)
+    if not (report.gaps or report.refused or report.forks or report.blobs_refused):
         return Exit.DONE
-    is_partly = any(member(record, name) for name in ("accepted", "duplicates", "blobs"))
-    return Exit.PARTLY_DONE if is_partly else Exit.INVALID
+    return Exit.PARTLY_DONE if report.has_valid_content else Exit.INVALID
 
 
-def _report_read(out: Output, record: JsonValue) -> None:
+def _report_read(out: Output, report: api.ReadReport) -> None:
     out.end_progress()
-    out.value(record, _unpacked(record))
+    out.value(report, _read_words(report))
     out.flush()
-    for name, words in _LEFT_OUT.items():
-        if member(record, name):
-            out.info(words.format(count=count_member(record, name), maker=member(record, "maker")))
-    for error in list_member(record, "rejected"):
+    for line in _left_out_lines(report):
+        out.info(line)
+    for error in report.rejected:
         place = _("{author}, message {sequence}").format(
-            author=short_id(text_member(error, "author")), sequence=count_member(error, "sequence")
+            author=short_id(error.author or ""), sequence=WORDS.number(error.sequence)
         )
-        out.info(f"{place}: {_(text_member(error, 'reason'))}")
+        out.info(f"{place}: {_(error.reason)}")
 
 
-def _packed(record: JsonValue) -> str:
-    return with_counts(_("Messages: {messages}. Feeds: {feeds}. Files: {blobs}."), record)
+def _left_out_lines(report: api.ReadReport) -> list[str]:
+    causes = (
+        (
+            report.unwanted,
+            _(
+                "Messages of people whom you block or who are too many steps away: {count}. "
+                "To get them, follow their authors and read the bundle again. "
+                "It was made by {maker}"
+            ),
+        ),
+        (
+            report.gaps,
+            _(
+                "Messages that need earlier ones which you lack: {count}. "
+                "Read older bundles first, or give your friend a new clock file."
+            ),
+        ),
+        (report.refused, _("Messages that were rejected: {count}.")),
+        (report.forks, _("Feeds that turned out to be forked: {count}.")),
+        (report.blobs_refused, _("Files whose content does not match their id: {count}.")),
+        (
+            report.blobs_too_large,
+            _(
+                "Files above your size limit: {count}. "
+                "To get them, raise the setting blob_limit and read the bundle again."
+            ),
+        ),
+    )
+    return [
+        words.format(count=WORDS.number(count), maker=report.maker)
+        for count, words in causes
+        if count
+    ]
 
 
-def _unpacked(record: JsonValue) -> str:
-    words = _("New messages: {accepted}. Already here: {duplicates}. New files: {blobs}.")
-    return with_counts(words, record)
+def _written_words(report: api.WriteReport) -> str:
+    return _("Messages: {messages}. Feeds: {feeds}. Files: {blobs}.").format(
+        messages=WORDS.number(report.messages),
+        feeds=WORDS.number(report.feeds),
+        blobs=WORDS.number(report.blobs),
+    )
+
+
+def _read_words(report: api.ReadReport) -> str:
+    return _("New messages: {accepted}. Already here: {duplicates}. New files: {blobs}.").format(
+        accepted=WORDS.number(report.accepted),
+        duplicates=WORDS.number(report.duplicates),
+        blobs=WORDS.number(report.blobs),
+    )
 
 
 bundle_command = command_group(

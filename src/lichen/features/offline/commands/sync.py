@@ -8,14 +8,13 @@ import click
 from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.members import count_member, list_member, member, text_member, with_counts
 from lichen.cli.notices import pause_words, publishing_words
 from lichen.cli.output import Output
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.commands.storage import limited_words
+from lichen.features.offline import api
 from lichen.features.recovery.commands.backups import back_up_if_due
-from lichen.feed.canonical import JsonValue
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.node.errors import ApiError
 from lichen.words.words import DAY_S
@@ -87,33 +86,31 @@ async def sync_command(
 
     log_to_stderr("warning")
     out, deadline = session.out, time.monotonic() + timeout_s
-    report: JsonValue = None
     async with (
         online_client(session.home, session.settings, all_apps(), timeout_s) as client,
         session.checking(client),
     ):
-        named: list[JsonValue] = [await _peer(client, text) for text in peers]
+        named = [await _peer(client, text) for text in peers]
         left_s = max(deadline - time.monotonic(), 0)
-        goal: JsonValue = {"timeout": left_s, "replicas": replicas, "peers": named}
-        async for report in client.source("lichen.sync", goal):
+        async for report in api.Sync(left_s, replicas, tuple(named)).stream(client):
             if out.is_error_tty:
                 out.progress(_summary(report))
         names = Names(client)
-        await names.learn(text_member(peer, "id") for peer in list_member(report, "peers"))
+        await names.learn(peer.id for peer in report.peers)
         await back_up_if_due(out, client)
     out.end_progress()
-    if not out.is_json and list_member(report, "peers"):
+    if not out.is_json and report.peers:
         _show_peers(out, report, names)
     out.value(report, _summary(report))
     out.flush()
     if limited := limited_words(report):
         out.warning(limited)
-    if text_member(report, "paused", "reason") == "fork":
-        raise ApiError(text_member(report, "outcome"), *pause_words(report))
+    if report.paused and report.paused.reason == "fork":
+        raise ApiError(report.outcome, *pause_words(report.paused))
     for words in publishing_words(report):
         out.warning(words)
-    if text_member(report, "outcome") != Exit.DONE.slug:
-        raise ApiError(text_member(report, "outcome"), *_shortfall(report, names))
+    if report.outcome != Exit.DONE.slug:
+        raise ApiError(report.outcome, *_shortfall(report, names))
 
 
 async def _peer(client: "Client", text: str) -> str:
@@ -122,32 +119,33 @@ async def _peer(client: "Client", text: str) -> str:
     return typed if feed_in(typed) else await resolve_id(client, text, FEED)
 
 
-def _summary(report: JsonValue) -> str:
-    if member(report, "sequence"):
+def _summary(report: api.SyncReport) -> str:
+    if report.sequence:
         words = _("New messages: {received}. Peers that have all of yours: {replicas}.")
-    elif member(report, "isGuarded"):
+    elif report.is_guarded:
         words = _("New messages: {received}. None of your own has come back yet.")
     else:
         words = _("New messages: {received}. You have published nothing yet.")
-    return with_counts(words, report)
+    return words.format(
+        received=WORDS.number(report.received), replicas=WORDS.number(report.replicas)
+    )
 
 
-def _show_peers(out: Output, report: JsonValue, names: Names) -> None:
+def _show_peers(out: Output, report: api.SyncReport, names: Names) -> None:
     rows = [
         [
-            names.name(text_member(peer, "id")),
-            f"{count_member(peer, 'sequence')}/{count_member(report, 'sequence')}",
-            count_member(peer, "received"),
-            count_member(peer, "sent"),
-            _STATES.get(text_member(peer, "state")) or _unreached(text_member(peer, "reason")),
+            names.name(peer.id),
+            f"{WORDS.number(peer.sequence)}/{WORDS.number(report.sequence)}",
+            WORDS.number(peer.received),
+            WORDS.number(peer.sent),
+            _STATES.get(peer.state) or _unreached(peer.reason or ""),
         ]
-        for peer in list_member(report, "peers")
+        for peer in report.peers
     ]
     out.table([_("Peer"), _("Has of yours"), _("Received"), _("Sent"), _("State")], rows)
 
 
 def _unreached(reason: str) -> str:
-
     from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (slow, and not for --help)
 
     if reason == "no-address":
@@ -155,23 +153,22 @@ def _unreached(reason: str) -> str:
     return _("not reached: {reason}").format(reason=WORDS.translate(explain_failure(reason)))
 
 
-def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:
+def _shortfall(report: api.SyncReport, names: Names) -> tuple[str, str]:
     """Return the message and the hint for an incomplete sync."""
-    is_caught_up = member(report, "isCaughtUp")
-    if is_caught_up and member(report, "isGuarded"):
+    if report.is_caught_up and report.is_guarded:
         hint = _("Your messages are not sent while publishing waits. See: lichen identity status")
-    elif member(report, "isTimedOut") and not is_caught_up:
+    elif report.is_timed_out and not report.is_caught_up:
         hint = _("Run it again, with a longer --timeout if you can: it continues where it ended.")
-    elif any(text_member(peer, "state") == "other-branch" for peer in list_member(report, "peers")):
+    elif any(peer.state == "other-branch" for peer in report.peers):
         hint = _("Only a new identity reaches those who saw another version: lichen identity move")
     else:
         hint = _("Try again later, or add a peer that follows you: lichen sync --peer ADDRESS")
-    if text_member(report, "outcome") == Exit.UNREACHABLE.slug:
+    if report.outcome == Exit.UNREACHABLE.slug:
         return _("No peer that keeps messages was reached."), hint
-    if lacking := ", ".join(names.name(str(peer)) for peer in list_member(report, "lacking")):
+    if lacking := ", ".join(names.name(peer) for peer in report.lacking):
         return _("Your newest message was not confirmed by {names}.").format(names=lacking), hint
-    if not is_caught_up:
+    if not report.is_caught_up:
         return _("The time ran out before everything was exchanged."), hint
     words = _("Too few peers have your newest message: {count} of {wanted}.")
-    count, wanted = count_member(report, "replicas"), count_member(report, "replicasWanted")
+    count, wanted = WORDS.number(report.replicas), WORDS.number(report.replicas_wanted)
     return words.format(count=count, wanted=wanted), hint

@@ -1,0 +1,164 @@
+"""The requests and results of a single sync and of bundles."""
+
+from typing import Annotated, Literal
+
+import msgspec
+from msgspec import UNSET, UnsetType
+
+from lichen.api.requests import OwnRequest, OwnStreamRequest, Record
+from lichen.api.requests.health import Pause, PublishingState
+from lichen.feed.message import FeedId
+
+PeerState = Literal[
+    "has-all", "behind", "other-branch", "not-replicating", "no-feeds", "unreachable"
+]
+
+
+class PeerReport(Record, frozen=True):
+    """The result of a sync with one peer."""
+
+    id: FeedId
+    state: PeerState
+    sequence: int
+    """The last own message that it has confirmed, perhaps in an earlier sync."""
+    received: int
+    sent: int
+    reason: str | None
+    """Why it is unreachable."""
+
+
+class SyncReport(Record, frozen=True):
+    """The progress of a sync, as ``lichen sync --json`` prints it."""
+
+    outcome: Literal["done", "partly-done", "unreachable"]
+    sequence: int
+    """The newest own message that is to be delivered."""
+    replicas: int
+    """How many peers have confirmed it during this sync."""
+    replicas_wanted: int
+    lacking: list[FeedId]
+    """The peers named in the request that have not confirmed it."""
+    received: int
+    """New messages from others."""
+    behind: int
+    """Messages that connected peers still offer."""
+    is_caught_up: bool
+    is_timed_out: bool
+    peers: list[PeerReport]
+    done: bool
+    paused: Pause | UnsetType | None = UNSET
+    limited_feeds: list[FeedId] | UnsetType = UNSET
+    """The feeds that have reached the limit per feed."""
+    is_guarded: bool | UnsetType = UNSET
+    """Publishing waits for the own feed to come back."""
+    publishing: PublishingState | UnsetType | None = UNSET
+    """Null except in the last report."""
+
+
+class ClockFile(Record, frozen=True):
+    """A clock file, with the numbers of feeds and missing blobs that it lists."""
+
+    file: str
+    feeds: int
+    blobs: int
+
+
+class WriteReport(msgspec.Struct):
+    """The progress of writing a bundle."""
+
+    file: str
+    recipient: FeedId
+    feeds: int = 0
+    messages: int = 0
+    blobs: int = 0
+    bytes: int = 0
+    done: bool = False
+
+
+class Rejection(Record, frozen=True):
+    """The first rejected message of a feed."""
+
+    author: FeedId | None
+    sequence: int
+    reason: str
+
+
+class ReadReport(msgspec.Struct, rename="camel"):
+    """The progress of reading a bundle, as ``lichen bundle read --json`` prints it."""
+
+    file: str
+    maker: FeedId
+    """Whom the bundle claims to be from."""
+    recipient: FeedId
+    accepted: int = 0
+    duplicates: int = 0
+    unwanted: int = 0
+    """Messages of feeds that this peer does not replicate."""
+    gaps: int = 0
+    """Messages that need earlier ones."""
+    refused: int = 0
+    """Invalid messages."""
+    forks: int = 0
+    rejected: list[Rejection] = []
+    blobs: int = 0
+    blobs_refused: int = 0
+    """Blobs with a wrong hash."""
+    blobs_too_large: int | UnsetType = UNSET
+    """Blobs above the setting ``blob_limit``."""
+    is_broken: bool = False
+    """The file is truncated or damaged."""
+    done: bool = False
+    paused: Pause | UnsetType | None = UNSET
+
+    @property
+    def has_valid_content(self) -> bool:
+        """Whether any message or blob was stored, or any message was already here."""
+        return bool(self.accepted or self.duplicates or self.blobs)
+
+
+class Sync(OwnStreamRequest[SyncReport]):
+    """Exchange messages once, and stream the progress. The last report has ``done``."""
+
+    METHOD = "lichen.sync"
+
+    timeout: Annotated[float, msgspec.Meta(ge=0)] = 60.0
+    """In seconds."""
+    replicas: Annotated[int, msgspec.Meta(ge=0)] = 1
+    """How many peers must have the owner's feed."""
+    peers: tuple[str, ...] = ()
+    """Ids or addresses of peers that must have it."""
+
+
+class MakeClock(OwnRequest[ClockFile]):
+    """Write a clock file, which lists what this peer has and wants."""
+
+    METHOD = "lichen.makeClock"
+
+    path: str
+    force: bool = False
+    """Replace the file if it exists."""
+
+
+class MakeBundle(OwnStreamRequest[WriteReport]):
+    """Write what a friend lacks into a bundle. The last report has ``done``."""
+
+    METHOD = "lichen.makeBundle"
+
+    path: str
+    clock: str | None = None
+    """The path of the friend's clock file. Give either this or ``recipient``."""
+    recipient: str | None = None
+    """The friend's id."""
+    blobs: bool = True
+    force: bool = False
+    """Replace the file if it exists."""
+
+
+class ReadBundle(OwnStreamRequest[ReadReport]):
+    """Import a bundle, and stream the progress. The last report has ``done``."""
+
+    METHOD = "lichen.readBundle"
+
+    path: str
+    force: bool = False
+    """Accept a bundle that was made for somebody else."""
