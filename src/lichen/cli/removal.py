@@ -1,37 +1,79 @@
-"""``block --remove``: preview what removing a feed affects, confirm, and remove it."""
+"""``block --remove``: preview what removing a feed affects, confirm, and remove it.
+
+The moderation app answers the requests. They are declared here too, since no app imports another.
+"""
 
 from collections.abc import Iterator
 
+import msgspec
+
+from lichen.cli.disk_usage import report_space
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.members import count_member, list_member, member, text_member
 from lichen.cli.rendering import indented
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
-from lichen.cli.words import _
-from lichen.features.maintenance.commands.storage import report_space, size_member
-from lichen.feed.canonical import JsonValue
+from lichen.cli.words import WORDS, _
+from lichen.feed.boxes.hidden import Hidden
 from lichen.node.errors import ApiError
+from lichen.node.interface.disk_usage import FeedSize, Space
+from lichen.node.interface.requests import Request
 
 NAMED_MAX = 8
 """The most people listed for an affected item that has no name."""
 
 
+class _TieRow(Hidden, frozen=True, rename="camel"):
+    """A ``Tie`` as it is sent, with its label in English."""
+
+    kind: str
+    label: str
+    name: str
+    path: str
+    people: tuple[str, ...]
+    is_exempt: bool
+    group: str | msgspec.UnsetType | None = msgspec.UNSET
+
+
+class _Preview(msgspec.Struct, frozen=True, rename="camel"):
+    """What removing a feed affects; there may be more unless ``is_complete``."""
+
+    feed: FeedSize
+    files: int
+    file_bytes: int
+    affected: list[_TieRow]
+    is_complete: bool
+
+
+class _PreviewRemoval(Request[_Preview]):
+    METHOD = "moderation.previewRemoval"
+
+    id: str
+
+
+class _Remove(Request[Space]):
+    METHOD = "moderation.remove"
+
+    id: str
+    reason: str = ""
+    private: bool = False
+
+
 async def block_and_remove(
-    session: Session, who: str, block: dict[str, JsonValue], *, is_sure: bool, is_dry_run: bool
+    session: Session, who: str, *, reason: str, is_private: bool, is_sure: bool, is_dry_run: bool
 ) -> None:
     """Block somebody and delete their feed, after a preview. Raises ApiError.
 
-    ``block`` holds the options of ``moderation.block``. ``is_sure`` skips the confirmation.
+    ``reason`` and ``is_private`` describe the block. ``is_sure`` skips the confirmation.
     """
     out = session.out
     async with session.client() as client:
         feed, names = await resolve_id(client, who, FEED), Names(client)
-        preview = await client.call("moderation.previewRemoval", {"id": feed})
-        ties = list_member(preview, "affected")
-        await names.learn([feed, *(each for tie in ties for each in _people(tie))])
+        preview = await _PreviewRemoval(feed).call(client)
+        people = [each for tie in preview.affected for each in tie.people[:NAMED_MAX]]
+        await names.learn([feed, *people])
     if not (out.is_json and is_sure) or is_dry_run:
-        out.value(preview, "\n".join(_lines(preview, names, is_private=bool(block["private"]))))
+        out.value(preview, "\n".join(_lines(preview, names, is_private=is_private)))
         out.flush()
     if is_dry_run:
         return
@@ -39,33 +81,29 @@ async def block_and_remove(
         hint = _("To block and remove without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, _("Nobody was blocked, and nothing was removed."), hint)
     out.progress(_("Removing…"))
-    space = await session.call("moderation.remove", {**block, "id": feed})
+    space = await session.ask(_Remove(feed, reason, is_private))
     out.info(_("They are blocked, and none of their messages are on this computer."))
     report_space(out, space)
 
 
-def _lines(preview: JsonValue, names: Names, *, is_private: bool) -> Iterator[str]:
+def _lines(preview: _Preview, names: Names, *, is_private: bool) -> Iterator[str]:
     yield _(
         "To be removed: {name}, messages {messages} ({size}), files {files} ({file_size})"
     ).format(
-        name=names.name(text_member(preview, "feed", "id")),
-        messages=count_member(preview, "feed", "messages"),
-        size=size_member(preview, "feed", "bytes"),
-        files=count_member(preview, "files"),
-        file_size=size_member(preview, "fileBytes"),
+        name=names.name(preview.feed.id),
+        messages=WORDS.number(preview.feed.messages),
+        size=WORDS.size(preview.feed.size),
+        files=WORDS.number(preview.files),
+        file_size=WORDS.size(preview.file_bytes),
     )
-    if ties := list_member(preview, "affected"):
+    if preview.affected:
         yield _("Their messages will be missing here, so balances and contents can change:")
-    elif member(preview, "isComplete"):
+    elif preview.is_complete:
         yield _("No account, deal, group, conversation or repository is affected.")
-    for tie in ties:
-        name = text_member(tie, "name") or ", ".join(map(names.name, _people(tie)))
-        yield indented(safe_line(f"{_(text_member(tie, 'label'))}: {name}"))
-    if not member(preview, "isComplete"):
+    for tie in preview.affected:
+        name = tie.name or ", ".join(map(names.name, tie.people[:NAMED_MAX]))
+        yield indented(safe_line(f"{_(tie.label)}: {name}"))
+    if not preview.is_complete:
         yield _("Messages are still being indexed, so more may be affected.")
-    if not (is_private or member(preview, "feed", "isBlocked")):
+    if not (is_private or preview.feed.is_blocked):
         yield _("Everybody can see this block, unless you add --private.")
-
-
-def _people(tie: JsonValue) -> list[str]:
-    return [str(each) for each in list_member(tie, "people")[:NAMED_MAX]]

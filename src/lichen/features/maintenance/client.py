@@ -6,14 +6,18 @@ files, which is what is being checked.
 
 import asyncio
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import ExitStack, aclosing, asynccontextmanager
 
+from msgspec.structs import replace
+
 from lichen.api.socket_client import SocketClient, is_running, running_peer
+from lichen.features.maintenance import api
 from lichen.features.maintenance.service import back_up, check, formats_of, found_damage
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, no_data, store_errors
 from lichen.node.runtime.home import Home, Settings
+from lichen.node.values import to_json
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
 from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
@@ -34,26 +38,29 @@ class OfflineMaintenance:
         self._home, self._settings = home, settings
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
-        """Run a task and yield its records. Raises ApiError."""
-        options = args[0] if args and isinstance(args[0], dict) else {}
-        directory, repairs = self._home.directory, bool(options.get("heal"))
+        """Answer ``api.BackUp`` or ``api.Fsck`` as a peer would. Raises ApiError."""
+        request = api.BackUp.parse(args) if name == api.BackUp.METHOD else api.Fsck.parse(args)
+        repairs = isinstance(request, api.Fsck) and request.heal
         with store_errors(), ExitStack() as held:
             is_held = True
             try:
-                held.enter_context(DirectoryLock(directory))
+                held.enter_context(DirectoryLock(self._home.directory))
             except (NotWritable, DataDirLocked):
                 # A check or backup can still read a locked or read-only directory.
                 if repairs:
                     raise
                 is_held = False
-            if name == "lichen.backup":
-                work = back_up(directory, options)
-            else:
-                formats = formats_of(directory, self._settings)
-                work = check(directory, formats, options, repairs=repairs, saves_audit=is_held)
-            async with aclosing(work) as records:
+            async with aclosing(self._run(request, is_held=is_held)) as records:
                 async for record in records:
-                    yield record
+                    yield to_json(record)
+
+    def _run(
+        self, request: api.BackUp | api.Fsck, *, is_held: bool
+    ) -> AsyncGenerator[api.FsckRecord | api.BackedUp, None]:
+        directory = self._home.directory
+        if isinstance(request, api.BackUp):
+            return back_up(directory, request)
+        return check(directory, formats_of(directory, self._settings), request, saves_audit=is_held)
 
 
 class RepairClient:
@@ -70,26 +77,30 @@ class RepairClient:
         self._home, self.peer, self._offline = home, peer, OfflineMaintenance(home, settings)
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
-        """Run a task and yield its records. Raises ApiError."""
-        options = args[0] if args and isinstance(args[0], dict) else {}
+        """Answer ``api.Fsck``. Raises ApiError."""
+        assert name == api.Fsck.METHOD, "only a check repairs"
+        async with aclosing(self._repair(api.Fsck.parse(args))) as records:
+            async for record in records:
+                yield to_json(record)
+
+    async def _repair(self, request: api.Fsck) -> AsyncGenerator[api.FsckRecord, None]:
         if not await self._is_known_to_be_damaged():
-            check_only: JsonValue = {**options, "depth": "full", "heal": False}
-            async for record in self.peer.source(name, check_only):
+            async for record in api.Fsck("full", request.blobs).stream(self.peer):
                 if found_damage(record):
                     break
                 yield record
             else:
                 return
         with store_errors(), DirectoryLock(self._home.directory, REPAIR_LOCK_FILE):
-            yield {"stage": "aside"}
-            await self.peer.call("lichen.stepAside")
+            yield api.SteppingAside()
+            await api.StepAside().call(self.peer)
             await self._wait_unlocked()
-            async for record in self._offline.source(name, options):
-                if isinstance(record, dict) and record.get("done"):
-                    last = record
+            async for record in request.stream(self._offline):
+                if isinstance(record, api.Checked):
+                    checked = record
                 else:
                     yield record
-        yield {**last, "isPeerBack": await self._is_back()}
+        yield replace(checked, is_peer_back=await self._is_back())
 
     async def _is_known_to_be_damaged(self) -> bool:
         try:
@@ -119,7 +130,7 @@ class RepairClient:
 
 
 MaintenanceClient = SocketClient | OfflineMaintenance | RepairClient
-"""A client that can run ``lichen.fsck`` and ``lichen.backup``."""
+"""A client that can run ``api.Fsck`` and, unless it repairs, ``api.BackUp``."""
 
 
 @asynccontextmanager

@@ -9,6 +9,7 @@ import msgspec
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.node.errors import ApiError, from_store_error, store_errors
+from lichen.node.interface.disk_usage import FeedSize, Space
 from lichen.node.interface.replication import held_blobs
 from lichen.node.net.blob_quota import linked_only_by
 from lichen.node.private.memberships import Memberships
@@ -21,20 +22,12 @@ from lichen.store.compaction import disk_bytes
 from lichen.store.errors import StoreWriteFailed
 from lichen.words import N_
 
+__all__ = ["FeedSize", "Removal", "Space", "Storage"]
+
 FOLD_S_MAX = 10.0
 """How long a preview waits for the views before it is marked as incomplete."""
 COMPACT_SHARE = 0.05
 """A removal compacts if this share of the log is unused: compaction rewrites the whole file."""
-
-
-class FeedSize(msgspec.Struct, frozen=True, rename="camel"):
-    """The size of a feed. ``is_limited``: the limit per feed has stopped it."""
-
-    id: FeedId
-    messages: int
-    size: int = msgspec.field(name="bytes")
-    is_limited: bool = False
-    is_blocked: bool = False
 
 
 class Removal(msgspec.Struct, frozen=True, rename="camel"):
@@ -45,14 +38,6 @@ class Removal(msgspec.Struct, frozen=True, rename="camel"):
     file_bytes: int
     affected: list[Tie]
     is_complete: bool
-
-
-class Space(msgspec.Struct, frozen=True, rename="camel"):
-    """The size of log and views before and after; ``unused_bytes`` remain free inside the log."""
-
-    bytes_before: int
-    bytes_after: int
-    unused_bytes: int
 
 
 class Storage:

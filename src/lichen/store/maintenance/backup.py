@@ -76,7 +76,7 @@ class Backup:
     def __init__(
         self, directory: Path, to: Path, *, has_secret: bool, program: str, now_ms: float
     ) -> None:
-        self.manifest: Manifest | None = None
+        self.manifest: Manifest
         self._directory = directory
         self._to = to
         self._has_secret = has_secret

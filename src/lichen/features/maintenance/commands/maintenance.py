@@ -3,30 +3,25 @@
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path
+from typing import TypeVar
 
 import click
+from msgspec import Struct
 
 from lichen.cli.command import DATA_EXITS, absolute_path, command, usage_error
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
-from lichen.cli.members import (
-    count_member,
-    list_member,
-    member,
-    number_member,
-    text_member,
-    with_counts,
-)
 from lichen.cli.notices import GUARD_WAITS
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
+from lichen.features.maintenance import api
 from lichen.features.recovery.commands.words import words_option
-from lichen.feed.canonical import JsonValue
+from lichen.store.maintenance.report import Progress, RepairResult
 from lichen.words import parse_phrase
 
-ASIDE = "aside"
-"""The stage in which a running peer releases its folder."""
+Last = TypeVar("Last", bound=Struct)
+
 RATE_S_MIN = 1.0
 """A rate is shown once it has been measured for this long."""
 SHOWN_MAX = 20
@@ -57,26 +52,41 @@ _PLACES = {
 }
 
 
-async def watch_progress(out: Output, records: AsyncIterator[JsonValue]) -> JsonValue:
-    """Show the progress of a job, or its records with ``--json``, and return the last record."""
-    out.is_progress_due()  # a short job shows none
-    record: JsonValue = None
-    current, started_at = "", 0.0
+async def watch_progress(
+    out: Output, records: AsyncIterator[Progress | api.SteppingAside | Last]
+) -> Last:
+    """Show the progress of a task, or its records with ``--json``, and return its result."""
+    result = await show_progress(out, records)
+    assert result is not None, "the task ends with its result or with an error"
+    return result
+
+
+async def show_progress(
+    out: Output, records: AsyncIterator[Progress | api.SteppingAside | Last]
+) -> Last | None:
+    """Like ``watch_progress``, for a task that may end without a result.
+
+    ``lichen.importIdentity`` has none without a backup, and never in an older peer.
+    """
+    out.is_progress_due()  # a short task shows none
+    result = None
+    stage, started_at = "", 0.0
     async for record in records:
-        stage, now = text_member(record, "stage"), time.monotonic()
         if out.is_json:
             out.line_of_json(record)
             out.flush()
-        elif stage == ASIDE:
+        if isinstance(record, Progress):
+            now = time.monotonic()
+            if record.stage != stage:
+                stage, started_at = record.stage, now
+            if stage and not out.is_json and out.is_progress_due():
+                out.progress(format_progress(stage, record.count, record.total, now - started_at))
+        elif isinstance(record, api.SteppingAside):
             out.info(_("Damage found. The peer pauses while it is repaired."))
-        elif not member(record, "done"):
-            if stage != current:
-                current, started_at = stage, now
-            if stage and out.is_progress_due():
-                done, total = (int(number_member(record, name)) for name in ("count", "total"))
-                out.progress(format_progress(stage, done, total, now - started_at))
+        else:
+            result = record
     out.end_progress()
-    return record
+    return result
 
 
 def format_progress(stage: str, done: int, total: int, elapsed_s: float) -> str:
@@ -132,69 +142,74 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     """
     if heal and depth == "quick":
         raise usage_error(_("Repairing requires a full check."), "lichen fsck --heal")
-    options: dict[str, JsonValue] = {"depth": depth or "chain", "heal": heal}
-    if blobs is not None:
-        options["blobs"] = blobs
+    out, request = session.out, api.Fsck(depth or "chain", blobs, heal)
     async with session.maintenance_client(repairs=heal) as client:
-        last = await watch_progress(session.out, client.source("lichen.fsck", options))
-    report, healed = member(last, "report"), member(last, "healed")
-    if not session.out.is_json:
-        _show_report(session.out, report)
+        checked = await watch_progress(out, request.stream(client))
+    report, healed = checked.report, checked.healed
+    if not out.is_json:
+        _show_report(out, report)
         if healed is not None:
-            _show_healed(session.out, healed)
-        if member(last, "isPeerBack") is True:
-            session.out.info(_("The peer is running again."))
-        elif member(last, "isPeerBack") is False:
-            session.out.warning(_("The peer has not resumed. Start it: lichen start"))
-    if not list_member(report, "damages"):
+            _show_healed(out, healed)
+        if checked.is_peer_back is True:
+            out.info(_("The peer is running again."))
+        elif checked.is_peer_back is False:
+            out.warning(_("The peer has not resumed. Start it: lichen start"))
+    if not report.damages:
         return Exit.DONE
     if healed is None:
-        session.out.info(_("To repair it: lichen fsck --heal"))
+        out.info(_("To repair it: lichen fsck --heal"))
         return Exit.DAMAGED
-    is_lossless = not number_member(healed, "aside") and not number_member(healed, "unread")
-    return Exit.DONE if is_lossless else Exit.PARTLY_DONE
+    return Exit.PARTLY_DONE if healed.aside or healed.unread else Exit.DONE
 
 
-def _show_report(out: Output, report: JsonValue) -> None:
-    damages = list_member(report, "damages")
-    for damage in damages[:SHOWN_MAX]:
+def _show_report(out: Output, report: api.CheckReport) -> None:
+    for damage in report.damages[:SHOWN_MAX]:
         out.text(_damage_words(damage))
-    hidden = len(damages) - SHOWN_MAX + int(number_member(report, "omitted"))
+    hidden = len(report.damages) - SHOWN_MAX + report.omitted
     if hidden > 0:
         out.text(_("and {count} more problems").format(count=WORDS.number(hidden)))
     words = _(
         "Checked: messages {messages}, feeds {feeds}, signatures {signatures}, forks {forks}, "
         "pictures {blobs}"
+    ).format(
+        messages=WORDS.number(report.messages),
+        feeds=WORDS.number(report.feeds),
+        signatures=WORDS.number(report.signatures),
+        forks=WORDS.number(report.forks),
+        blobs=WORDS.number(report.blobs),
     )
-    out.text(with_counts(words, report))
-    if not damages:
+    out.text(words)
+    if not report.damages:
         out.info(_("No damage found."))
 
 
-def _damage_words(damage: JsonValue) -> str:
-    words = WORDS.translate(parse_phrase(member(damage, "phrase")) or text_member(damage, "words"))
-    place = _PLACES.get(text_member(damage, "place"), "")
-    feed, blob = text_member(damage, "feed"), text_member(damage, "blob")
-    if feed and number_member(damage, "sequence"):
-        sequence = int(number_member(damage, "sequence"))
+def _damage_words(damage: api.DamageRow) -> str:
+    words = WORDS.translate(parse_phrase(damage.phrase) or damage.words)
+    place = _PLACES.get(damage.place, "")
+    if damage.feed and damage.sequence:
         return _("{place} {feed}, from message {sequence} on: {words}").format(
-            place=place, feed=feed, sequence=sequence, words=words
+            place=place, feed=damage.feed, sequence=damage.sequence, words=words
         )
-    return f"{place} {feed or blob}".strip() + f": {words}"
+    subject = damage.feed or damage.blob or ""
+    return f"{place} {subject}".strip() + f": {words}"
 
 
-def _show_healed(out: Output, healed: JsonValue) -> None:
-    for cut in list_member(healed, "cuts")[:SHOWN_MAX]:
+def _show_healed(out: Output, healed: RepairResult) -> None:
+    for cut in healed.cuts[:SHOWN_MAX]:
         words = _("{feed} now ends before message {sequence}; peers send the rest again.")
-        out.text(words.format(feed=member(cut, "feed"), sequence=member(cut, "sequence")))
-    if member(healed, "is_log_new"):
-        words = _("{kept} messages kept, {aside} set aside, {unread} could not be read.")
-        out.text(with_counts(words, healed, kept=count_member(healed, "messages")))
-    if member(healed, "are_views_dropped"):
+        out.text(words.format(feed=cut.feed, sequence=cut.sequence))
+    if healed.is_log_new:
+        words = _("{kept} messages kept, {aside} set aside, {unread} could not be read.").format(
+            kept=WORDS.number(healed.messages),
+            aside=WORDS.number(healed.aside),
+            unread=WORDS.number(healed.unread),
+        )
+        out.text(words)
+    if healed.are_views_dropped:
         out.info(_("The peer rebuilds the views."))
-    if text_member(healed, "kept"):
-        out.warning(_("Removed data is kept in {path}").format(path=text_member(healed, "kept")))
-    if member(healed, "is_guarded"):
+    if healed.kept:
+        out.warning(_("Removed data is kept in {path}").format(path=healed.kept))
+    if healed.is_guarded:
         out.warning(GUARD_WAITS)
 
 
@@ -211,23 +226,19 @@ async def rebuild_command(session: Session, views: tuple[str, ...]) -> None:
     """
     async with session.client() as client:
         began = time.monotonic()
-        async for record in client.source("lichen.rebuild", {"views": [*views]}):
+        async for record in api.Rebuild(views).stream(client):
             if session.out.is_json:
                 session.out.line_of_json(record)
                 session.out.flush()
-            elif not member(record, "done") and session.out.is_progress_due():
+            elif not record.done and session.out.is_progress_due():
                 done, total = _slowest(record)
                 elapsed_s = time.monotonic() - began
                 session.out.progress(format_progress("messages", done, total, elapsed_s))
     session.out.info(_("The views are up to date."))
 
 
-def _slowest(record: JsonValue) -> tuple[int, int]:
-    found = [
-        (int(number_member(view, "folded")), int(number_member(view, "total")))
-        for view in list_member(record, "views")
-    ]
-    return min(found, default=(0, 0))
+def _slowest(progress: api.RebuildProgress) -> tuple[int, int]:
+    return min(((view.folded, view.total) for view in progress.views), default=(0, 0))
 
 
 @command(
@@ -246,14 +257,18 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     The copy is a consistent snapshot, is checked, and has a manifest with counts and hashes. Views
     are left out because they can be rebuilt. Your secret key is copied only with --with-secret.
     """
-    options: dict[str, JsonValue] = {"path": absolute_path(dest), "withSecret": with_secret}
+    out, request = session.out, api.BackUp(absolute_path(dest), with_secret)
     async with session.maintenance_client() as client:
-        last = await watch_progress(session.out, client.source("lichen.backup", options))
-    out = session.out
+        manifest = (await watch_progress(out, request.stream(client))).manifest
     if out.is_json:
         return
-    words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}")
-    out.text(with_counts(words, member(last, "manifest"), path=dest))
+    words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}").format(
+        path=dest,
+        messages=WORDS.number(manifest.messages),
+        feeds=WORDS.number(manifest.feeds),
+        blobs=WORDS.number(manifest.blobs),
+    )
+    out.text(words)
     if (config := config_path(session.home.directory)).exists():
         out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
     if (members := session.home.directory / "pub.db").exists():
@@ -291,12 +306,15 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     """
     from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
 
-    last = await restore_backup(session, Path(absolute_path(src)), words_file)
-    out, damaged = session.out, int(number_member(last, "blobsDamaged"))
-    missing = int(number_member(last, "blobsMissing"))
+    restored = await restore_backup(session, Path(absolute_path(src)), words_file)
+    out, damaged, missing = session.out, restored.blobs_damaged, restored.blobs_missing
     if not out.is_json:
-        words = _("Restored to {path}: messages {messages}, feeds {feeds}")
-        out.text(with_counts(words, member(last, "manifest"), path=text_member(last, "directory")))
+        words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
+            path=restored.directory,
+            messages=WORDS.number(restored.manifest.messages),
+            feeds=WORDS.number(restored.manifest.feeds),
+        )
+        out.text(words)
         if damaged:
             words = ngettext(
                 "{n} damaged picture was left out; it will be fetched again.",
@@ -315,18 +333,18 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
                 "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
             )
             out.warning(words.format(path=src / "blobs"))
-        warn_if_links_closed(out, last)
+        warn_if_links_closed(out, restored)
         if not session.home.secret.exists():
             words = _("Your secret key was not in it. Put your copy here: {path}")
-            out.warning(words.format(path=text_member(last, "secret")))
+            out.warning(words.format(path=restored.secret))
         out.warning(GUARD_WAITS)
         out.warning(_("Never start the old peer again: one identity on one device."))
     return Exit.PARTLY_DONE if damaged or missing else Exit.DONE
 
 
-def warn_if_links_closed(out: Output, restored: JsonValue) -> None:
-    """Say so if the last record of a restore counts closed friend links."""
-    if number_member(restored, "linksClosed"):
+def warn_if_links_closed(out: Output, restored: api.Restored) -> None:
+    """Warn if a restore has closed friend links."""
+    if restored.links_closed:
         out.warning(
             _(
                 "Your friend links are closed, since they may have been used or revoked after the "

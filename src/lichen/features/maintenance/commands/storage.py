@@ -3,12 +3,18 @@
 import click
 
 from lichen.cli.command import command, limit_option
+from lichen.cli.disk_usage import (
+    limited_words,  # noqa: F401 (its users import it from cli.disk_usage next)
+    report_space,
+    report_unused,
+)
 from lichen.cli.ids import Names
-from lichen.cli.members import count_member, list_member, member, number_member, text_member
-from lichen.cli.output import Output
+from lichen.cli.members import number_member
 from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _, ngettext
+from lichen.cli.words import WORDS, _
+from lichen.features.maintenance import api
 from lichen.feed.canonical import JsonValue
+from lichen.node.interface.disk_usage import FeedSize
 from lichen.words.sizes import parse_size
 
 
@@ -46,32 +52,33 @@ async def storage_command(session: Session, limit: int, per_feed: int | None) ->
     """
     async with session.client() as client:
         if per_feed is not None:
-            await client.call("lichen.feedLimit", per_feed)
-        found, names = await client.call("lichen.storage", {"limit": limit}), Names(client)
-        feeds = list_member(found, "feeds")
-        await names.learn(text_member(each, "id") for each in feeds)
+            await api.LimitFeeds(per_feed).call(client)
+        usage = await api.GetDiskUsage(limit).call(client)
+        names = Names(client)
+        await names.learn(feed.id for feed in usage.feeds)
     out = session.out
     if out.is_json:
-        out.line_of_json(found)
+        out.line_of_json(usage)
         return
-    if feeds:
-        out.table((_("Size"), _("Messages"), _("Feed")), [_row(each, names) for each in feeds])
-    out.text(_("Log and indexes take {size}.").format(size=size_member(found, "bytes")))
-    if member(found, "feedLimit"):
-        out.text(_("The limit per feed is {size}.").format(size=size_member(found, "feedLimit")))
+    if usage.feeds:
+        header = (_("Size"), _("Messages"), _("Feed"))
+        out.table(header, [_cells(feed, names) for feed in usage.feeds])
+    out.text(_("Log and indexes take {size}.").format(size=WORDS.size(usage.size)))
+    if usage.feed_limit:
+        out.text(_("The limit per feed is {size}.").format(size=WORDS.size(usage.feed_limit)))
     else:
         out.text(_("There is no limit per feed."))
     out.flush()
-    _report_unused(out, found)
-    if feeds:
+    report_unused(out, usage.unused_bytes)
+    if usage.feeds:
         out.info(_("To remove a feed: lichen block ID --remove"))
 
 
-def _row(feed: JsonValue, names: Names) -> tuple[str, ...]:
-    states = (("isLimited", _("at the limit")), ("isBlocked", _("blocked")))
-    notes = [f"({words})" for name, words in states if member(feed, name)]
-    name = " ".join([names.name(text_member(feed, "id")), *notes])
-    return size_member(feed, "bytes"), count_member(feed, "messages"), name
+def _cells(feed: FeedSize, names: Names) -> tuple[str, str, str]:
+    states = ((feed.is_limited, _("at the limit")), (feed.is_blocked, _("blocked")))
+    notes = [f"({words})" for applies, words in states if applies]
+    name = " ".join([names.name(feed.id), *notes])
+    return WORDS.size(feed.size), WORDS.number(feed.messages), name
 
 
 @command("compact", examples=("lichen compact",))
@@ -82,34 +89,7 @@ async def compact_command(session: Session) -> None:
     size of the remaining messages must be free.
     """
     session.out.progress(_("Compacting…"))
-    report_space(session.out, await session.call("lichen.compact"))
-
-
-def report_space(out: Output, answer: JsonValue) -> None:
-    """Print the size of the log and the views before and after."""
-    out.end_progress()
-    before, after = size_member(answer, "bytesBefore"), size_member(answer, "bytesAfter")
-    words = _("Log and indexes took {before}, and take {after} now.")
-    out.value(answer, words.format(before=before, after=after))
-    out.flush()
-    _report_unused(out, answer)
-
-
-def _report_unused(out: Output, answer: JsonValue) -> None:
-    if number_member(answer, "unusedBytes"):
-        words = _("{size} of it is unused. To give it back: lichen compact")
-        out.info(words.format(size=size_member(answer, "unusedBytes")))
-
-
-def limited_words(answer: JsonValue) -> str:
-    """Return a sentence on how many feeds have reached the limit, or "" if none has."""
-    count = len(list_member(answer, "limitedFeeds"))
-    words = ngettext(
-        "{n} feed has reached the limit per feed; see: lichen storage",
-        "{n} feeds have reached the limit per feed; see: lichen storage",
-        count,
-    )
-    return words.format(n=WORDS.number(count)) if count else ""
+    report_space(session.out, await session.ask(api.Compact()))
 
 
 def size_member(value: JsonValue, *path: str) -> str:

@@ -1,0 +1,206 @@
+"""The requests and results of maintenance.
+
+A long task streams its progress, and last its result, which has the member ``done``.
+"""
+
+from collections.abc import Mapping
+from typing import Final, Literal
+
+import msgspec
+from msgspec import UNSET, UnsetType
+
+from lichen.api.requests import OwnRequest, OwnStreamRequest, Record
+from lichen.api.requests.mixed import MixedStreamRequest
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId, FeedId
+from lichen.node.interface.disk_usage import FeedSize, Space
+from lichen.node.interface.requests import Json
+from lichen.store.maintenance.manifest import Manifest
+from lichen.store.maintenance.report import Progress, RepairResult
+
+ASIDE: Final = "aside"
+
+
+class DamageRow(Record, frozen=True):
+    """One finding of a check."""
+
+    place: str
+    """A database (``log``, ``local``, ``views``, ``private``), ``feed``, ``fork`` or ``blob``."""
+    feed: FeedId | None
+    sequence: int | None
+    """The first invalid message of the feed."""
+    blob: BlobId | None
+    words: str
+    """What is wrong, in English."""
+    phrase: Json
+    """The same in a form that can be translated, or null."""
+
+
+class CheckReport(Record, frozen=True):
+    """How much a check examined, and what it found."""
+
+    depth: str
+    messages: int
+    feeds: int
+    signatures: int
+    forks: int
+    blobs: int
+    damages: list[DamageRow]
+    omitted: int
+    """How many more damages were found than are listed."""
+
+
+class SteppingAside(Record, frozen=True):
+    """The running peer closes its directory. Only ``lichen fsck --heal`` has this record."""
+
+    stage: Literal["aside"] = ASIDE
+
+
+class Checked(Record, frozen=True, kw_only=True):
+    """The last record of a check."""
+
+    done: bool = True
+    report: CheckReport
+    healed: RepairResult | None
+    """Null unless ``lichen fsck --heal`` has repaired something."""
+    is_peer_back: bool | UnsetType = UNSET
+    """Whether a peer that paused for the repair runs again."""
+
+
+FsckRecord = Progress | SteppingAside | Checked
+
+
+class Fsck(MixedStreamRequest[FsckRecord]):
+    """Check the data directory."""
+
+    METHOD = "lichen.fsck"
+
+    depth: str = "chain"
+    """``quick``, ``chain`` or ``full``."""
+    blobs: bool | None = None
+    """Whether to check blobs. By default only a full check does."""
+    heal: bool = False
+    """Repair the damage. A peer refuses this; run ``lichen fsck --heal`` instead."""
+
+    def _type_of(self, record: Mapping[str, JsonValue]) -> type[FsckRecord]:
+        if record.get("done"):
+            return Checked
+        return SteppingAside if record.get("stage") == ASIDE else Progress
+
+
+class StepAside(OwnRequest[bool]):
+    """Close the data directory while ``lichen fsck --heal`` repairs it, and return true.
+
+    Refused unless a program holds the repair lock. The peer reopens the directory when that lock is
+    released, which the system also does if the program dies.
+    """
+
+    METHOD = "lichen.stepAside"
+
+
+class BackedUp(Record, frozen=True, kw_only=True):
+    """The last record of a backup."""
+
+    done: bool = True
+    path: str
+    manifest: Manifest
+
+
+class BackUp(MixedStreamRequest[Progress | BackedUp]):
+    """Write a backup."""
+
+    METHOD = "lichen.backup"
+
+    path: str
+    """The absolute path of its folder."""
+    with_secret: bool = False
+    """Copy the secret key, too."""
+
+    def _type_of(self, record: Mapping[str, JsonValue]) -> type[Progress | BackedUp]:
+        return BackedUp if record.get("done") else Progress
+
+
+class Restored(Record, frozen=True, kw_only=True):
+    """The last record of a restore."""
+
+    done: bool = True
+    backup: str
+    """The path of the backup."""
+    directory: str
+    """The path of the data directory."""
+    secret: str
+    """The path where the secret key belongs."""
+    manifest: Manifest
+    blobs_damaged: int
+    blobs_missing: int
+    links_closed: int
+    """How many friend links were revoked."""
+
+
+class ViewRow(Record, frozen=True):
+    """The progress of a view: ``folded`` of ``total`` messages."""
+
+    name: str
+    folded: int
+    total: int
+    rate: float
+    """Messages per second."""
+    left_s: float | None = msgspec.field(name="left_s")
+    """The estimated seconds left, if known."""
+    title: str
+
+
+class RebuildProgress(Record, frozen=True, omit_defaults=True):
+    """The progress of a rebuild. Only the last record has ``done``."""
+
+    views: list[ViewRow]
+    done: bool = False
+
+
+class Rebuild(OwnStreamRequest[RebuildProgress]):
+    """Rebuild views from the log."""
+
+    METHOD = "lichen.rebuild"
+
+    views: tuple[str, ...] = ()
+    """Their names. By default all are rebuilt."""
+
+
+class DiskUsage(Record, frozen=True):
+    """The disk usage of a peer, in bytes."""
+
+    size: int = msgspec.field(name="bytes")
+    """The size of the log and the views."""
+    unused_bytes: int
+    feed_limit: int
+    """The limit per feed; 0 means no limit."""
+    limited_feeds: list[FeedId]
+    """The feeds that have reached that limit."""
+    feeds: list[FeedSize]
+    """The largest feeds."""
+
+
+class GetDiskUsage(OwnRequest[DiskUsage]):
+    """Return the disk usage."""
+
+    METHOD = "lichen.storage"
+
+    limit: int = 20
+    """How many of the largest feeds to list."""
+
+
+class LimitFeeds(OwnRequest[int], forbid_unknown_fields=True):
+    """Return the limit per feed in bytes; 0 means no limit."""
+
+    METHOD = "lichen.feedLimit"
+    READS = "without arguments"
+    POSITIONAL = ("bytes",)
+
+    size: int | None = msgspec.field(name="bytes", default=None)
+    """A limit to set first."""
+
+
+class Compact(OwnRequest[Space]):
+    """Release unused space in the databases."""
+
+    METHOD = "lichen.compact"
