@@ -30,7 +30,6 @@ async def show_radio(visit: OwnVisit, error: ApiError | None) -> Answer:
     data = {
         "status": status,
         "texts": _texts,
-        "defaults": api.AddRadio,  # callable, so that the JSON twin omits it
         "encrypted": await radios.count_encrypted() if has_call else 0,
         "faces": await visit.peer.faces(
             {each.feed for modem in status.modems for each in modem.outgoing + modem.incoming}

@@ -1,7 +1,10 @@
-"""The texts on consent and call signs that the page and the commands share."""
+"""The texts that the page and the commands show, mostly on consent and call signs."""
 
+from lichen.features.radio.api import AddRadio
 from lichen.words import N_, N_many, Phrase
 
+DEFAULTS = AddRadio()
+"""What the form for a new modem shows at first."""
 CARRIES = N_("Listeners learn whose messages a station carries, and can find out where it stands.")
 DISCLOSURES = (
     N_("Anybody in range can read all your public messages, the earlier ones too."),

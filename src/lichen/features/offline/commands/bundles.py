@@ -69,6 +69,7 @@ async def make_command(
     else can be read by whoever has the bundle. The file appears when it is complete.
     """
     out = session.out
+    report = None
     async with session.client() as client:
         request = api.MakeBundle(
             path=absolute_path(file),
@@ -80,6 +81,7 @@ async def make_command(
         async for report in request.stream(client):
             if out.is_error_tty:
                 out.progress(_written_words(report))
+        assert report is not None, "the stream ends with a report or with an error"
         names = Names(client)
         await names.learn([report.recipient])
     out.end_progress()
@@ -105,12 +107,14 @@ async def read_command(session: Session, file: Path, force: bool) -> int:
     everything before the cut is kept. Reading a bundle twice does no harm.
     """
     out = session.out
+    report = None
     async with session.client() as client:
         async for report in api.ReadBundle(absolute_path(file), force).stream(client):
             if report.done:
                 _report_read(out, report)
             elif out.is_error_tty:
                 out.progress(_read_words(report))
+    assert report is not None, "the stream ends with a report or with an error"
     warn_if_paused(out, report.paused)
     if not (report.gaps or report.refused or report.forks or report.blobs_refused):
         return Exit.DONE

@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import DATA_EXITS, command
+from lichen.cli.disk_usage import limited_words
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.notices import pause_words, publishing_words
 from lichen.cli.output import Output
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import WORDS, _
-from lichen.features.maintenance.commands.storage import limited_words
 from lichen.features.offline import api
 from lichen.features.recovery.commands.backups import back_up_if_due
 from lichen.feed.pasted import clean_pasted, feed_in
@@ -86,6 +86,7 @@ async def sync_command(
 
     log_to_stderr("warning")
     out, deadline = session.out, time.monotonic() + timeout_s
+    report = None
     async with (
         online_client(session.home, session.settings, all_apps(), timeout_s) as client,
         session.checking(client),
@@ -95,6 +96,7 @@ async def sync_command(
         async for report in api.Sync(left_s, replicas, tuple(named)).stream(client):
             if out.is_error_tty:
                 out.progress(_summary(report))
+        assert report is not None, "the stream ends with a report or with an error"
         names = Names(client)
         await names.learn(peer.id for peer in report.peers)
         await back_up_if_due(out, client)
@@ -103,7 +105,7 @@ async def sync_command(
         _show_peers(out, report, names)
     out.value(report, _summary(report))
     out.flush()
-    if limited := limited_words(report):
+    if limited := limited_words(report.limited_feeds or ()):
         out.warning(limited)
     if report.paused and report.paused.reason == "fork":
         raise ApiError(report.outcome, *pause_words(report.paused))
