@@ -10,8 +10,8 @@ FEATURE = Feature(
     methods=later("lichen.features.migration.service:METHODS"),
     commands={
         N_("Identity and data"): {
-            "import": ("commands.files", N_("Import messages from a file.")),
-            "export": ("commands.files", N_("Export all messages to a file.")),
+            "import": ("commands.import_files", N_("Import messages from a file.")),
+            "export": ("commands.export", N_("Export all messages to a file.")),
         }
     },
 )

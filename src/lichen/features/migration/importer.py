@@ -6,20 +6,21 @@ The caller imports the secret, which is needed before a peer can open.
 
 import asyncio
 import json
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 
+from lichen.features.migration import api
 from lichen.feed.addresses import NetAddress, encode_address, make_net_address, parse_net_address
-from lichen.feed.canonical import JsonValue
 from lichen.feed.texts import MARK, find_encoding
 from lichen.gossip.events import FROM_ADDRESS, FROM_IMPORT
 from lichen.node.invites import rooms
 from lichen.node.migration.config import Config, read_config
+from lichen.node.migration.findings import ImportNote
 from lichen.node.migration.folder import without_server
-from lichen.node.migration.logs import LogImport, Report
+from lichen.node.migration.logs import LogImport
 from lichen.node.migration.predecessor import SETTING, WAITING, Predecessor, owner_of
 from lichen.node.neighbours.candidates import PUBS
 from lichen.node.neighbours.public import PublicRoute
@@ -48,18 +49,18 @@ _TEMPORARY = ("local", "lan", "bt", "room-endpoint", "room-attendant")
 
 
 class FolderImport:
-    """One import of a folder or a single log. ``onlyNew`` skips what an earlier one did."""
+    """One import of a folder or a single log."""
 
-    def __init__(self, service: Service, path: Path, options: Mapping[str, JsonValue]) -> None:
-        self._service, self._path = service, path
-        self._is_repeated = not options.get("onlyNew")
-        folder = str(path.resolve())
+    def __init__(self, service: Service, request: api.ImportFile) -> None:
+        self._service, self._path = service, Path(request.path)
+        self._is_repeated = not request.only_new
+        folder = str(self._path.resolve())
         self._before = service.predecessors.known.get(folder) or Predecessor(folder)
-        self._logs = LogImport(service.predecessors, self._before, options.get("verify") == "all")
-        self.report: Report = self._logs.report
+        self._logs = LogImport(service.predecessors, self._before, request.verify == "all")
+        self.counts = self._logs.counts
 
     async def run(self) -> AsyncGenerator[None, None]:
-        """Import, yielding whenever the report changes. Raises ApiError or ``StoreError``."""
+        """Import, yielding whenever the counts change. Raises ApiError or ``StoreError``."""
         async with self._service.lock(SETTING):
             with without_server(self._path):
                 is_folder = self._path.is_dir()
@@ -70,7 +71,7 @@ class FolderImport:
                 finally:
                     with suppress(StoreClosed):
                         await self._logs.save()
-        if self._before.differs_from and self.report.read:
+        if self._before.differs_from and self.counts.read:
             self._note(
                 N_(
                     "From message {sequence} on, your feed in {path} differs from the one here. "
@@ -98,7 +99,7 @@ class FolderImport:
             service.predecessors.known[before.folder] = before
             await service.predecessors.save(is_durable=True)
             await self._import_settings(config)
-            self.report.addresses = import_addresses(service, self._path, self._note)
+            self.counts.addresses = import_addresses(service, self._path, self._note)
         async for _ in self._logs.read_folder():
             yield
         async for _ in self._import_blobs():
@@ -122,7 +123,7 @@ class FolderImport:
             self._note(N_("Lichen does not use these settings: {names}", names=names))
 
     async def _import_blobs(self) -> AsyncIterator[None]:
-        service, report, blobs = self._service, self.report, self._service.store.blobs
+        service, counts, blobs = self._service, self.counts, self._service.store.blobs
         with reading_disk():
             found = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])
         new = [each for each in found if blobs.size(each[0]) is None]
@@ -130,23 +131,23 @@ class FolderImport:
         is_chosen = service.store.local.setting(QUOTA_SETTING) is not None
         if needed > QUOTA_BYTES and not is_chosen:  # or they would be evicted
             service.store.local.set_setting(QUOTA_SETTING, needed + QUOTA_BYTES)
-        report.step, report.blobs = "blobs", len(found) - len(new)
+        counts.step, counts.blobs = "blobs", len(found) - len(new)
         for start in range(0, len(new), BLOBS_AT_ONCE):
             some = new[start : start + BLOBS_AT_ONCE]
             taken = await asyncio.to_thread(sum, (blobs.adopt(*each[:2]) for each in some))
-            report.blobs += taken
-            report.damaged_blobs += len(some) - taken
-            report.percent = 100 * (start + len(some)) // len(new)
+            counts.blobs += taken
+            counts.damaged_blobs += len(some) - taken
+            counts.percent = 100 * (start + len(some)) // len(new)
             yield
         if new:
             await asyncio.to_thread(blobs.flush_names)
-        report.percent = 100
+        counts.percent = 100
 
     def _note(self, words: str) -> None:
-        self.report.notes.append({"words": str(words), "phrase": phrase_json(words)})
+        self.counts.notes.append(ImportNote(str(words), phrase_json(words)))
 
 
-class _Entry(msgspec.Struct):
+class _AddressEntry(msgspec.Struct):
     address: object = None
     host: object = None
     port: object = None
@@ -176,7 +177,7 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
     Such an address in a private network is imported only if the old server had connected to it.
     """
     local, public = service.store.local, PublicRoute(service.route, Settings())
-    found: dict[NetAddress, _Entry] = {}
+    found: dict[NetAddress, _AddressEntry] = {}
     for name in ADDRESS_FILES:
         try:
             found = dict(_read_entries(folder / name)) | found
@@ -207,7 +208,7 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
     return len(new)
 
 
-def _read_entries(path: Path) -> Iterator[tuple[NetAddress, _Entry]]:
+def _read_entries(path: Path) -> Iterator[tuple[NetAddress, _AddressEntry]]:
     data = path.read_bytes()
     text = data.decode(find_encoding(data[:64]), "replace").removeprefix(MARK)
     # A file that overwrote a longer one has the remains of that at its end.
@@ -218,5 +219,5 @@ def _read_entries(path: Path) -> Iterator[tuple[NetAddress, _Entry]]:
         ]
     for members in entries if isinstance(entries, list) else ():
         with suppress(ValueError, msgspec.ValidationError):  # a transport that Lichen lacks
-            entry = msgspec.convert(members, _Entry)
+            entry = msgspec.convert(members, _AddressEntry)
             yield entry.target(), entry

@@ -16,12 +16,12 @@ from typing import cast
 
 import msgspec
 
-from lichen.feed.canonical import JsonValue
 from lichen.feed.lines import LINE_BYTES_MAX, open_line
 from lichen.feed.message import Candidate, FeedId, MsgId, RawMessage, Rejected
 from lichen.feed.texts import MARK, SAMPLE_BYTES, UTF_8, find_encoding, likely_encoding
 from lichen.feed.values import ValueCutter, is_one_a_line
 from lichen.node.errors import cannot_read
+from lichen.node.migration.findings import Rejection
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.node.values import finish
@@ -101,7 +101,7 @@ class Batch(msgspec.Struct):
 
 
 class ImportCounts(msgspec.Struct):
-    """The progress of an import, as reported to the caller.
+    """The progress of an import.
 
     ``unaudited``: messages in the log whose signatures are not verified yet. ``cut``: how often
     since the start the audit has truncated a feed at an invalid signature.
@@ -112,24 +112,24 @@ class ImportCounts(msgspec.Struct):
     duplicates: int = 0
     forks: int = 0
     refused: int = 0
-    rejected: list[dict[str, JsonValue]] = []
+    rejected: list[Rejection] = []
     unaudited: int = 0
     cut: int = 0
-    done: bool = False
-    paused: JsonValue = None
 
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
         """Count a rejected message; ``text`` is its line."""
-        entry: dict[str, JsonValue] = {"reason": _encoding_problem(text) or rejected.reason.value}
-        if rejected.author is not None:
-            entry |= {"author": rejected.author, "sequence": rejected.sequence}
-        self.add_rejection(entry, line)
+        rejection = Rejection(
+            reason=_encoding_problem(text) or rejected.reason.value,
+            author=rejected.author,
+            sequence=None if rejected.author is None else rejected.sequence,
+        )
+        self.add_rejection(rejection, line)
 
-    def add_rejection(self, entry: dict[str, JsonValue], line: int = 0) -> None:
+    def add_rejection(self, rejection: Rejection, line: int = 0) -> None:
         """Count a rejection, and list it if it is among the first."""
         self.refused += 1
         if len(self.rejected) < REJECTED_LISTED_MAX:
-            self.rejected.append(entry | {"line": line} if line else entry)
+            self.rejected.append(msgspec.structs.replace(rejection, line=line or None))
 
 
 def _encoding_problem(text: bytes) -> str | None:
@@ -240,7 +240,7 @@ def _count(
     missing = set(context.store.log.missing(list(claimed.values()), after=last_no))
     for index, key in claimed.items():
         if key in missing:
-            counts.add_rejection({"key": key, "reason": str(OTHER_ID)}, batch.lines[index])
+            counts.add_rejection(Rejection(key=key, reason=str(OTHER_ID)), batch.lines[index])
 
 
 def open_lines(path: Path) -> BufferedIOBase:

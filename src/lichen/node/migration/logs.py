@@ -14,10 +14,12 @@ from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import BinaryIO
 
-from lichen.feed.canonical import JsonValue
+import msgspec
+
 from lichen.feed.lines import LINE_BYTES_MAX
 from lichen.feed.message import Candidate, FeedId, Reason, Rejected
 from lichen.node.errors import cannot_read
+from lichen.node.migration.findings import ImportNote, Rejection, UnreadableRange
 from lichen.node.migration.folder import log_stamps
 from lichen.node.migration.ingest import (
     BLOCK_BYTES,
@@ -139,17 +141,17 @@ def _last_number(record: bytes) -> float:
         return 0.0
 
 
-class Report(ImportCounts, rename="camel", dict=True):
+class FolderCounts(ImportCounts, dict=True):
     """The progress of a folder's import. ``step`` is ``messages`` or ``blobs``."""
 
     step: str = "messages"
     percent: int = 0
     skipped: int = 0
-    unreadable: list[dict[str, JsonValue]] = []  # noqa: RUF012 (msgspec copies it)
+    unreadable: list[UnreadableRange] = []  # noqa: RUF012 (msgspec copies it)
     blobs: int = 0
     damaged_blobs: int = 0
     addresses: int = 0
-    notes: list[JsonValue] = []  # noqa: RUF012
+    notes: list[ImportNote] = []  # noqa: RUF012
 
     def __post_init__(self) -> None:
         self.stops: dict[FeedId, tuple[Reason, int]] = {}
@@ -158,14 +160,14 @@ class Report(ImportCounts, rename="camel", dict=True):
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
         """Record a rejected message; ``line`` is the end offset of its record."""
         if rejected.author is None or not rejected.sequence:
-            self.add_rejection({"reason": rejected.reason.value}, line)
+            self.add_rejection(Rejection(reason=rejected.reason.value), line)
         else:
             reason, last = self.stops.get(rejected.author, (rejected.reason, 0))
             self.stops[rejected.author] = (reason, max(last, rejected.sequence))
 
-    def add_rejection(self, entry: dict[str, JsonValue], line: int = 0) -> None:
+    def add_rejection(self, rejection: Rejection, line: int = 0) -> None:
         """Count a rejection, and list it with its offset."""
-        super().add_rejection(entry | {"byte": line})
+        super().add_rejection(msgspec.structs.replace(rejection, byte=line))
 
 
 class LogImport:
@@ -183,14 +185,14 @@ class LogImport:
         self._before = before
         self._verifies_all = verifies_all
         self._save_at = time.monotonic() + SAVED_EVERY_S
-        self.report = Report()
+        self.counts = FolderCounts()
 
     @property
     def _is_own(self) -> bool:
         return self._before is self._predecessors.known.get(self._before.folder)
 
     async def read_folder(self) -> AsyncIterator[None]:
-        """Read the folder's logs, yielding whenever the report changes. Raises ApiError."""
+        """Read the folder's logs, yielding whenever the counts change. Raises ApiError."""
         before = self._before
         if not before.is_kept(self._context):
             before.read_to = {}
@@ -210,42 +212,42 @@ class LogImport:
                         yield
             except OSError as error:
                 raise cannot_read(path, error) from error
-        report = self.report
-        for feed, (reason, last) in report.stops.items():
+        counts = self.counts
+        for feed, (reason, last) in counts.stops.items():
             held = self._context.store.log.received(feed)
             if held < last:
-                report.refused += last - held
-                report.rejected.append(
-                    {"reason": reason.value, "author": feed, "sequence": held + 1, "last": last}
+                counts.refused += last - held
+                counts.rejected.append(
+                    Rejection(reason=reason.value, author=feed, sequence=held + 1, last=last)
                 )
-        del report.rejected[REJECTED_LISTED_MAX:], report.unreadable[REJECTED_LISTED_MAX:]
+        del counts.rejected[REJECTED_LISTED_MAX:], counts.unreadable[REJECTED_LISTED_MAX:]
 
     async def _read(self, file: BinaryIO, name: str) -> AsyncIterator[None]:
-        context, before, report = self._context, self._before, self.report
+        context, before, counts = self._context, self._before, self.counts
         start, mark = before.read_to.get(name, (0, ""))
         reader = LogReader(file, start if mark == _mark(file, start) else 0)
         size = os.fstat(file.fileno()).st_size
         context.store.chainer.start()
-        chained = chain_blocks(context, reader.blocks(), report)
+        chained = chain_blocks(context, reader.blocks(), counts)
         batches = (
             self._pass_times(self._check_own(batch, reader), reader) async for batch in chained
         )
-        async for batch in ingest_batches(context, batches, report, self._verifies_all):
-            if report.duplicates or report.stops:  # the log has not used their times
+        async for batch in ingest_batches(context, batches, counts, self._verifies_all):
+            if counts.duplicates or counts.stops:  # the log has not used their times
                 for each in batch.messages:
                     context.store.log.earlier_ms.pop((each.author, each.sequence), None)
             if batch.lines:
                 end = batch.lines[-1]
                 before.read_to[name] = (end, _mark(file, end))
-                report.percent = 100 * end // max(size, end)
+                counts.percent = 100 * end // max(size, end)
                 self._note_newest()
                 if time.monotonic() >= self._save_at:
                     await self.save()
             yield
         self._check_own(Batch(), reader)
-        report.skipped += reader.skipped
+        counts.skipped += reader.skipped
         for first, end in reader.unreadable:
-            report.unreadable.append({"file": file.name, "from": first, "to": end})
+            counts.unreadable.append(UnreadableRange(file.name, first, end))
 
     def _pass_times(self, batch: Batch, reader: LogReader) -> Batch:
         """Pass the old receive times to the log: the owner's programs resume from them."""
@@ -266,7 +268,7 @@ class LogImport:
         before.own_sequence = max(
             before.own_sequence,
             reader.skipped_to.get(own, 0),
-            self.report.stops.get(own, (None, 0))[1],
+            self.counts.stops.get(own, (None, 0))[1],
             *(batch.messages[index].sequence for index in indexes),
         )
         for index in indexes:
@@ -276,7 +278,7 @@ class LogImport:
                 self._compare(message)
             if 0 < before.differs_from <= message.sequence:
                 dropped.append(index)
-        self.report.refused += len(dropped)
+        self.counts.refused += len(dropped)
         for index in reversed(dropped):
             del batch.messages[index], batch.lines[index]
         batch.claimed = {}  # a changed text fails its signature, and would be reported twice

@@ -15,7 +15,7 @@ from lichen.cli.notices import GUARD_WAITS
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.features.migration.commands.files import import_news, warn_or_log
+from lichen.features.migration.commands.import_files import import_new_data, warn_or_log
 from lichen.features.recovery.comeback import read_key_file
 from lichen.features.recovery.commands.comeback import take_identity, warn_if_exposed
 from lichen.node.errors import ApiError
@@ -47,7 +47,7 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
         session = await _prepare(session, folder)
     if can_import(folder):
         try:
-            await import_news(session, folder)
+            await import_new_data(session, folder)
         except ApiError as error:
             if as_ssb_server or error.slug == Exit.LOCKED.slug:
                 raise
@@ -71,8 +71,7 @@ def warn_at_start(out: Output, service: Service) -> None:
     if warning := first or (served and fork_warning_for(served)):
         warn_or_log(out, WORDS.translate(warning))
     if service.shell.is_guarded:
-        words = GUARD_WAITS
-        warn_or_log(out, WORDS.translate(WAITING) if first else words)
+        warn_or_log(out, WORDS.translate(WAITING) if first else GUARD_WAITS)
         if first and home != find_home():
             command = shell.join(["lichen", "allow-publishing", "--home", str(home.directory)])
             out.warning(f"  {command}")
@@ -95,7 +94,9 @@ def _find_folder(session: Session) -> tuple[Session, Path]:
         words = _("Lichen already keeps its data in {path}.").format(path=folder)
         session.out.warning(f"{words} {_('Other commands need that folder as --home.')}")
         session = Session(session.out, session.given(Home(folder)) | {"home": folder})
-    return Session(session.out, {**read_config(folder).listening, **_all(session)}), folder
+    return Session(
+        session.out, {**read_config(folder).listening, **_given_with_home(session)}
+    ), folder
 
 
 def _has_log(folder: Path) -> bool:
@@ -121,7 +122,7 @@ def _refuse_second_log(home: Path, folder: Path) -> None:
         raise _data_exists_error(folder, command)
 
 
-def _all(session: Session) -> dict[str, object]:
+def _given_with_home(session: Session) -> dict[str, object]:
     return {**session.given(), "home": session.home.directory}
 
 
@@ -129,7 +130,9 @@ async def _prepare(session: Session, folder: Path) -> Session:
     """Import a folder's secret, and return a session with its network keys. Raises ApiError."""
     _refuse_second_log(session.home.directory, folder)
     caps, secret = read_config(folder).caps, Home(folder).secret
-    session = Session(session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _all(session))
+    session = Session(
+        session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _given_with_home(session)
+    )
     with without_server(folder):
         if secret.exists() or secret.is_symlink():  # a broken link must not give a new identity
             arrival, ours = read_key_file(secret), load_identity(session.home)

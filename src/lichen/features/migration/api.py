@@ -1,0 +1,67 @@
+"""The request and the reports of an import."""
+
+from collections.abc import Mapping
+
+from msgspec import UNSET, UnsetType
+
+from lichen.api.requests import Record
+from lichen.api.requests.health import Pause
+from lichen.api.requests.mixed import MixedStreamRequest
+from lichen.feed.canonical import JsonValue
+from lichen.node.migration.findings import ImportNote, Rejection, UnreadableRange
+
+
+class ImportReport(Record, frozen=True, kw_only=True):
+    """The progress of an import, counted in messages."""
+
+    read: int
+    accepted: int
+    duplicates: int
+    forks: int
+    refused: int
+    rejected: list[Rejection]
+    """The first of those that ``refused`` counts."""
+    unaudited: int
+    """Messages in the log whose signatures are not verified yet."""
+    cut: int
+    """How often since the start the audit has truncated a feed at an invalid signature."""
+    done: bool
+    """True in the last report."""
+    paused: Pause | UnsetType | None = UNSET
+    """In the last report, why publishing is paused, if it is."""
+
+
+class FolderReport(ImportReport, frozen=True, kw_only=True):
+    """The progress of importing the folder or the log of a JavaScript peer."""
+
+    step: str
+    """``messages`` or ``blobs``."""
+    percent: int
+    """How much of that step is done."""
+    skipped: int
+    """Messages in other formats, or without their feed."""
+    unreadable: list[UnreadableRange]
+    blobs: int
+    damaged_blobs: int
+    addresses: int
+    """How many new addresses were saved."""
+    notes: list[ImportNote]
+
+
+class ImportFile(MixedStreamRequest[ImportReport | FolderReport]):
+    """Import a file of JSON messages, also gzipped, or the folder or log of a JavaScript peer."""
+
+    METHOD = "lichen.importFile"
+
+    path: str
+    no_views: bool = False
+    """Index the messages later."""
+    wait_audit: bool = False
+    """Wait until every signature is checked."""
+    verify: str = "chain"
+    """``chain``, or ``all`` to check every signature at once."""
+    only_new: bool = False
+    """Read only what a folder has gained since its import."""
+
+    def _type_of(self, record: Mapping[str, JsonValue]) -> type[ImportReport]:
+        return FolderReport if "step" in record else ImportReport

@@ -1,0 +1,289 @@
+"""``import``: messages from files, or the whole folder of a JavaScript peer."""
+
+import contextlib
+import shutil
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import click
+import msgspec
+
+from lichen.cli import settings
+from lichen.cli.command import DATA_EXITS, absolute_path, command
+from lichen.cli.exits import Exit
+from lichen.cli.notices import translated, warn_if_paused
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.cli.terminal import short_id
+from lichen.cli.words import WORDS, _, ngettext
+from lichen.features.migration import api
+from lichen.node.logs import log
+from lichen.node.migration.findings import Rejection, UnreadableRange
+from lichen.system import shell
+
+SHOWN_MAX = 10
+"""The most rejections, and the most unreadable ranges of a log, that are listed as text."""
+_STDIN = Path("-")
+
+
+@command(
+    "import",
+    examples=(
+        "lichen import ~/.ssb",
+        "lichen import messages.jsonl.gz",
+        "lichen import --no-views --wait-audit backup-*.jsonl",
+        "ssb-server log | lichen import -",
+        "ssh pub lichen export | lichen import -",
+    ),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.PARTLY_DONE, Exit.INVALID, Exit.WRONG_KEY),
+    sets=(*settings.COMMON, settings.VERIFY),
+)
+@click.argument("files", type=click.Path(path_type=Path), nargs=-1, required=True)
+@click.option("--no-views", is_flag=True, help=_("Index the messages later."))
+@click.option("--wait-audit", is_flag=True, help=_("Wait until every signature is checked."))
+async def import_command(
+    session: Session, files: tuple[Path, ...], no_views: bool, wait_audit: bool
+) -> int:
+    """Import messages from files: check each one, and keep the valid ones.
+
+    Messages are JSON, {key, value, timestamp} or the value alone: one per line, or as ssb-server
+    log prints them, or in one list. Gzip is recognised, and - is standard input. Messages that you
+    already have are counted as duplicates. With --json, each line of output is a progress record;
+    the last one of each file has "done": true.
+
+    The folder of ssb-server or another SSB app is imported whole: secret, messages, blobs,
+    addresses and settings. It is only read. After an interruption, the same command continues.
+    """
+    found = [
+        path if path == _STDIN else Path(absolute_path(path, must_exist=not path.is_dir()))
+        for path in files
+    ]
+    named_home = session.named_home
+    for folder in filter(Path.is_dir, found):
+        from lichen.features.migration.commands.ssb_folder import prepare_import  # noqa: PLC0415 (slow)
+
+        session = await prepare_import(session, folder)
+    total = _Total()
+    async with session.client() as client:
+        meter = _Meter(session.out)
+        for number, path in enumerate(found, 1):
+            with _spooled(path) as there:
+                request = api.ImportFile(
+                    str(there),
+                    no_views=no_views,
+                    wait_audit=wait_audit and number == len(found),
+                    verify=session.settings.verify,
+                )
+                async for report in request.stream(client):
+                    meter.show(report, str(path), total.read)
+            total.add(report, str(path) if len(found) > 1 else "")
+    if not session.out.is_json:
+        _show_total(session.out, total, meter.elapsed_s)
+    warn_if_paused(session.out, report.paused)
+    if any(map(Path.is_dir, found)):
+        start = shell.join(["lichen", "start", *named_home])
+        session.out.info(_("Run: {command}").format(command=start))
+    return total.exit_code
+
+
+async def import_new_data(session: Session, folder: Path) -> None:
+    """Import new data from a JavaScript peer's folder. Writes nothing to standard output."""
+    out, total, meter = session.out, _Total(), _Meter(session.out)
+    request = api.ImportFile(
+        str(folder), no_views=True, verify=session.settings.verify, only_new=True
+    )
+    async with session.client() as client:
+        log.to_stderr("warning", is_json=out.is_json)
+        async for report in request.stream(client):
+            if not out.is_json and not report.done:
+                meter.show(report, str(folder), 0)
+    total.add(report, "")
+    if total.read:
+        out.info(total.summary)
+    for words in (*total.rejections[:SHOWN_MAX], *total.notes):
+        warn_or_log(out, words)
+
+
+def warn_or_log(out: Output, words: str) -> None:
+    """Print a warning; with ``--json``, log it instead."""
+    if out.is_json:
+        log.warning("moving", words=words)
+    else:
+        out.warning(words)
+
+
+@contextlib.contextmanager
+def _spooled(path: Path) -> Iterator[Path]:
+    """Copy standard input to a temporary file, so that a running peer can read it."""
+    if path != _STDIN:
+        yield path
+        return
+    with tempfile.TemporaryDirectory(prefix="lichen-import-", ignore_cleanup_errors=True) as folder:
+        spool = Path(folder, "input")
+        with spool.open("wb") as file:
+            shutil.copyfileobj(sys.stdin.buffer, file)
+        yield spool
+
+
+class _Total(msgspec.Struct):
+    """The totals of an import over all its files. ``rejections`` and ``notes`` are translated."""
+
+    read: int = 0
+    accepted: int = 0
+    duplicates: int = 0
+    refused: int = 0
+    cut: int = 0
+    forks: int = 0
+    unaudited: int = 0
+    skipped: int = 0
+    blobs: int = 0
+    damaged_blobs: int = 0
+    addresses: int = 0
+    unreadable: int = 0
+    rejections: list[str] = []
+    notes: list[str] = []
+
+    def add(self, report: api.ImportReport, file: str) -> None:
+        """Add the last report of a file. ``file`` is its name if there are several."""
+        self.read += report.read
+        self.accepted += report.accepted
+        self.duplicates += report.duplicates
+        self.refused += report.refused
+        self.cut += report.cut
+        self.forks += report.forks
+        self.unaudited = report.unaudited  # it counts the whole log
+        place = f"{file}: " if file else ""
+        self.rejections += [place + _rejection_words(each) for each in report.rejected]
+        if isinstance(report, api.FolderReport):
+            self.skipped += report.skipped
+            self.blobs += report.blobs
+            self.damaged_blobs += report.damaged_blobs
+            self.addresses += report.addresses
+            self.unreadable += len(report.unreadable)
+            self.notes += [_unreadable_words(each) for each in report.unreadable[:SHOWN_MAX]]
+            self.notes += [translated(note.phrase, note.words) for note in report.notes]
+
+    @property
+    def summary(self) -> str:
+        """Return the counts as text."""
+        number = WORDS.number
+        lines = [
+            _("{read} read, {accepted} new, {duplicates} duplicates, {refused} rejected").format(
+                read=number(self.read),
+                accepted=number(self.accepted),
+                duplicates=number(self.duplicates),
+                refused=number(self.refused),
+            )
+        ]
+        if self.skipped:
+            words = _("Messages in other formats or without their feed, left out: {skipped}")
+            lines.append(words.format(skipped=number(self.skipped)))
+        if self.forks:
+            words = _("Feeds that turned out to be forked: {count}.")
+            lines.append(words.format(count=number(self.forks)))
+        if self.blobs:
+            lines.append(_("Blobs: {blobs}").format(blobs=number(self.blobs)))
+        if self.damaged_blobs:
+            words = _("Damaged blobs, left out: {damagedBlobs}")
+            lines.append(words.format(damagedBlobs=number(self.damaged_blobs)))
+        if self.addresses:
+            lines.append(_("New addresses: {addresses}").format(addresses=number(self.addresses)))
+        return "\n".join(lines)
+
+    @property
+    def exit_code(self) -> Exit:
+        """Return the exit code of the import."""
+        if not (self.refused or self.cut or self.forks or self.unreadable or self.damaged_blobs):
+            return Exit.DONE
+        return Exit.PARTLY_DONE if self.accepted or self.duplicates else Exit.INVALID
+
+
+class _Meter:
+    """Shows the progress of an import: a throttled line, or records with ``--json``."""
+
+    def __init__(self, out: Output) -> None:
+        self._out = out
+        self._started_at = time.monotonic()
+
+    @property
+    def elapsed_s(self) -> float:
+        """Return the seconds since the start, never 0."""
+        return max(time.monotonic() - self._started_at, 1e-6)
+
+    def show(self, report: api.ImportReport, file: str, before: int) -> None:
+        """Show a report. ``before`` counts the messages of earlier files."""
+        if self._out.is_json:
+            self._out.line_of_json(msgspec.to_builtins(report) | {"file": file})
+            self._out.flush()
+        elif self._out.is_progress_due():
+            self._out.progress(self._progress_words(report, before + report.read))
+
+    def _progress_words(self, report: api.ImportReport, read: int) -> str:
+        if report.unaudited:
+            return _unaudited_words(report.unaudited)
+        rate = WORDS.number(round(read / self.elapsed_s))
+        words = _("{count} messages read, {rate}/s").format(count=WORDS.number(read), rate=rate)
+        if not isinstance(report, api.FolderReport):
+            return words
+        if report.step == "blobs":
+            words = _("Blobs: {blobs}").format(blobs=WORDS.number(report.blobs))
+        return f"{words} ({WORDS.number(report.percent)}%)"
+
+
+def _show_total(out: Output, total: _Total, elapsed_s: float) -> None:
+    shown = total.rejections[:SHOWN_MAX]
+    for rejection in shown:
+        out.info(rejection)
+    hidden = total.refused - len(shown)
+    if hidden > 0:
+        out.info(_("and {count} more rejected").format(count=WORDS.number(hidden)))
+    out.end_progress()
+    out.text(total.summary)
+    rate = WORDS.number(round(total.read / elapsed_s))
+    out.info(_("{rate} messages per second").format(rate=rate))
+    if total.cut:
+        words = ngettext(
+            "{count} feed was cut off before an invalid signature",
+            "{count} feeds were cut off before an invalid signature",
+            total.cut,
+        )
+        out.info(words.format(count=WORDS.number(total.cut)))
+    elif total.unaudited:
+        out.info(_unaudited_words(total.unaudited))
+    for note in total.notes:
+        out.warning(note)
+
+
+def _unaudited_words(count: int) -> str:
+    words = ngettext(
+        "{count} signature is still to be checked",
+        "{count} signatures are still to be checked",
+        count,
+    )
+    return words.format(count=WORDS.number(count))
+
+
+def _unreadable_words(unreadable: UnreadableRange) -> str:
+    words = _("{path}: bytes {from} to {to} are damaged or cut off, and were left out.")
+    start, end = WORDS.number(unreadable.start), WORDS.number(unreadable.end)
+    return words.format_map({"path": unreadable.file, "from": start, "to": end})
+
+
+def _rejection_words(rejection: Rejection) -> str:
+    author, sequence = short_id(rejection.author or ""), rejection.sequence or 0
+    if rejection.last:
+        place = _("{author}: messages {sequence} to {last} are left to other peers to send").format(
+            author=author, sequence=WORDS.number(sequence), last=WORDS.number(rejection.last)
+        )
+    elif rejection.byte:
+        place = _("before byte {byte}").format(byte=WORDS.number(rejection.byte))
+    elif rejection.line:
+        place = _("line {line}").format(line=rejection.line)
+    elif rejection.author:
+        place = _("{author}, message {sequence}").format(author=author, sequence=sequence)
+    else:
+        place = short_id(rejection.key or "")
+    return f"{place}: {_(rejection.reason)}"
