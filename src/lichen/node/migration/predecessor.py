@@ -100,7 +100,7 @@ class Predecessors:
         return None
 
     async def note_published(self) -> None:
-        """End the warning."""
+        """Record that a message was published here, which ends the fork warning."""
         for before in self.known.values():
             if not before.has_published:
                 before.has_published = True

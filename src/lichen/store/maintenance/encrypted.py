@@ -80,12 +80,12 @@ class FoundBackup(msgspec.Struct, frozen=True):
 
     @property
     def is_readable(self) -> bool:
-        """Whether this version can tell whose it is."""
+        """Whether its header is intact and in this version's format."""
         return self.header is not None and self.header.version == parts.VERSION
 
     @property
     def has_given_name(self) -> bool:
-        """Whether its folder is named as when it was made, in whichever time zone."""
+        """Whether its folder still has the generated name. The time in the name is not compared."""
         name = _FINISHED.fullmatch(self.path.name)
         if name is None or self.header is None or self.path.is_symlink():
             return False
@@ -354,8 +354,9 @@ def rank_backups(
 
 
 def earlier_backup(backup: Path, identity: Identity) -> Path | None:
-    """Return the identity's best intact backup beside one, with an earlier date. Blocks."""
-    older = [*dropwhile(lambda each: each.path != backup, find_backups(backup.parent))][1:]
+    """Return the identity's best intact backup among the older ones in the same folder. Blocks."""
+    older = dropwhile(lambda each: each.path != backup, find_backups(backup.parent))
+    next(older, None)  # the backup itself
     ranked = rank([_read_candidate(each, identity) for each in older])
     return next((each.path for each in ranked if each.own_sequence is not None), None)
 

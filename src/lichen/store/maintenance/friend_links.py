@@ -15,7 +15,7 @@ SETTING = "friend-links"
 
 
 def close_friend_links(path: Path) -> int:
-    """Revoke every link, and return how many that changed."""
+    """Revoke every link, and return how many were not revoked before."""
     with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
         saved = db.execute("SELECT value FROM settings WHERE name = ?", (SETTING,)).get
         links = json.loads(saved or "[]")

@@ -66,12 +66,12 @@ def read_manifest(folder: Path) -> Manifest:
 
 
 def has_manifest(folder: Path) -> bool:
-    """Return whether a folder has a file of that name."""
+    """Return whether a folder has a file ``manifest.json``."""
     return os.path.isfile(folder / MANIFEST_FILE)  # noqa: PTH113 (never raises)
 
 
 def find_plain_backups(folder: Path) -> dict[Path, Manifest]:
-    """Return the plain backup that a folder is, or else those in it."""
+    """Return the folder if it is an unencrypted backup, or else such backups inside it."""
     with suppress(StoreError):  # other programs have files of that name, too
         return {folder: read_manifest(folder)}
     found = {}

@@ -46,7 +46,7 @@ _hash = sodium.crypto_generichash_blake2b_salt_personal
 
 
 class Header(msgspec.Struct, frozen=True):
-    """What all parts of one backup say in clear. ``key_check`` tells a wrong key from damage."""
+    """The unencrypted start of a backup's parts. ``key_check`` tells a wrong key from damage."""
 
     version: int
     created_ms: int

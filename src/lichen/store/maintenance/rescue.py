@@ -39,7 +39,7 @@ TABLE_PAGES = (b"\x05", b"\x0d")
 
 
 class Rescued(msgspec.Struct):
-    """What became of the messages of a damaged log."""
+    """The outcome of copying the messages of a damaged log."""
 
     messages: int = 0
     aside: int = 0
