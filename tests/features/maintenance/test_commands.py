@@ -44,6 +44,20 @@ def test_whole_folder(lichen: Lichen, home: str) -> None:
     assert "No damage found." in ended.err
 
 
+def test_a_number_in_place_of_a_feed_id_is_reported_and_repaired(lichen: Lichen, home: str) -> None:
+    corrupt(home)
+    db = apsw.Connection(str(Path(home) / "log.db"))
+    schema = db.execute("SELECT sql FROM sqlite_schema WHERE name = 'feeds'").get
+    declare = """PRAGMA writable_schema = on;
+        UPDATE sqlite_schema SET sql = ? WHERE name = 'feeds'; PRAGMA writable_schema = reset"""
+    db.execute(declare, (schema.replace("TEXT", "ANY"),))
+    db.execute("UPDATE feeds SET feed = 7")
+    db.execute(declare, (schema,))
+    db.close()
+    assert lichen("fsck", "--home", home).code == Exit.DAMAGED
+    assert lichen("fsck", "--heal", "--home", home).code == Exit.PARTLY_DONE
+
+
 def test_damage_is_named_repaired_and_reported(lichen: Lichen, home: str) -> None:
     corrupt(home)
     ended = lichen("fsck", "--home", home)

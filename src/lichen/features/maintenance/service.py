@@ -229,10 +229,13 @@ def _check_report(report: Report) -> api.CheckReport:
 
 
 def _damage_row(damage: Damage) -> api.DamageRow:
+    # A damaged page may hold values of any type, which would make the whole report unreadable.
+    feed = damage.feed if isinstance(damage.feed, str) else None
+    sequence = damage.sequence if isinstance(damage.sequence, int) else None
     return api.DamageRow(
         place=damage.place,
-        feed=damage.feed,
-        sequence=damage.sequence or None,
+        feed=feed,
+        sequence=sequence or None,
         blob=damage.blob,
         words=str(damage.words),
         phrase=phrase_json(damage.words),

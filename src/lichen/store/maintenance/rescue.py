@@ -121,7 +121,9 @@ class Rescue:
             self._keep_facts(old, new)
             self._keep_forks(old, new, aside)
         self.result.cuts = tuple(
-            Cut(feed, sequence, self._counts[feed]) for feed, sequence in validator.ended.items()
+            # A damaged page may hold a value of any type in place of the id.
+            Cut(FeedId(str(feed)), sequence, self._counts[feed])
+            for feed, sequence in validator.ended.items()
         )
 
     def _find_missing(self, old: apsw.Connection, validator: Validator) -> None:
