@@ -3,12 +3,11 @@
 import asyncio
 from typing import TYPE_CHECKING
 
-import msgspec
-
+from lichen.features.recovery.api.comeback import IdentityStatus, NewestMessage
 from lichen.feed.addresses import encode_address
 from lichen.feed.canonical import parse_json
 from lichen.feed.content import pub_address_of
-from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.limits import GUARD_PEERS_MIN, WANTS_OWN_MAX
 from lichen.node.interface.peer import Peer
 from lichen.node.net.blob_sharing import named_in
@@ -34,35 +33,6 @@ _KINDS = {
 }
 
 
-class Newest(msgspec.Struct, frozen=True):
-    """The newest own message. ``text`` is the beginning of its text, if it has one."""
-
-    key: MsgId
-    timestamp: float
-    text: str
-    kind: str = ""
-    """What it is, in English words; for an uncommon message, its type."""
-
-
-class Returned(msgspec.Struct, frozen=True, rename="camel"):
-    """The answer of ``lichen.identityStatus``, which explains the members."""
-
-    id: FeedId
-    is_guarded: bool
-    is_unknown: bool
-    asked: list[FeedId]
-    unaware: list[FeedId]
-    pubs: dict[FeedId, str]
-    sequence: int
-    newest: Newest | None
-    follows: int
-    circles: int
-    private: int
-    blobs: int
-    blobs_named: int
-    holders: list[FeedId]
-
-
 class _OwnBlobs:
     """The blobs that the newest own messages name. Each message is read once in a run."""
 
@@ -75,11 +45,12 @@ class _OwnBlobs:
         while run := log.run(keyring.id, self._read_to + 1, last, limits.RUN_BYTES_MAX):
             named = named_in(keyring, run)
             blobs = dict.fromkeys([*self._named, *named.public, *named.private])
-            self._named, self._read_to = [*blobs][-WANTS_OWN_MAX:], run[-1].sequence
+            self._named = list(blobs)[-WANTS_OWN_MAX:]
+            self._read_to = run[-1].sequence
         return self._named
 
 
-async def read_returned(service: "Service", *, decrypts: bool = False) -> Returned:
+async def read_returned(service: "Service", *, decrypts: bool = False) -> IdentityStatus:
     """Return what has come back, and ask peers for the own blobs that have not.
 
     ``decrypts`` applies to the newest message, and only while the owner has to judge it.
@@ -99,7 +70,7 @@ async def read_returned(service: "Service", *, decrypts: bool = False) -> Return
     is_fetching = any(each.wants_own for each in others)
     relations, connected = peer.relations(), peer.neighbours()
     pubs = await asyncio.to_thread(_pubs, peer)
-    return Returned(
+    return IdentityStatus(
         id=own,
         is_guarded=is_guarded,
         is_unknown=not (sequence or is_fetching) and len(asked) + len(unaware) >= GUARD_PEERS_MIN,
@@ -121,7 +92,7 @@ async def read_returned(service: "Service", *, decrypts: bool = False) -> Return
     )
 
 
-def newest_own(peer: Peer, *, decrypts: bool = False) -> Newest | None:
+def newest_own(peer: Peer, *, decrypts: bool = False) -> NewestMessage | None:
     """Return the newest own message, by which the owner can tell whether any is missing."""
     if (stored := peer.log.at(peer.id, peer.log.received(peer.id))) is None:
         return None
@@ -131,11 +102,11 @@ def newest_own(peer: Peer, *, decrypts: bool = False) -> Newest | None:
     opened = peer.private.get(stored.key) if decrypts else None
     content = opened.content if opened else content_of(stored)
     if not isinstance(content, dict):
-        return Newest(stored.key, timestamp, "", str(N_("Something private")))
+        return NewestMessage(stored.key, timestamp, "", str(N_("Something private")))
     labels = {kind.type: kind.label for app, _ in peer.apps() for kind in app.kinds} | _KINDS
     text, kind = content.get("text"), str(content.get("type"))
     excerpt = (chat_words if opened else first_words)(text) if isinstance(text, str) else ""
-    return Newest(stored.key, timestamp, excerpt, str(labels.get(kind, kind)))
+    return NewestMessage(stored.key, timestamp, excerpt, str(labels.get(kind, kind)))
 
 
 def _pubs(peer: Peer) -> dict[FeedId, str]:

@@ -8,14 +8,13 @@ import click
 
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
-from lichen.cli.members import member, number_member, text_member
-from lichen.cli.notices import phrase_member
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.commands.maintenance import watch_progress
-from lichen.feed.canonical import JsonValue
+from lichen.features.recovery.api import backups as api
 from lichen.node.errors import ApiError
+from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -24,36 +23,38 @@ _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
 _EVERY = {"daily": _("Every day"), "weekly": _("Every week")}
 
 
-def backup_words(status: JsonValue) -> Iterator[str]:
+def backup_words(status: api.BackupStatus) -> Iterator[str]:
     """Yield when the last automatic backup succeeded, and what is wrong."""
-    if member(status, "isOverdue"):
+    if status.is_overdue:
         yield _("A backup is overdue.")
-    if last_s := number_member(status, "lastAt"):
-        yield _("Last automatic backup: {time}.").format(time=WORDS.moment(last_s))
+    if status.last_at:
+        yield _("Last automatic backup: {time}.").format(time=WORDS.moment(status.last_at))
     else:
         yield _("No automatic backup has been made yet.")
-    if member(status, "progress"):
+    if status.progress:
         yield _("Making the backup…")
-    if problem := member(status, "problem"):
-        yield _problem_words(problem)
+    if status.problem:
+        yield _problem_words(status.problem)
 
 
-def _problem_words(problem: JsonValue) -> str:
-    return f"{phrase_member(problem, 'words')} {phrase_member(problem, 'remedy')}".strip()
+def _problem_words(problem: api.BackupProblem) -> str:
+    words = parse_phrase(problem.phrases.get("words")) or problem.words
+    remedy = parse_phrase(problem.phrases.get("remedy")) or problem.remedy
+    return f"{WORDS.translate(words)} {WORDS.translate(remedy)}".strip()
 
 
-def _show(out: Output, status: JsonValue) -> None:
-    if not (folder := text_member(status, "folder")):
+def _show(out: Output, status: api.BackupStatus) -> None:
+    if status.folder is None or status.every is None:
         out.value(status, _("Automatic backups are off."))
         out.flush()
-        if problem := member(status, "problem"):
-            out.info(_problem_words(problem))
+        if status.problem:
+            out.info(_problem_words(status.problem))
         out.info(_("To turn them on: lichen identity backups set FOLDER"))
         return
-    where = f"{_EVERY[text_member(status, 'every')]}: {folder}"
+    where = f"{_EVERY[status.every]}: {status.folder}"
     out.value(status, "\n".join([where, *backup_words(status)]))
     out.flush()
-    if member(status, "isSameDisk"):
+    if status.is_same_disk:
         out.warning(_("This folder is on the same disk as your data, and would be lost with it."))
 
 
@@ -63,7 +64,7 @@ def _show(out: Output, status: JsonValue) -> None:
 )
 async def show_command(session: Session) -> None:
     """Show where automatic backups go, and when the last one succeeded."""
-    _show(session.out, await session.call("lichen.backups"))
+    _show(session.out, await session.ask(api.GetBackups()))
 
 
 @command(
@@ -82,9 +83,9 @@ async def set_command(session: Session, folder: Path | None, every: str | None) 
     Only your recovery words open them, so check those first: lichen identity check. Later backups
     are made by the running peer, or by lichen sync.
     """
-    chosen: JsonValue = {"folder": absolute_path(folder) if folder else None, "every": every}
+    request = api.SetBackups(absolute_path(folder) if folder else None, every)
     async with session.client() as client:
-        status = await client.call("lichen.setBackups", chosen)
+        status = await request.call(client)
         if folder:
             await _back_up(session.out, client)
         else:
@@ -99,7 +100,7 @@ async def now_command(session: Session) -> None:
 
 
 async def _back_up(out: Output, client: "Client") -> None:
-    last = await watch_progress(out, client.source("lichen.backUpNow"))
+    last = await watch_progress(out, api.BackUpNow().stream(client))
     if not out.is_json:
         _show(out, last)
 
@@ -107,7 +108,7 @@ async def _back_up(out: Output, client: "Client") -> None:
 @command("off", examples=("lichen identity backups off",))
 async def off_command(session: Session) -> None:
     """Turn automatic backups off. Those that exist stay."""
-    _show(session.out, await session.call("lichen.setBackups", False))
+    _show(session.out, await session.ask(api.SetBackups(is_on=False)))
 
 
 async def back_up_if_due(out: Output, client: "Client") -> None:
@@ -115,10 +116,11 @@ async def back_up_if_due(out: Output, client: "Client") -> None:
     if client.is_live:
         return
     try:
-        async for status in client.source("lichen.backUpNow", {"ifDue": True}):
-            if member(status, "isOverdue"):
-                out.alert(" ".join(backup_words(status)))
-            elif out.is_error_tty and not member(status, "done"):
+        async for record in api.BackUpNow(if_due=True).stream(client):
+            if isinstance(record, api.BackupStatus):
+                if record.is_overdue:
+                    out.alert(" ".join(backup_words(record)))
+            elif out.is_error_tty:
                 out.progress(_("Making the backup…"))
     except ApiError as error:
         out.alert(" ".join([_("The automatic backup failed."), *error.translate(WORDS)]))
@@ -128,7 +130,10 @@ COMMANDS: tuple[click.Command, ...] = (
     command_group(
         "backups",
         _("Have encrypted backups made automatically."),
-        *(show_command, set_command, now_command, off_command),
+        show_command,
+        set_command,
+        now_command,
+        off_command,
         default="show",
     ),
 )

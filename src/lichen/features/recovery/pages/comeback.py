@@ -1,6 +1,6 @@
-"""The pages for coming back: take a key, confirm whose it is, and watch the own feed return.
+"""The pages for coming back: take a key, and confirm whose it is.
 
-Between the first two, the key is only in the peer's memory. The forms carry its id.
+Between the two, the key is only in the peer's memory. The forms carry its id.
 """
 
 import asyncio
@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING
 
 from lichen.features.maintenance.folders import parse_folder, spell_path
 from lichen.features.recovery.handover import refuse_if_used
+from lichen.features.recovery.pages.publishing import PROGRESS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError
-from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch
 from lichen.node.interface.peer import Peer
 from lichen.node.later import later
 from lichen.node.runtime.service import Service
 from lichen.store.maintenance.report import Progress
 from lichen.system.drives import find_drives
-from lichen.web.pages.status import PROGRESS, read_comeback, show_publishing
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -156,24 +156,10 @@ async def watch_restore(visit: OwnVisit) -> JsonValue:
     return {"text": visit.words.translate(text), "value": progress.count, "max": progress.total}
 
 
-async def show_progress(visit: OwnVisit) -> Answer:
-    """Show the page Publishing with what has come back, even once publishing is allowed."""
-    return await show_publishing(visit, is_returning=True)
-
-
-async def watch_progress(visit: OwnVisit) -> JsonValue:
-    """Return a version that changes with the page."""
-    return {"version": digest_of(await read_comeback(visit))}
-
-
 PAGES = (
     Page(RETURN, show_return),
     Page(RETURN, read_key, "POST"),
     Page(CONFIRM, show_confirm),
     Page(CONFIRM, answer_confirm, "POST"),
-    Page(PROGRESS, show_progress),
 )
-WATCHES = (
-    Watch("web.restore", watch_restore, is_polled=True),
-    Watch("web.comeback", watch_progress, is_polled=True),
-)
+WATCHES = (Watch("web.restore", watch_restore, is_polled=True),)

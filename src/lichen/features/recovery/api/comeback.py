@@ -1,0 +1,58 @@
+"""The requests and results for taking in an existing identity, and seeing it come back."""
+
+from msgspec import UNSET, UnsetType
+
+from lichen.api.requests import Number, Record
+from lichen.features.recovery.api import PrivateRequest
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+
+
+class NewestMessage(Record, Hidden, frozen=True):
+    """The newest own message that is here."""
+
+    key: MsgId
+    timestamp: Number
+    text: str
+    """The beginning of its text, if it has one."""
+    kind: str | UnsetType = UNSET
+    """What it is, in English words; for an uncommon message, its type."""
+
+
+class IdentityStatus(Record, frozen=True):
+    """What of the own identity has come back."""
+
+    id: FeedId
+    is_guarded: bool
+    """Publishing waits until peers confirm that the newest own message is here."""
+    is_unknown: bool
+    """Two peers were asked, and no own message came."""
+    asked: list[FeedId]
+    """The peers whose part of the own feed has arrived."""
+    unaware: list[FeedId]
+    """The connected peers that do not keep the own feed."""
+    pubs: dict[FeedId, str]
+    """The addresses of the joined pubs that are not connected."""
+    sequence: int
+    """The number of own messages."""
+    newest: NewestMessage | None
+    follows: int
+    circles: int
+    private: int
+    """The number of private messages."""
+    blobs: int
+    """How many of the ``blobsNamed`` are here."""
+    blobs_named: int
+    """The number of blobs that the latest own messages name."""
+    holders: list[FeedId] | UnsetType = UNSET
+    """While ``isGuarded``, the peers that have the newest message and nothing newer."""
+
+
+class GetIdentityStatus(PrivateRequest[IdentityStatus]):
+    """Return what of the own identity has come back, and request its missing blobs.
+
+    The newest message is decrypted only with ``private``, and only while publishing waits for
+    peers or for the owner's confirmation.
+    """
+
+    METHOD = "lichen.identityStatus"

@@ -1,0 +1,126 @@
+"""The requests and results for moving to a new identity."""
+
+from collections.abc import Sequence
+
+from lichen.api.requests import Number, Record
+from lichen.features.recovery.api import PrivateRequest
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
+from lichen.node.interface.requests import Json, Result
+from lichen.words import N_
+
+
+class MoveEntry(Record, Hidden, frozen=True):
+    """A decision of the old identity, which becomes one message of the new one."""
+
+    id: str
+    """Unique in its feed."""
+    kind: str
+    subject: str
+    """An id, a channel, a field of the profile or the name of a fact."""
+    text: str
+    """The value or the reason. It is untrusted."""
+    is_private: bool
+    at_ms: Number
+    content: dict[str, Json]
+    """The content of the message, without the members that name its author."""
+
+    def content_for(self, author: FeedId) -> dict[str, JsonValue]:
+        """Return what an author publishes to take this over."""
+        if self.kind == "profile":
+            return {"type": "about", "about": author, **self.content}
+        return {**self.content, "recps": [author]} if self.is_private else self.content
+
+
+class MoveTask(Record, Hidden, frozen=True):
+    """Something that a new identity does not take over, such as the membership of a circle."""
+
+    kind: str
+    label: str
+    """The kind in English words."""
+    name: str
+    path: str
+    """Its page in the web app."""
+    people: tuple[FeedId, ...] = ()
+
+
+class MovePreview(Record, frozen=True):
+    """What a move would take over from the messages of ``old`` up to ``sequence``."""
+
+    old: FeedId
+    is_lost: bool
+    is_guarded: bool
+    is_claimed: bool
+    sequence: int
+    at_ms: Number
+    ignored: int
+    """How many later messages there are."""
+    digest: str
+    entries: list[MoveEntry]
+    """Newest first. The private ones are returned only with ``private``."""
+    tasks: list[MoveTask]
+    """Empty without ``private``."""
+
+    def without(self, names: Sequence[str]) -> list[MoveEntry]:
+        """Return the entries that are not named. Raises ApiError for an unknown name."""
+        named = set(names)
+        known = {name for each in self.entries for name in (each.id, each.subject)}
+        if unknown := named - known:
+            raise ApiError("usage", N_("The preview has no entry {name}.", name=min(unknown)))
+        return [each for each in self.entries if named.isdisjoint((each.id, each.subject))]
+
+
+class MoveResult(Record, frozen=True):  # also the stored form, in local.db
+    """A move that has happened."""
+
+    old: FeedId
+    new: FeedId
+    at_ms: Number
+    is_claimed: bool
+    claim: dict[str, Json]
+    """The content that names the old identity. It is kept, as the old key signs nothing later."""
+    tasks: list[MoveTask]
+    """Empty without ``private``."""
+
+
+class _MoveChoices(PrivateRequest[Result], kw_only=True):
+    lost: str = ""
+    """The id of an identity without a key here, whose feed is fetched from then on. If it is
+    empty, the present identity is the old one."""
+    as_of_ms: float | None = None
+    """Ignore the messages after this time."""
+    without: tuple[str, ...] = ()
+    """The entries to leave out, each by its id or subject."""
+    sequence: int | None = None
+    """Ignore the messages after this one. A move gives that of its preview."""
+
+
+class PreviewMove(_MoveChoices[MovePreview]):
+    """Return what a move would take over."""
+
+    METHOD = "lichen.previewMove"
+
+
+class Move(_MoveChoices[MoveResult], kw_only=True):
+    """Move as previewed. Without ``lost``, the peer then restarts with a new key."""
+
+    METHOD = "lichen.move"
+
+    digest: str = ""
+    """That of the preview. With any other, the move is refused."""
+    claim: bool = True
+    """Name the old identity in public."""
+
+
+class GetLastMove(PrivateRequest[MoveResult | None]):
+    """Return the move that led to this identity, or null if there was none."""
+
+    METHOD = "lichen.lastMove"
+
+
+class ClaimMove(PrivateRequest[MoveResult]):
+    """Publish the claim of the last move unless that is done, and return the move."""
+
+    METHOD = "lichen.claimMove"

@@ -1,0 +1,84 @@
+"""The requests and results that report on shares and check them."""
+
+from typing import Literal
+
+from lichen.api.requests import Number, OwnRequest, Record
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.interface.requests import Json
+from lichen.words import N_
+
+KeeperState = Literal["unchecked", "asked", "confirmed", "failed", "moved", "blocked"]
+
+
+class Keeper(Record, frozen=True):
+    """A friend who was given a share."""
+
+    id: FeedId
+    share: MsgId
+    """The private message with the share."""
+    state: KeeperState
+    answered_at: Number | None
+    """The Unix time of their last proof, if it is valid."""
+    is_due: bool
+    """A drill would ask them now."""
+
+
+class GivenShares(Record, frozen=True):
+    """The newest set of shares that the owner has given."""
+
+    threshold: int
+    given_at: Number
+    """A Unix time."""
+    keepers: list[Keeper]
+    confirmed: int
+    """The number of keepers in the state ``confirmed``."""
+
+    def describe(self) -> str:
+        """Return a phrase that says whether enough friends have answered."""
+        counts = {"count": self.confirmed, "all": len(self.keepers), "needed": self.threshold}
+        if self.confirmed >= self.threshold:
+            return N_("Enough shares are confirmed: {count} of {all}, {needed} needed.", **counts)
+        return N_("Too few shares are confirmed: {count} of {all}, {needed} needed.", **counts)
+
+
+class KeptShares(Record, Hidden, frozen=True):
+    """The shares that are kept here for somebody else."""
+
+    owner: FeedId
+    name: str
+    """That person's public name."""
+    boxes: list[str]
+    """The sealed shares, newest first. Only the secret file opens them."""
+    has_moved: bool
+
+
+class Shares(Record, Hidden, frozen=True):
+    """The shares that the owner has given, and those that the owner keeps."""
+
+    given: GivenShares | None
+    kept: list[KeptShares]
+    friends: list[FeedId]
+    """The mutual follows, who can be given a share."""
+    name: str
+    """The owner's public name."""
+    earlier_keys: Json
+    """The sealed keys of the owner's earlier identities. Only the secret file opens them."""
+
+
+class DrillStarted(Record, frozen=True):
+    """The keepers that a drill has asked."""
+
+    asked: list[FeedId]
+
+
+class GetShares(OwnRequest[Shares]):
+    """Return the state of all shares."""
+
+    METHOD = "lichen.shares"
+
+
+class StartDrill(OwnRequest[DrillStarted]):
+    """Ask the keepers with ``isDue`` to prove that they have their shares."""
+
+    METHOD = "lichen.drill"

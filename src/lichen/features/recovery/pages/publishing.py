@@ -1,0 +1,89 @@
+"""The page Publishing: why publishing waits or is paused, and what of the own feed has come back.
+
+A key that was used elsewhere cannot publish until two peers have confirmed its newest message.
+The core enforces that. Here the owner can reach them and see what returns, or confirm that no newer
+message exists. The web app also serves this page as ``/publishing``, and handles its forms.
+"""
+
+import msgspec
+
+from lichen.api.pause import SENTENCES
+from lichen.features.recovery.api.comeback import IdentityStatus
+from lichen.features.recovery.progress import newest_own, read_returned
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.runtime.publishing import guard_progress
+from lichen.people.faces import Face
+
+PROGRESS = "/recovery/progress"
+
+
+class Comeback(msgspec.Struct, frozen=True):
+    """The progress of getting the own feed back, and the peers that were or could be asked."""
+
+    returned: IdentityStatus
+    people: list[FeedId]
+    offered: dict[FeedId, str]
+    rooms: tuple[tuple[FeedId, str], ...]
+    is_hidden: bool
+    faces: dict[FeedId, Face]
+    is_behind: bool
+    """A peer reports own messages that are not here."""
+
+
+async def _read_comeback(visit: OwnVisit) -> Comeback:
+    returned = await read_returned(visit.service, decrypts=True)
+    status = visit.peer.status()
+    people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
+    offered = dict(status.nearby) | returned.pubs
+    return Comeback(
+        returned=returned,
+        people=people,
+        offered=offered,
+        rooms=status.rooms,
+        is_hidden=status.lan_mode == "listen" and not status.has_proxy,
+        faces=await visit.peer.faces([*people, *offered]),
+        is_behind=bool(visit.service.shell.core.own_feed.unmet),
+    )
+
+
+async def publishing_page(
+    visit: OwnVisit, typed: str = "", *, is_script: bool, is_returning: bool = False
+) -> Answer:
+    """Show why publishing is blocked, and how to override it. ``typed`` is a wrong confirmation.
+
+    The steps of coming back count private data, so neither a device nor a script gets them.
+    """
+    service, translate = visit.service, visit.words.translate
+    pause, shell = service.store.pause, service.shell
+    is_open = not (pause or visit.device or is_script)
+    is_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(visit.peer.id)
+    has_steps = is_open and (is_returning or shell.is_guarded or is_unknown)
+    comeback = await _read_comeback(visit) if has_steps else None
+    is_waiting = shell.is_guarded and not pause
+    data = {
+        "pause": pause and {"reason": pause.reason, "words": translate(pause.message)},
+        "state": {"text": translate(guard_progress(service.context))} if is_waiting else None,
+        "override": translate(SENTENCES[pause.reason if pause else "guard"]),
+        "typed": typed,
+        "newest": None if is_script else newest_own(visit.peer, decrypts=True),
+        "comeback": comeback,
+        "version": digest_of(comeback),
+        "faces": comeback.faces if comeback else {},
+    }
+    return Shown("web/recovery/publishing.html", data, 400 if typed else 200)
+
+
+async def show_progress(visit: OwnVisit) -> Answer:
+    """Show the page with what has come back, even once publishing is allowed. It has no twin."""
+    return await publishing_page(visit, is_script=False, is_returning=True)
+
+
+async def watch_progress(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes with the page."""
+    return {"version": digest_of(await _read_comeback(visit))}
+
+
+PAGES = (Page(PROGRESS, show_progress),)
+WATCHES = (Watch("web.comeback", watch_progress, is_polled=True),)
