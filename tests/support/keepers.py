@@ -5,9 +5,9 @@ from typing import Any
 
 from lichen.api.client import OfflineClient
 from lichen.api.pause import SENTENCES
+from lichen.features.recovery.api.shares import KeptShares
 from lichen.features.recovery.share_messages import make_shares
-from lichen.features.recovery.share_requests import Request
-from lichen.features.recovery.shares import Kept
+from lichen.features.recovery.share_requests import ShareRequest
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import RawMessage
 from lichen.node.runtime.keyring import Keyring
@@ -19,9 +19,9 @@ def answers_to(request: str, owner: Identity = OWNER, threshold: int = 3) -> lis
     """Give a new set to the five friends, and return the answer of each."""
     contents: list[Any] = make_shares(owner, [each.id for each in FRIENDS], threshold)
     return [
-        Request.parse(request).answer(
+        ShareRequest.parse(request).answer(
             Keyring(friend, b""),
-            Kept(owner.id, "Maren", [content["box"]], has_moved=False),
+            KeptShares(owner.id, "Maren", [content["box"]], has_moved=False),
             f"Friend {number}",
         )
         for number, (friend, content) in enumerate(zip(FRIENDS, contents, strict=True))

@@ -8,7 +8,8 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.features.invites.friend_links import FriendLinks
-from lichen.features.recovery.move import Choices, preview_move
+from lichen.features.recovery.api.move import PreviewMove
+from lichen.features.recovery.move import preview_move
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedState
 from lichen.feed.moves import Move, parse_move
@@ -150,7 +151,7 @@ def test_an_old_message_with_a_future_date_does_not_end_the_feed(visit: Any) -> 
         for content, at_ms in written:
             texts = await service.groups.seal([content])
             await asyncio.wrap_future(service.store.publish(texts, service.keyring.identity, at_ms))
-        preview = await preview_move(service, Choices(as_of_ms=2000))
+        preview = await preview_move(service, PreviewMove(as_of_ms=2000))
         assert [(each.kind, each.subject) for each in preview.entries] == [
             ("block", CY), ("follow", BO), ("follow", ANA),
         ]  # fmt: skip

@@ -10,9 +10,9 @@ import pytest
 from keepers import FRIENDS, OWNER, answers_to
 from shamir_mnemonic import Share
 
+from lichen.features.recovery.api.shares import KeptShares
 from lichen.features.recovery.share_messages import make_shares
-from lichen.features.recovery.share_requests import ANSWERS_MAX, OwnRequest, Request, _encode
-from lichen.features.recovery.shares import Kept
+from lichen.features.recovery.share_requests import ANSWERS_MAX, RequestFile, ShareRequest, _encode
 from lichen.features.recovery.slip39 import split
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
@@ -24,50 +24,50 @@ MALLORY = generate_identity(b"m" * 32)
 
 
 @pytest.fixture
-def own(tmp_path: Path) -> OwnRequest:
-    made = OwnRequest(Home(tmp_path))
+def own(tmp_path: Path) -> RequestFile:
+    made = RequestFile(Home(tmp_path))
     made.open()
     return made
 
 
-def forged(own: OwnRequest, shares: Any, owner: str = OWNER.id) -> str:
+def forged(own: RequestFile, shares: Any, owner: str = OWNER.id) -> str:
     answer = {"owner": owner, "name": "Maren", "helper": "Eve", "shares": shares}
     return _encode("answer", own.open().seal(msgspec.json.encode(answer)))
 
 
-def faults(own: OwnRequest) -> list[str]:
+def faults(own: RequestFile) -> list[str]:
     return [each.fault for each in own.collected()[0].helpers]
 
 
-def test_a_request_survives_mail(own: OwnRequest) -> None:
+def test_a_request_survives_mail(own: RequestFile) -> None:
     request = own.open()
     wrapped = textwrap.indent(textwrap.fill(request.text, 7), "> > ").replace("\n", "=\r\n")
     for text in (wrapped, request.text.upper(), request.text.replace(" ", "\u200b\xa0")):
-        assert Request.parse(f"Hi, it's me! “{text}” The end.\n-- \nMaren\n{text}") == request
+        assert ShareRequest.parse(f"Hi, it's me! “{text}” The end.\n-- \nMaren\n{text}") == request
     assert len(request.words) == 6
 
 
-def test_a_changed_or_false_request_is_refused_or_has_other_words(own: OwnRequest) -> None:
-    text, false = own.open().text, Request(bytes([9]) + bytes(31))
+def test_a_changed_or_false_request_is_refused_or_has_other_words(own: RequestFile) -> None:
+    text, false = own.open().text, ShareRequest(bytes([9]) + bytes(31))
     changed = text[:20] + "ab"[text[20] == "a"] + text[21:]
     keys = (bytes(32), b"short")
-    for bad in ("", text[:-9], changed, *(Request(key).text for key in keys)):
+    for bad in ("", text[:-9], changed, *(ShareRequest(key).text for key in keys)):
         with pytest.raises(ApiError, match="cut off or changed"):
-            Request.parse(bad)
+            ShareRequest.parse(bad)
     with pytest.raises(ApiError, match="several"):
-        Request.parse(f"{text} {false.text}")
-    assert Request.parse(false.text).words != own.open().words
+        ShareRequest.parse(f"{text} {false.text}")
+    assert ShareRequest.parse(false.text).words != own.open().words
     with pytest.raises(ApiError, match="another request"):
         own.add(answers_to(false.text)[0])
 
 
-def test_answers_survive_a_restart_until_they_are_erased(own: OwnRequest, tmp_path: Path) -> None:
+def test_answers_survive_a_restart_until_they_are_erased(own: RequestFile, tmp_path: Path) -> None:
     request = own.open()
     answers = answers_to(request.text)
     own.add(f"{answers[4]}\n> {request.text}")
     own.add(answers[1])
     assert own.collected()[0].describe() == "Answers so far: 2, 3 needed."
-    again = OwnRequest(Home(tmp_path))
+    again = RequestFile(Home(tmp_path))
     assert again.open() == request
     with pytest.raises(ApiError, match="same as answer 2"):
         again.add(answers[1])
@@ -79,7 +79,7 @@ def test_answers_survive_a_restart_until_they_are_erased(own: OwnRequest, tmp_pa
     assert not [*tmp_path.iterdir()]
 
 
-def test_a_wrong_answer_and_one_of_another_set_are_named(own: OwnRequest) -> None:
+def test_a_wrong_answer_and_one_of_another_set_are_named(own: RequestFile) -> None:
     shares = split(OWNER, 3, 5)
     while (
         Share.from_mnemonic(other := split(OWNER, 3, 5)[0]).identifier
@@ -94,7 +94,7 @@ def test_a_wrong_answer_and_one_of_another_set_are_named(own: OwnRequest) -> Non
     assert faults(own) == ["Wrong answer", "From another set of shares", "", "", ""]
 
 
-def test_only_the_named_id_is_accepted_and_one_answer_counts_once(own: OwnRequest) -> None:
+def test_only_the_named_id_is_accepted_and_one_answer_counts_once(own: RequestFile) -> None:
     shares = split(MALLORY, 2, 4)
     own.add(forged(own, shares[:1]))
     own.add(forged(own, shares[1:2]))
@@ -103,7 +103,7 @@ def test_only_the_named_id_is_accepted_and_one_answer_counts_once(own: OwnReques
     assert found == [(OWNER.id, 2, None), (MALLORY.id, 1, None)]
 
 
-def test_malformed_and_surplus_answers_are_refused(own: OwnRequest) -> None:
+def test_malformed_and_surplus_answers_are_refused(own: RequestFile) -> None:
     share = split(OWNER, 2, 2)[0]
     for shares, owner in ([], OWNER.id), (["x"], OWNER.id), (7, OWNER.id), ([share], "@x"):
         with pytest.raises(ApiError, match="damaged"):
@@ -114,7 +114,7 @@ def test_malformed_and_surplus_answers_are_refused(own: OwnRequest) -> None:
         own.add(forged(own, [share]))
 
 
-def test_a_share_opens_only_for_its_keeper_and_as_its_owners(own: OwnRequest) -> None:
+def test_a_share_opens_only_for_its_keeper_and_as_its_owners(own: RequestFile) -> None:
     content: Any = make_shares(OWNER, [each.id for each in FRIENDS], 2)[0]
     for keeper, owner, box in (
         (OWNER, OWNER, content["box"]),
@@ -123,4 +123,6 @@ def test_a_share_opens_only_for_its_keeper_and_as_its_owners(own: OwnRequest) ->
         (FRIENDS[0], OWNER, "ü"),
     ):
         with pytest.raises(ApiError, match="belongs to somebody else"):
-            own.open().answer(Keyring(keeper, b""), Kept(owner.id, "", [box], has_moved=False), "")
+            own.open().answer(
+                Keyring(keeper, b""), KeptShares(owner.id, "", [box], has_moved=False), ""
+            )

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Literal
 import msgspec
 from msgspec.structs import replace
 
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, parse_error, store_errors
 from lichen.node.later import later
 from lichen.node.logs import log
@@ -28,11 +27,10 @@ from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S, HOUR_S
 
 if TYPE_CHECKING:
-    from lichen.features.recovery import backup_folder, words
+    from lichen.features.recovery import backup_folder
     from lichen.store.maintenance.report import Progress
 else:
     backup_folder = later("lichen.features.recovery.backup_folder")
-    words = later("lichen.features.recovery.words")
 
 SETTING = "backups"
 DAYS = {"daily": 1, "weekly": 7}
@@ -48,7 +46,7 @@ OVERDUE = N_("A backup is overdue.")
 
 
 class Schedule(msgspec.Struct, frozen=True):
-    """The owner's choice, and what came of it. Times are Unix times."""
+    """The chosen folder and interval, and the outcome of the last attempt. Times are Unix times."""
 
     folder: str
     marker: str
@@ -116,13 +114,13 @@ class Backups(Part):
             problem = parse_error(slug, text, details.encode())
         age_s = abs(time.time() - schedule.since_s)
         return Status(
-            problem,
-            self.progress,
-            schedule.folder,
-            schedule.every,
-            schedule.since_s if schedule.saved == self._context.keyring.id else None,
-            age_s > (DAYS[schedule.every] + GRACE_DAYS) * DAY_S,
-            schedule.is_same_disk,
+            problem=problem,
+            progress=self.progress,
+            folder=schedule.folder,
+            every=schedule.every,
+            last_s=schedule.since_s if schedule.saved == self._context.keyring.id else None,
+            is_overdue=age_s > (DAYS[schedule.every] + GRACE_DAYS) * DAY_S,
+            is_same_disk=schedule.is_same_disk,
         )
 
     def obstacle(self) -> ApiError | None:
@@ -148,10 +146,10 @@ class Backups(Part):
         return status.is_overdue and status.problem is not None
 
     def dismiss_reminder(self) -> None:
-        """Have no reminder for a while."""
+        """Hide the reminder for ``REMINDER_S``."""
         self._change(dismissed_s=time.time())
 
-    async def choose(self, folder: str | None, every: JsonValue) -> None:
+    async def choose(self, folder: str | None, every: str | None) -> None:
         """Turn backups on, or change them; None keeps a choice. Raises ApiError.
 
         Only a folder that is named gets a marker, so that the interval can change without the disk.

@@ -1,6 +1,6 @@
 """Taking in an existing identity, from its words, its secret file or a backup.
 
-``find_arrival`` only reads, so that the owner sees whose identity it is before ``take_in`` uses it.
+Making an ``Arrival`` only reads, so that the owner sees whose it is before ``take_in`` uses it.
 """
 
 import asyncio

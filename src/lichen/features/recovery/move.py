@@ -8,16 +8,27 @@ import asyncio
 import math
 import os
 import time
-from collections.abc import Iterator, Sequence
+from base64 import b64decode, b64encode
+from collections.abc import Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
+from nacl.exceptions import CryptoError
 
 from lichen.features.invites import friend_links, own_requests
 from lichen.features.recovery import move_texts as texts
+from lichen.features.recovery.api.move import (
+    Move,
+    MoveEntry,
+    MovePreview,
+    MoveResult,
+    MoveTask,
+    PreviewMove,
+)
 from lichen.features.recovery.handover import hand_over
-from lichen.features.recovery.move_entries import Content, Decisions, Entry, encode_fact
+from lichen.features.recovery.move_entries import Content, Decisions, encode_fact
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats import ContentError, FeedFormat
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
@@ -32,8 +43,10 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.invites import pending_circles, rooms
 from lichen.node.migration import predecessor
 from lichen.node.recovery import earlier_keys, move_state
-from lichen.node.recovery.move_state import Move, Plan, Task
+from lichen.node.recovery.move_state import Plan
 from lichen.node.runtime import receipts
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.keyring import box_for
 from lichen.node.values import to_json
 from lichen.people.moves import successions
 from lichen.people.network import MOVE_FACT, network_of
@@ -42,6 +55,9 @@ from lichen.words import N_
 if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
 
+RESULT = "move"
+"""The setting with the last move, and the name of the lock that a move holds."""
+_PURPOSE = b"lichen key for the last move"
 _DROPPED = (
     friend_links.SETTING,
     own_requests.SETTING,
@@ -58,49 +74,13 @@ _LATE_PLACE = FeedState(9_999_999, msg_id_from_bytes(bytes(32)))
 """A place in a feed at which a message is at least as long as at any real one."""
 
 
-class Choices(msgspec.Struct, frozen=True, rename="camel"):
-    """What the owner asks for. ``sequence`` and ``digest`` are those of an earlier preview."""
-
-    lost: str = ""
-    """The id of an identity whose key is lost. Empty: the present one is the old one."""
-    as_of_ms: float | None = None
-    without: tuple[str, ...] = ()
-    """The entries to leave out, each by its id or subject."""
-    claim: bool = True
-    sequence: int | None = None
-    digest: str = ""
-
-
-class Preview(msgspec.Struct, frozen=True, rename="camel"):
-    """What a move would do, from the messages of ``old`` up to ``sequence``; newest first."""
-
-    old: FeedId
-    is_lost: bool
-    is_guarded: bool
-    is_claimed: bool
-    sequence: int
-    at_ms: float
-    ignored: int
-    """How many later messages there are."""
-    digest: str
-    entries: list[Entry]
-    tasks: list[Task]
-
-    def without(self, names: Sequence[str]) -> list[Entry]:
-        """Return the entries that are not named. Raises ApiError for an unknown name."""
-        named = set(names)
-        for name in named.difference(*((each.id, each.subject) for each in self.entries)):
-            raise ApiError("usage", N_("The preview has no entry {name}.", name=name))
-        return [each for each in self.entries if named.isdisjoint((each.id, each.subject))]
-
-
-async def preview_move(service: "Service", choices: Choices) -> Preview:
+async def preview_move(service: "Service", request: PreviewMove | Move) -> MovePreview:
     """Return what a move would take over, and start to fetch a lost feed. Raises ApiError."""
     context, keyring, log = service.context, service.keyring, service.store.log
-    old = _seek(service, choices.lost) if choices.lost else keyring.id
+    old = _seek(service, request.lost) if request.lost else keyring.id
     last = min(log.audited(old), keyring.earlier.get(old, log.received(old)))
-    last = last if choices.sequence is None else min(last, choices.sequence)
-    until_ms = math.inf if choices.as_of_ms is None else choices.as_of_ms
+    last = last if request.sequence is None else min(last, request.sequence)
+    until_ms = math.inf if request.as_of_ms is None else request.as_of_ms
     own = Decisions(keyring.id)
     with store_errors():
         state = await asyncio.to_thread(Decisions(old).read, context, last, until_ms)
@@ -115,8 +95,8 @@ async def preview_move(service: "Service", choices: Choices) -> Preview:
         if entry and key not in own.entries
         if key[0] != "contact" or entry.subject not in (old, keyring.id, *keyring.earlier)
     ]
-    tasks = [Task(tie.kind, str(tie.label), tie.name, tie.path, tie.people) for tie in ties]
-    return Preview(
+    tasks = [MoveTask(tie.kind, str(tie.label), tie.name, tie.path, tie.people) for tie in ties]
+    return MovePreview(
         old,
         is_lost=old != keyring.id,
         is_guarded=service.shell.is_guarded and service.store.pause is None,
@@ -145,52 +125,53 @@ def _seek(service: "Service", typed: str) -> FeedId:
     return lost
 
 
-def _own_tasks(service: "Service", state: Decisions) -> Iterator[Task]:
-    """Yield what is bound to the old identity and belongs to no app."""
+def _own_tasks(service: "Service", state: Decisions) -> Iterator[MoveTask]:
+    """Yield the tasks that belong to no app: servers, radio, rooms, devices and programs."""
     for pub, host in state.pubs.items():
         if (contact := state.entries.get(("contact", pub))) and contact.kind == "follow":
-            yield Task("server", str(N_("Server")), host, "/network")
+            yield MoveTask("server", str(N_("Server")), host, "/network")
     if state.allows_radio:
-        yield Task("radio", str(N_("Your messages on air")), "", "/network/radio")
+        yield MoveTask("radio", str(N_("Your messages on air")), "", "/network/radio")
     if state.feed != service.keyring.id:
         return
     for room in service.rooms.joined.values():
         name = ", ".join([room.name or room.host, *room.aliases.values()])
-        yield Task("room", str(N_("Room")), name, f"/network/room/{segment_of(room.id)}")
+        yield MoveTask("room", str(N_("Room")), name, f"/network/room/{segment_of(room.id)}")
     for device in service.devices.all():
-        yield Task("device", str(N_("Device")), device.name, "/settings/devices")
+        yield MoveTask("device", str(N_("Device")), device.name, "/settings/devices")
     if service.settings.ssb_folder or service.store.local.setting("web_script_tokens"):
         name = service.settings.ssb_folder or ""
-        yield Task("programs", str(N_("Access for programs")), name, "/settings/data")
+        yield MoveTask("programs", str(N_("Access for programs")), name, "/settings/data")
 
 
-async def move(service: "Service", choices: Choices) -> Move:
+async def move(service: "Service", request: Move) -> MoveResult:
     """Do what a preview showed; the peer restarts if the old key is its own. Raises ApiError."""
-    async with service.lock(move_state.RESULT):
-        preview = await preview_move(service, choices)
-        if preview.digest != choices.digest:
+    async with service.lock(RESULT):
+        preview = await preview_move(service, request)
+        if preview.digest != request.digest:
             raise ApiError(
                 "refused", N_("Something has changed since the preview."), N_("Look at it again.")
             )
-        entries = preview.without(choices.without)[::-1]
+        entries = preview.without(request.without)[::-1]
         step = _take_over if preview.is_lost else _change_key
         with store_errors():
-            return await step(service, choices, preview, entries)
+            return await step(service, request, preview, entries)
 
 
 async def _change_key(
-    service: "Service", choices: Choices, preview: Preview, entries: list[Entry]
-) -> Move:
+    service: "Service", request: Move, preview: MovePreview, entries: list[MoveEntry]
+) -> MoveResult:
     keyring, local = service.keyring, service.store.local
     new, now_ms = generate_identity(os.urandom(32)), float(int(time.time() * 1000))
     claim = encode_move(keyring.identity, new.id)
-    result = Move(keyring.id, new.id, now_ms, choices.claim, claim, preview.tasks)
-    last = service.store.log.received(keyring.id) if choices.as_of_ms is None else preview.sequence
+    result = MoveResult(keyring.id, new.id, now_ms, request.claim, claim, preview.tasks)
+    last = service.store.log.received(keyring.id) if request.as_of_ms is None else preview.sequence
     keys = earlier_keys.earlier_settings(keyring, new, last)
-    contents = {"claim": claim} if choices.claim else {}
+    contents = {"claim": claim} if request.claim else {}
     contents |= {each.id: each.content_for(new.id) for each in entries}
-    for fact in (earlier_keys.KIND, "", keys[earlier_keys.SETTING]), _acceptance(result):
-        contents[fact[0]] = {**encode_fact(*fact), "recps": [new.id]}
+    facts = [(earlier_keys.KIND, "", keys[earlier_keys.SETTING]), _acceptance(result)]
+    for kind, name, value in facts:
+        contents[kind] = {**encode_fact(kind, name, value), "recps": [new.id]}
     sealed = await asyncio.to_thread(_seal, service.format, new, contents, now_ms)
     joined = [replace(room, aliases={}) for room in service.rooms.joined.values()]
     settings: dict[str, JsonValue] = {
@@ -198,7 +179,7 @@ async def _change_key(
         **keys,
         rooms.SETTING: to_json(joined),
         move_state.PLAN: to_json(Plan(new.id, now_ms, sealed)),
-        move_state.RESULT: move_state.seal_move(result, new),
+        RESULT: _seal_result(result, new),
     }
     if isinstance(mirror := local.setting(_MIRROR), dict):  # its list was not in the preview
         settings[_MIRROR] = {**mirror, "is_daily": False}
@@ -206,7 +187,7 @@ async def _change_key(
     return result
 
 
-def _acceptance(result: Move) -> tuple[str, str, JsonValue]:
+def _acceptance(result: MoveResult) -> tuple[str, str, JsonValue]:
     """Return the fact by which the owner's pages know the old identity as their own."""
     return MOVE_FACT, f"{result.old} {result.new}", {"state": "accepted"}
 
@@ -228,32 +209,48 @@ def _seal(
 
 
 async def _take_over(
-    service: "Service", choices: Choices, preview: Preview, entries: list[Entry]
-) -> Move:
+    service: "Service", request: Move, preview: MovePreview, entries: list[MoveEntry]
+) -> MoveResult:
     if not preview.sequence:
         raise ApiError("not-found", texts.NOT_HERE, texts.HOW_TO_FETCH)
     own, old = service.keyring.id, preview.old
-    result = move_state.saved_move(service.context)
+    result = saved_move(service.context)
     if result is None or result.old != old:
-        result = Move(old, own, time.time() * 1000, False, encode_move(old, own), preview.tasks)
-    claims = [result.claim] if choices.claim and not preview.is_claimed else []
+        result = MoveResult(
+            old, own, time.time() * 1000, False, encode_move(old, own), preview.tasks
+        )
+    claims = [result.claim] if request.claim and not preview.is_claimed else []
     await service.publish([*claims, *(each.content_for(own) for each in entries)])
     await service.peer_for("").private.facts.set(*_acceptance(result))
-    local, sealed = service.store.local, move_state.seal_move(result, service.keyring.identity)
+    local, sealed = service.store.local, _seal_result(result, service.keyring.identity)
     local.set_setting(move_state.LOST, None)
-    await asyncio.wrap_future(local.set_setting(move_state.RESULT, sealed, is_durable=True))
-    return replace(result, is_claimed=choices.claim or preview.is_claimed)
+    await asyncio.wrap_future(local.set_setting(RESULT, sealed, is_durable=True))
+    return replace(result, is_claimed=request.claim or preview.is_claimed)
 
 
-async def last_move(service: "Service") -> Move | None:
+def _seal_result(result: MoveResult, new: Identity) -> JsonValue:
+    """Return the value of ``RESULT``. It is encrypted, since tasks name private groups."""
+    return b64encode(box_for(new, _PURPOSE).encrypt(msgspec.json.encode(result))).decode()
+
+
+def saved_move(context: Context) -> MoveResult | None:
+    """Return the move that led to this identity, if any, as it was saved then."""
+    saved = context.store.local.setting(RESULT)
+    with suppress(CryptoError, ValueError):  # none, or of another identity
+        plain = box_for(context.keyring.identity, _PURPOSE).decrypt(b64decode(str(saved)))
+        return msgspec.json.decode(plain, type=MoveResult)
+    return None
+
+
+async def last_move(service: "Service") -> MoveResult | None:
     """Return the move that led to this identity, if any. Raises ApiError."""
-    result = move_state.saved_move(service.context)
+    result = saved_move(service.context)
     return result and replace(result, is_claimed=await _is_claimed(service, result.old))
 
 
-async def publish_claim(service: "Service") -> Move:
+async def publish_claim(service: "Service") -> MoveResult:
     """Publish the claim of the last move, if it was left out or withdrawn. Raises ApiError."""
-    async with service.lock(move_state.RESULT):
+    async with service.lock(RESULT):
         if (result := await last_move(service)) is None:
             raise ApiError("not-found", N_("This identity does not come from a move."))
         if not result.is_claimed:

@@ -7,8 +7,7 @@ import math
 import time
 from collections.abc import Iterator
 
-import msgspec
-
+from lichen.features.recovery.api.move import MoveEntry
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of, pub_address_of
@@ -32,34 +31,14 @@ SKEW_MS_MAX = 300_000
 """How far a date may lie after the message's arrival before it counts as wrong."""
 
 
-class Entry(msgspec.Struct, frozen=True, rename="camel"):
-    """One decision, which becomes one message. ``id`` is unique in its feed.
-
-    ``subject`` is an id, a channel, a field of the profile or the name of a fact. ``text`` is the
-    value or the reason, and untrusted. ``content`` lacks the members that name its author.
-    """
-
-    id: str
-    kind: str
-    subject: str
-    text: str
-    is_private: bool
-    at_ms: float
-    content: Content
-
-    def content_for(self, author: FeedId) -> Content:
-        """Return what an author publishes to take this over."""
-        if self.kind == "profile":
-            return {"type": "about", "about": author, **self.content}
-        return {**self.content, "recps": [author]} if self.is_private else self.content
-
-
 class Decisions:
     """The state of a feed after message ``sequence``, which was written at ``at_ms``."""
 
     def __init__(self, feed: FeedId) -> None:
-        self.feed, self.sequence, self.at_ms = feed, 0, 0.0
-        self.entries: dict[tuple[str, str], Entry | None] = {}
+        self.feed = feed
+        self.sequence = 0
+        self.at_ms = 0.0
+        self.entries: dict[tuple[str, str], MoveEntry | None] = {}
         """By topic and subject, oldest first; None if it was taken back."""
         self.pubs: dict[FeedId, str] = {}
         self.allows_radio = False
@@ -142,8 +121,15 @@ class Decisions:
         self.entries.pop(key, None)
         self.entries[key] = None
         if content is not None:
-            id_, text = subject if kind == "profile" else str(self.sequence), text or ""
-            self.entries[key] = Entry(id_, kind, subject, text, is_private, self.at_ms, content)
+            self.entries[key] = MoveEntry(
+                id=subject if kind == "profile" else str(self.sequence),
+                kind=kind,
+                subject=subject,
+                text=text or "",
+                is_private=is_private,
+                at_ms=self.at_ms,
+                content=content,
+            )
 
 
 def encode_fact(kind: str, name: str, value: JsonValue) -> Content:

@@ -15,6 +15,7 @@ import msgspec
 from nacl.bindings import crypto_box_seal
 
 from lichen.feed.boxes.curves import curve_public
+from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, MsgId
@@ -35,7 +36,7 @@ WARNINGS: Final = (
 )
 
 
-class Share(msgspec.Struct, frozen=True, tag=SHARE):
+class Share(Hidden, frozen=True, tag=SHARE):
     """A share for one friend. The messages that were given together have the same ``set``."""
 
     set: str
@@ -71,8 +72,8 @@ def choose_threshold(keepers: Collection[str], friends: Collection[str], wanted:
     """Check a choice of friends, and return the threshold: a majority unless given."""
     if not 2 <= len(keepers) <= KEEPERS_MAX:
         raise ApiError("usage", N_("Choose between 2 and {most} friends.", most=KEEPERS_MAX))
-    for keeper in set(keepers).difference(friends):
-        raise ApiError("refused", N_("You and {id} must follow each other.", id=keeper))
+    if strangers := set(keepers).difference(friends):
+        raise ApiError("refused", N_("You and {id} must follow each other.", id=min(strangers)))
     threshold = len(keepers) // 2 + 1 if wanted is None else wanted
     if not 2 <= threshold <= len(keepers):
         words = N_("The number of friends needed must be from 2 to {most}.", most=len(keepers))

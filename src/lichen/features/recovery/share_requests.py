@@ -19,8 +19,9 @@ from mnemonic import Mnemonic
 from nacl.exceptions import CryptoError
 from nacl.public import PrivateKey, PublicKey, SealedBox
 
+from lichen.features.recovery.api.shares import KeptShares
 from lichen.features.recovery.share_messages import KEEPERS_MAX, open_share
-from lichen.features.recovery.shares import SETS_MAX, Kept
+from lichen.features.recovery.shares import SETS_MAX
 from lichen.features.recovery.slip39 import combine, set_of
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.identity import Identity
@@ -110,13 +111,13 @@ def _find(kind: str, pasted: str) -> bytes:
     return found.pop()
 
 
-class Request(msgspec.Struct, frozen=True):
+class ShareRequest(msgspec.Struct, frozen=True):
     """The public half of a one-off key."""
 
     key: bytes
 
     @classmethod
-    def parse(cls, pasted: str) -> "Request":
+    def parse(cls, pasted: str) -> "ShareRequest":
         """Find a request in a pasted message. Raises ApiError."""
         request = cls(_find(_REQUEST, pasted))
         try:
@@ -139,8 +140,8 @@ class Request(msgspec.Struct, frozen=True):
         """Encrypt for the maker of the request."""
         return SealedBox(PublicKey(self.key)).encrypt(plain)
 
-    def answer(self, keyring: Keyring, kept: Kept, helper: str) -> str:
-        """Return the text that hands somebody's shares to the maker. Raises ApiError."""
+    def answer(self, keyring: Keyring, kept: KeptShares, helper: str) -> str:
+        """Return the text that gives the kept shares to whoever asked. Raises ApiError."""
         opened = (open_share(keyring, kept.owner, box) for box in kept.boxes)
         if not (shares := [each for each in opened if each and set_of(each)]):
             raise ApiError("wrong-key", N_("This share is damaged, or belongs to somebody else."))
@@ -148,7 +149,7 @@ class Request(msgspec.Struct, frozen=True):
         return _encode(_ANSWER, self.seal(msgspec.json.encode(answer)))
 
 
-class OwnRequest:
+class RequestFile:
     """The request of a data directory, with the answers so far. Its methods block.
 
     It is a file of its own, so that no backup has it. A change of identity deletes it.
@@ -165,11 +166,13 @@ class OwnRequest:
             raise cannot_read(self._path, error) from error
 
     @property
-    def request(self) -> Request | None:
+    def request(self) -> ShareRequest | None:
         """The request, if one is open."""
-        return Request(bytes(PrivateKey(self._saved.secret).public_key)) if self._saved else None
+        return (
+            ShareRequest(bytes(PrivateKey(self._saved.secret).public_key)) if self._saved else None
+        )
 
-    def open(self) -> Request:
+    def open(self) -> ShareRequest:
         """Make a request unless one is open, and return it. Raises ApiError."""
         if self._saved is None:
             self._save(_Saved(os.urandom(32), []))
@@ -195,7 +198,7 @@ class OwnRequest:
         self._save(_Saved(saved.secret, [*saved.answers, answer]))
 
     def collected(self) -> list[Collected]:
-        """Return what the answers give, for each id that they name."""
+        """Combine the answers, separately for each id that they name."""
         by_owner: dict[FeedId, dict[int, _Answer]] = defaultdict(dict)
         for number, answer in enumerate(self._saved.answers if self._saved else (), 1):
             by_owner[answer.owner][number] = answer

@@ -8,10 +8,11 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager, suppress
-from typing import Final, Generic, Literal, TypeVar
+from typing import Final, Generic, TypeVar
 
 import msgspec
 
+from lichen.features.recovery.api.shares import GivenShares, Keeper, KeeperState, KeptShares, Shares
 from lichen.features.recovery.share_messages import (
     Drill,
     Proof,
@@ -21,11 +22,12 @@ from lichen.features.recovery.share_messages import (
     prove,
 )
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.hooks import ActivityItem, Duty
 from lichen.node.interface.peer import Peer
+from lichen.node.recovery import earlier_keys
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
@@ -40,13 +42,12 @@ from lichen.words import N_
 SETS_MAX: Final = 4
 """The newest shares of one person that are used. An answer carries them all."""
 DRILL_PAUSE_S: Final = 3 * 86_400
-"""Between two drills of one share, so that the next limit delays no honest owner."""
+"""The least time between two drills of a share, which keeps them within the limit on proofs."""
 PROOFS_PER_WEEK_MAX: Final = 3
 """Automatic answers to one person. Each stays in the own feed for good."""
 RETRY_S: Final = 60.0
 """How often an answer is tried again while it cannot be published."""
 
-State = Literal["unchecked", "asked", "confirmed", "failed", "moved", "blocked"]
 STATES: Final = {
     "unchecked": N_("Not checked yet"),
     "asked": N_("Has not answered yet"),
@@ -56,50 +57,6 @@ STATES: Final = {
     "blocked": N_("One of you blocks the other. Give new shares."),
 }
 Content = TypeVar("Content", Share, Drill, Proof)
-
-
-class Keeper(msgspec.Struct, frozen=True, rename="camel"):
-    """A friend with a share. ``is_due``: a drill would ask them now."""
-
-    id: FeedId
-    share: MsgId
-    state: State
-    answered_at: float | None
-    is_due: bool
-
-
-class Given(msgspec.Struct, frozen=True, rename="camel"):
-    """The owner's newest set. ``confirmed`` counts the keepers in that state."""
-
-    threshold: int
-    given_at: float
-    keepers: list[Keeper]
-    confirmed: int
-
-    def describe(self) -> str:
-        """Return a phrase that says whether enough friends have answered."""
-        counts = {"count": self.confirmed, "all": len(self.keepers), "needed": self.threshold}
-        if self.confirmed >= self.threshold:
-            return N_("Enough shares are confirmed: {count} of {all}, {needed} needed.", **counts)
-        return N_("Too few shares are confirmed: {count} of {all}, {needed} needed.", **counts)
-
-
-class Kept(msgspec.Struct, frozen=True, rename="camel"):
-    """The sealed shares of somebody else, newest first, and that person's public name."""
-
-    owner: FeedId
-    name: str
-    boxes: list[str]
-    has_moved: bool
-
-
-class Shares(msgspec.Struct, frozen=True):
-    """What was given and is kept, who could be given a share, and the owner's public name."""
-
-    given: Given | None
-    kept: list[Kept]
-    friends: list[FeedId]
-    name: str
 
 
 class _Letter(msgspec.Struct, Generic[Content], frozen=True):
@@ -130,7 +87,7 @@ def _newest(
 
 
 def _owners(peer: Peer, feeds: Iterable[FeedId]) -> list[FeedId]:
-    """Return those of some feeds that have sent a share."""
+    """Return the feeds among ``feeds`` that have sent a share."""
     rows = peer.private.views.read(
         "SELECT value FROM json_each(?)"
         " WHERE EXISTS (SELECT 1 FROM private_shares WHERE type = ? AND author = value)",
@@ -162,14 +119,21 @@ async def read_shares(context: Context, peer: Peer) -> Shares:
     given = await asyncio.to_thread(_given, peer, [*edges], blocked)
     known = [feed for feed, values in edges.items() if values[0] != BLOCK]
     owners = await asyncio.to_thread(_owners, peer, known)
-    moved, faces = await asyncio.to_thread(_moved, peer, owners), await peer.faces(owners)
+    moved = await asyncio.to_thread(_moved, peer, owners)
+    faces = await peer.faces(owners)
     kept = [
-        Kept(owner, faces[owner].public_name or "", boxes, owner in moved)
+        KeptShares(owner, faces[owner].public_name or "", boxes, owner in moved)
         for owner in owners
         if (boxes := await asyncio.to_thread(_boxes, peer, owner))
     ]
     friends = [feed for feed, values in edges.items() if values == (FOLLOW, FOLLOW)]
-    return Shares(given, kept, friends, faces[own].public_name or "")
+    return Shares(
+        given=given,
+        kept=kept,
+        friends=friends,
+        name=faces[own].public_name or "",
+        earlier_keys=context.store.local.setting(earlier_keys.SETTING),
+    )
 
 
 def _boxes(peer: Peer, owner: FeedId) -> list[str]:
@@ -177,7 +141,7 @@ def _boxes(peer: Peer, owner: FeedId) -> list[str]:
     return [share.content.box for shares in found for share in shares][:SETS_MAX]
 
 
-def _given(peer: Peer, feeds: list[FeedId], blocked: set[FeedId]) -> Given | None:
+def _given(peer: Peer, feeds: list[FeedId], blocked: set[FeedId]) -> GivenShares | None:
     rows = peer.private.views.read(
         "SELECT DISTINCT reader FROM private_shares WHERE type = ? AND author = ?",
         (SHARE, feed_mark(peer.id)),
@@ -187,7 +151,7 @@ def _given(peer: Peer, feeds: list[FeedId], blocked: set[FeedId]) -> Given | Non
     if not shares:
         return None
     last = max(shares.values(), key=lambda each: each.stored.sequence)
-    gone: dict[FeedId, State] = dict.fromkeys(blocked, "blocked")
+    gone: dict[FeedId, KeeperState] = dict.fromkeys(blocked, "blocked")
     gone |= dict.fromkeys(_moved(peer, readers), "moved")
     keepers = [
         _keeper(peer, feed, share, gone.get(feed))
@@ -195,11 +159,11 @@ def _given(peer: Peer, feeds: list[FeedId], blocked: set[FeedId]) -> Given | Non
         if share.content.set == last.content.set
     ]
     confirmed = sum(each.state == "confirmed" for each in keepers)
-    return Given(last.content.threshold, last.at_s, keepers, confirmed)
+    return GivenShares(last.content.threshold, last.at_s, keepers, confirmed)
 
 
-def _keeper(peer: Peer, feed: FeedId, share: _Letter[Share], gone: State | None) -> Keeper:
-    state: State = "unchecked"
+def _keeper(peer: Peer, feed: FeedId, share: _Letter[Share], gone: KeeperState | None) -> Keeper:
+    state: KeeperState = "unchecked"
     proof = next(iter(_newest(peer, Proof, feed, peer.id)), None)
     answered_at = proof.at_s if proof and proof.content.fits(share.content) else None
     key, is_due = share.stored.key, True
@@ -298,8 +262,13 @@ async def share_items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
         sentence = N_("{name} gave you a share of their key to keep", name="{name}")
         return [
             ActivityItem(
-                *(f"share {owner}", share.stored.key, owner, sentence, "", "/recovery/shares#kept"),
-                share.stored.received_ms,
+                id=f"share {owner}",
+                message=share.stored.key,
+                author=owner,
+                sentence=sentence,
+                text="",
+                path="/recovery/shares#kept",
+                at_ms=share.stored.received_ms,
                 is_private=True,
             )
             for owner in _owners(peer, network_of(peer, peer.id).follows)

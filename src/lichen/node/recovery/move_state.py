@@ -1,4 +1,4 @@
-"""What local.db holds about a move: the messages to publish, the result, and a lost feed.
+"""What local.db holds about an unfinished move: the messages to publish, and a lost feed.
 
 The plan has the final contents and their time, with the private ones already encrypted. They are
 the first messages of the new feed, written in one transaction before anything else can publish.
@@ -6,29 +6,20 @@ So an empty feed means that they are due, and a copy of the plan would sign the 
 """
 
 import asyncio
-from base64 import b64decode, b64encode
-from contextlib import suppress
-from typing import Any
 
 import msgspec
-from nacl.exceptions import CryptoError
 
-from lichen.feed.canonical import JsonValue
-from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.interface.replication import Replication
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feed_limit import BYTES_DEFAULT
 from lichen.node.runtime.home import ONION_KEY_FILE
-from lichen.node.runtime.keyring import box_for
 from lichen.store.errors import writing
 from lichen.system.files import remove_file
 
 PLAN = "move-plan"
-RESULT = "move"
 LOST = "move-lost-feed"
-_PURPOSE = b"lichen key for the last move"
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -37,41 +28,6 @@ class Plan(msgspec.Struct, frozen=True):
     new: FeedId
     now_ms: float
     contents: list[str]
-
-
-class Task(msgspec.Struct, frozen=True):
-    """Something that a new identity does not take over. ``label`` is in English."""
-
-    kind: str
-    label: str
-    name: str
-    path: str
-    people: tuple[FeedId, ...] = ()
-
-
-class Move(msgspec.Struct, frozen=True, rename="camel"):
-    """A move that has happened. ``claim`` is kept, as the old key signs nothing afterwards."""
-
-    old: FeedId
-    new: FeedId
-    at_ms: float
-    is_claimed: bool
-    claim: dict[str, Any]
-    tasks: list[Task]
-
-
-def seal_move(move: Move, new: Identity) -> JsonValue:
-    """Return the value of ``RESULT``. It is encrypted, since tasks name private groups."""
-    return b64encode(box_for(new, _PURPOSE).encrypt(msgspec.json.encode(move))).decode()
-
-
-def saved_move(context: Context) -> Move | None:
-    """Return the move that led to this identity, if any, as it was saved then."""
-    saved = context.store.local.setting(RESULT)
-    with suppress(CryptoError, ValueError):  # none, or of another identity
-        plain = box_for(context.keyring.identity, _PURPOSE).decrypt(b64decode(str(saved)))
-        return msgspec.json.decode(plain, type=Move)
-    return None
 
 
 async def finish_move(context: Context) -> None:

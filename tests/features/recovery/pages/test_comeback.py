@@ -52,7 +52,7 @@ def stick(visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
     visit(scene)
     home.rename(tmp_path / "lost")
-    monkeypatch.setattr(comeback, "PATIENCE_S", 60)
+    monkeypatch.setattr(comeback, "RESTORE_WAIT_S", 60)
     return folder
 
 
@@ -186,7 +186,7 @@ def test_a_long_restore_shows_its_progress_and_can_be_cancelled(
         assert (site.own, len(site.own_messages())) == (ME.id, 1)
 
     monkeypatch.setattr(Restore, "run", slow_run)
-    monkeypatch.setattr(comeback, "PATIENCE_S", 0)
+    monkeypatch.setattr(comeback, "RESTORE_WAIT_S", 0)
     visit(scene)
 
 
@@ -218,7 +218,7 @@ def test_the_fullest_backup_is_taken_and_its_friend_links_are_closed(
             await FriendLinks.of(site.service).use(link, WALLET.id)
 
     folder.mkdir()
-    monkeypatch.setattr(comeback, "PATIENCE_S", 60)
+    monkeypatch.setattr(comeback, "RESTORE_WAIT_S", 60)
     visit(before)
     home.rename(tmp_path / "lost")
     visit(after)

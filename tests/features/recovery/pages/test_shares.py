@@ -6,7 +6,7 @@ from typing import Any
 from keepers import OWNER, answers_to
 
 from lichen.cli.members import member
-from lichen.features.recovery.share_requests import Request
+from lichen.features.recovery.share_requests import ShareRequest
 from lichen.sdk.testing import peers
 from lichen.store.handover import SHARE_REQUEST_FILE
 
@@ -33,7 +33,7 @@ def test_giving_checking_and_helping() -> None:
         assert ada.get("/activity").text.count("gave you a share") == 1
         assert ada.call("private.conversations") == []
 
-        real, false = (Request(bytes([each]) + bytes(31)) for each in (9, 16))
+        real, false = (ShareRequest(bytes([each]) + bytes(31)) for each in (9, 16))
         form = {"owner": owner.id, "request": false.text}
         for compared in "", "yes", " ".join(real.words):
             page = ada.post(f"{PATH}/help", {**form, "compared": compared})

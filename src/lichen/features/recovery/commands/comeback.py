@@ -6,15 +6,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+from msgspec import UNSET
 
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.members import list_member, member, number_member, text_member, with_counts
+from lichen.cli.members import text_member
 from lichen.cli.notices import GUARD_WAITS, newest_words, publishing_words
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
+from lichen.features.recovery.api import comeback as api
+from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands.handover import wait_for_identity
 from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
 from lichen.feed.canonical import JsonValue
@@ -102,7 +105,7 @@ def _read_arrival(session: Session, path: Path | None, file: Path | None) -> "co
 async def confirm_identity(
     session: Session, feed: str, *, is_confirmed: bool, has_words: bool = False
 ) -> None:
-    """Show whose identity a key gives, and ask whether it runs elsewhere. Raises ApiError."""
+    """Show the id and name of an identity, and ask whether it runs elsewhere. Raises ApiError."""
     out, name = session.out, ""
     if session.home.secret.exists() and not _is_empty(session):
         name = text_member(await session.call("social.names", {"ids": [feed]}), feed)
@@ -144,13 +147,13 @@ async def take_identity(
         if is_first:
             remove_file(home.secret)
         raise
-    is_here = text_member(status, "id") == identity.id and member(status, "isGuarded")
-    needs_backup = backup and not number_member(status, "ownSequence")
+    is_here = status.id == identity.id and status.is_guarded
+    needs_backup = backup and not status.own_sequence
     if is_here and (is_first or replaces_guarded) and not needs_backup:
         if backup:
             session.out.warning(_("Your messages are here already, so the backup was not used."))
         if arrival.has_words:
-            await session.call("lichen.noteWordsChecked", identity.id)
+            await session.ask(NoteWordsChecked(identity.id))
         return
     options: JsonValue = {
         "secret": encode_secret_file(identity),
@@ -177,14 +180,14 @@ async def finish_import(session: Session, feed: str, *, is_exposed: bool = False
     """Wait until the data directory has an imported identity, and print the next steps."""
     await wait_for_identity(session, feed)
     status, secret, out = await session.call("status"), session.home.secret, session.out
-    is_guarded = bool(member(status, "isGuarded"))
+    is_guarded = status.is_guarded
     out.value(
         {"id": feed, "secret": str(secret), "isGuarded": is_guarded, "isExposed": is_exposed}, feed
     )
     out.info(_("Imported into {path}.").format(path=secret))
     if is_guarded:
         out.info(GUARD_WAITS)
-    if not member(status, "isRunning"):
+    if not status.is_running:
         out.info(_("Next: lichen start, then lichen connect ADDRESS"))
     out.info(_("To see what has come back: lichen identity status"))
 
@@ -205,52 +208,58 @@ def warn_if_exposed(session: Session, secret: Path) -> bool:
 async def status_command(session: Session) -> None:
     """Show what has come back after an import, and what publishing still waits for."""
     async with session.client() as client:
-        back = await client.call("lichen.identityStatus", {"private": not session.out.is_json})
+        back = await api.GetIdentityStatus(private=not session.out.is_json).call(client)
         names = Names(client)
-        asked, unaware = ([*map(str, list_member(back, name))] for name in ("asked", "unaware"))
-        await names.learn([*asked, *unaware])
+        await names.learn([*back.asked, *back.unaware])
         status = await client.call("status")
     counts = _(
         "Own messages: {sequence}, follows: {follows}, circles: {circles}, private messages: "
         "{private}, own files: {blobs} of {blobsNamed}"
+    ).format(
+        sequence=WORDS.number(back.sequence),
+        follows=WORDS.number(back.follows),
+        circles=WORDS.number(back.circles),
+        private=WORDS.number(back.private),
+        blobs=WORDS.number(back.blobs),
+        blobsNamed=WORDS.number(back.blobs_named),
     )
-    lines = [text_member(back, "id"), with_counts(counts, back)]
-    if newest := member(back, "newest"):
-        lines += newest_words(newest)
-    lines += [f"{names.name(peer)}: {_answer_of(peer, back)}" for peer in asked]
-    lines += [f"{names.name(peer)}: {_('does not keep your messages')}" for peer in unaware]
+    lines = [back.id, counts]
+    if back.newest:
+        lines += newest_words(back.newest)
+    lines += [f"{names.name(peer)}: {_answer_of(peer, back)}" for peer in back.asked]
+    lines += [f"{names.name(peer)}: {_('does not keep your messages')}" for peer in back.unaware]
     session.out.value(back, "\n".join(lines))
     session.out.flush()
     for words in publishing_words(status) or [_("You can publish.")]:
         session.out.info(words)
-    for advice in _advice(back, is_running=bool(member(status, "isRunning"))):
+    for advice in _advice(back, is_running=status.is_running):
         session.out.info(advice)
 
 
-def _answer_of(peer: str, back: JsonValue) -> str:
-    if peer in list_member(back, "holders"):
-        return _("has your newest message")
-    if member(back, "isGuarded") and member(back, "newest") and member(back, "holders") is not None:
-        return _("lacks your newest message")
+def _answer_of(peer: str, back: api.IdentityStatus) -> str:
+    if back.holders is not UNSET:
+        if peer in back.holders:
+            return _("has your newest message")
+        if back.is_guarded and back.newest:
+            return _("lacks your newest message")
     return _("has answered")
 
 
-def _advice(back: JsonValue, *, is_running: bool) -> list[str]:
+def _advice(back: api.IdentityStatus, *, is_running: bool) -> list[str]:
     advice = []
-    if member(back, "isUnknown"):
+    if back.is_unknown:
         advice += [
             _("Nobody who was asked knows this identity."),
             _("If you have written with it, do not publish yet: ask somebody who followed you."),
             _WALLET,
             _("To try other words: lichen identity import"),
         ]
-    if not member(back, "isGuarded"):
+    if not back.is_guarded:
         return advice
     if not is_running:
         advice.append(_("Next: lichen start, then lichen connect ADDRESS"))
     advice.append(_("To use a friend's link or a pub's invite: lichen join LINK"))
-    if isinstance(pubs := member(back, "pubs"), dict):
-        advice += [f"  lichen connect '{safe_line(str(address))}'" for address in pubs.values()]
+    advice += [f"  lichen connect '{safe_line(address)}'" for address in back.pubs.values()]
     return advice
 
 

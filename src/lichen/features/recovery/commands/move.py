@@ -8,15 +8,14 @@ import click
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.members import list_member, member, number_member, text_member
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.since import parse_since
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
 from lichen.features.recovery import move_texts as texts
+from lichen.features.recovery.api import move as api
 from lichen.features.recovery.commands.handover import wait_for_identity
-from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
 
@@ -58,84 +57,93 @@ async def move_command(
     Shows what is taken over, and asks. After a move it shows what is left to do.
     """
     out = session.out
-    choices: dict[str, JsonValue] = {
-        "lost": lost or "",
-        "asOfMs": None if as_of is None else parse_since(as_of, time.time()),
-        "without": [*without],
-        "claim": claim is not False,
-        "private": True,
-    }
+    has_claim = claim is not False
+    choices = api.PreviewMove(
+        lost=lost or "",
+        as_of_ms=None if as_of is None else parse_since(as_of, time.time()),
+        without=without,
+        private=True,
+    )
     async with session.client() as client:
-        if not (again or lost) and (last := await client.call("lichen.lastMove", choices)):
-            _show_result(
-                out,
-                await client.call("lichen.claimMove", choices) if claim and not dry_run else last,
-            )
+        if not (again or lost) and (last := await api.GetLastMove(private=True).call(client)):
+            if claim and not dry_run:
+                last = await api.ClaimMove(private=True).call(client)
+            _show_result(out, last)
             out.info(_("To move once more, add --again."))
             return Exit.DONE
-        preview = await client.call("lichen.previewMove", choices)
-        if lost and not member(preview, "sequence"):
+        preview = await choices.call(client)
+        if lost and not preview.sequence:
             raise ApiError(Exit.NOT_FOUND.slug, texts.NOT_HERE, texts.HOW_TO_FETCH)
-        text = await _format_preview(client, preview, has_claim=claim is not False)
+        text = await _format_preview(client, preview, has_claim=has_claim)
     if dry_run:
         out.value(preview, text)
         return Exit.DONE
-    (out.info if yes else out.warning)(text)
+    show = out.info if yes else out.warning
+    show(text)
     if not yes and not out.can_ask():
         raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
     if not yes and not out.confirm(_("Move now?")):
         out.info(_("Nothing was published."))
         return Exit.REFUSED
-    seen = {name: member(preview, name) for name in ("sequence", "digest")}
-    result = await session.call("lichen.move", choices | seen)
-    await wait_for_identity(session, text_member(result, "new"))
+    move = api.Move(
+        lost=choices.lost,
+        as_of_ms=choices.as_of_ms,
+        without=without,
+        sequence=preview.sequence,
+        digest=preview.digest,
+        claim=has_claim,
+        private=True,
+    )
+    result = await session.ask(move)
+    await wait_for_identity(session, result.new)
     _show_result(out, result)
     return Exit.DONE
 
 
-async def _format_preview(client: "Client", preview: JsonValue, *, has_claim: bool) -> str:
-    entries, names = list_member(preview, "entries"), Names(client)
-    await names.learn(filter(is_feed_id, (text_member(each, "subject") for each in entries)))
+async def _format_preview(client: "Client", preview: api.MovePreview, *, has_claim: bool) -> str:
+    entries, names = preview.entries, Names(client)
+    await names.learn(filter(is_feed_id, (each.subject for each in entries)))
     lines = []
     for heading, is_private in (texts.PUBLIC, False), (texts.PRIVATE, True):
-        if not is_private or any(member(each, "isPrivate") for each in entries):
+        if not is_private or any(each.is_private for each in entries):
             lines.append(WORDS.translate(heading))
-        if has_claim and not is_private and not member(preview, "isClaimed"):
-            lines.append(f"  {WORDS.translate(texts.CLAIM)}: {text_member(preview, 'old')}")
+        if has_claim and not is_private and not preview.is_claimed:
+            lines.append(f"  {WORDS.translate(texts.CLAIM)}: {preview.old}")
         for kind, title in texts.SECTIONS.items():
             rows = [
                 f"    {safe_line(_format_entry(each, names))}"
                 for each in entries
-                if (member(each, "kind"), member(each, "isPrivate")) == (kind, is_private)
+                if (each.kind, each.is_private) == (kind, is_private)
             ]
             lines += [f"  {WORDS.translate(title)}", *rows] if rows else []
-    notes = {
-        texts.IGNORED: member(preview, "ignored") and not member(preview, "isLost"),
-        texts.GUARDED: member(preview, "isGuarded") and not member(preview, "isLost"),
-        texts.FINAL: not member(preview, "isLost"),
-    }
-    lines += _format_tasks(preview)
-    return "\n".join([*lines, *(WORDS.translate(note) for note, holds in notes.items() if holds)])
+    lines += _format_tasks(preview.tasks)
+    if not preview.is_lost:
+        if preview.ignored:
+            lines.append(WORDS.translate(texts.IGNORED))
+        if preview.is_guarded:
+            lines.append(WORDS.translate(texts.GUARDED))
+        lines.append(WORDS.translate(texts.FINAL))
+    return "\n".join(lines)
 
 
-def _format_entry(entry: JsonValue, names: Names) -> str:
-    id_, subject, text = (text_member(entry, name) for name in ("id", "subject", "text"))
-    subject = names.name(subject) if is_feed_id(subject) else "" if subject == id_ else subject
-    moment = WORDS.moment(number_member(entry, "atMs") / 1000)
-    return " · ".join(filter(None, (f"[{id_}] {moment}", subject, text)))
+def _format_entry(entry: api.MoveEntry, names: Names) -> str:
+    parts = [f"[{entry.id}] {WORDS.moment(entry.at_ms / 1000)}"]
+    if is_feed_id(entry.subject):
+        parts.append(names.name(entry.subject))
+    elif entry.subject != entry.id:
+        parts.append(entry.subject)
+    parts.append(entry.text)
+    return " · ".join(filter(None, parts))
 
 
-def _format_tasks(record: JsonValue) -> list[str]:
-    rows = [
-        f"  {WORDS.gettext(text_member(each, 'label'))} {safe_line(text_member(each, 'name'))}"
-        for each in list_member(record, "tasks")
-    ]
+def _format_tasks(tasks: list[api.MoveTask]) -> list[str]:
+    rows = [f"  {WORDS.gettext(each.label)} {safe_line(each.name)}" for each in tasks]
     heading = f"{WORDS.translate(texts.TASKS)}. {WORDS.translate(texts.TASKS_HINT)}"
     return [heading, *rows] if rows else []
 
 
-def _show_result(out: Output, result: JsonValue) -> None:
-    out.value(result, text_member(result, "new"))
+def _show_result(out: Output, result: api.MoveResult) -> None:
+    out.value(result, result.new)
     out.flush()
     steps = {
         _("New recovery words"): "lichen identity words",
@@ -143,11 +151,11 @@ def _show_result(out: Output, result: JsonValue) -> None:
         _("New shares for friends"): "lichen shares give",
         _("Tell your friends"): "lichen invite friend",
     }
-    if not member(result, "isClaimed"):
+    if not result.is_claimed:
         steps[WORDS.translate(texts.CLAIM)] = "lichen identity move --claim"
-    moved = _("You have moved from {id}.").format(id=text_member(result, "old"))
+    moved = _("You have moved from {id}.").format(id=result.old)
     lines = (f"  {step}: {typed}" for step, typed in steps.items())
-    out.info("\n".join([moved, *lines, WORDS.translate(texts.THIEF), *_format_tasks(result)]))
+    out.info("\n".join([moved, *lines, WORDS.translate(texts.THIEF), *_format_tasks(result.tasks)]))
 
 
 COMMANDS: tuple[click.Command, ...] = (move_command,)

@@ -8,16 +8,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
-import msgspec
 
 from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.members import list_member, member, number_member
+from lichen.cli.members import number_member
 from lichen.cli.prompt import hidden_input
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
+from lichen.features.recovery.api import shares as api
 from lichen.features.recovery.commands.comeback import (
     YES,
     confirm_identity,
@@ -30,14 +30,15 @@ from lichen.feed.message import FeedId
 from lichen.feed.texts import find_encoding
 from lichen.node.errors import ApiError, cannot_read
 from lichen.node.later import later
+from lichen.node.values import to_json
 
 if TYPE_CHECKING:
     from lichen.features.recovery import comeback, share_messages, share_requests, shares
 else:
-    comeback, share_messages, share_requests, shares = (
-        later(f"lichen.node.recovery.{name}")
-        for name in ("comeback", "share_messages", "share_requests", "shares")
-    )
+    comeback = later("lichen.features.recovery.comeback")
+    share_messages = later("lichen.features.recovery.share_messages")
+    share_requests = later("lichen.features.recovery.share_requests")
+    shares = later("lichen.features.recovery.shares")
 
 TEXT_BYTES_MAX = 1 << 20
 """What is read of a saved mail."""
@@ -49,8 +50,8 @@ _EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.WRONG_KEY)
 async def status_command(session: Session) -> None:
     """Show which friends have confirmed your shares, and whose shares you keep."""
     async with session.client() as client:
-        answer, names = await client.call("lichen.shares"), Names(client)
-        found = msgspec.convert(answer, shares.Shares)
+        found = await api.GetShares().call(client)
+        names = Names(client)
         keepers = found.given.keepers if found.given else []
         await names.learn([*(each.id for each in keepers), *(each.owner for each in found.kept)])
     given = found.given
@@ -64,7 +65,7 @@ async def status_command(session: Session) -> None:
     if found.kept:
         lines += [_("Shares that you keep"), *(f"  {names.name(k.owner)}" for k in found.kept)]
     kept: JsonValue = [{"owner": each.owner, "hasMoved": each.has_moved} for each in found.kept]
-    session.out.value({"given": member(answer, "given"), "kept": kept}, "\n".join(lines))
+    session.out.value({"given": to_json(given), "kept": kept}, "\n".join(lines))
 
 
 @command("give", examples=("lichen shares give ada ben cem dora eli --threshold 3",), exits=_EXITS)
@@ -83,14 +84,16 @@ async def give_command(
     identity, out = await own_identity(session), session.out
     async with session.client() as client:
         ids = [FeedId(await resolve_id(client, each, FEED)) for each in friends]
-        found = msgspec.convert(await client.call("lichen.shares"), shares.Shares)
-        await (names := Names(client)).learn(keepers := [*dict.fromkeys(ids)])
+        found = await api.GetShares().call(client)
+        keepers = list(dict.fromkeys(ids))
+        names = Names(client)
+        await names.learn(keepers)
     threshold = share_messages.choose_threshold(keepers, found.friends, threshold)
     lines = [_("Any {count} of these friends can bring you back:").format(count=threshold)]
     lines += [f"  {names.name(each)}" for each in keepers]
-    (out.info if yes else out.warning)(
-        "\n".join([*lines, *map(WORDS.translate, share_messages.WARNINGS)])
-    )
+    lines += map(WORDS.translate, share_messages.WARNINGS)
+    show = out.info if yes else out.warning
+    show("\n".join(lines))
     _agree(session, _("Give the shares?"), _("Nothing was published."), is_agreed=yes)
     contents = share_messages.make_shares(identity, keepers, threshold)
     await session.call("lichen.publishMany", contents)
@@ -105,9 +108,9 @@ async def drill_command(session: Session) -> None:
     Their peers answer by themselves when they are online. A friend is asked at most every three
     days, and not while a question is open.
     """
-    answer = await session.call("lichen.drill")
+    answer = await session.ask(api.StartDrill())
     words = _("Friends asked: {count}. To see who has answered: lichen shares status")
-    session.out.value(answer, words.format(count=len(list_member(answer, "asked"))))
+    session.out.value(answer, words.format(count=len(answer.asked)))
 
 
 @command(
@@ -128,14 +131,14 @@ async def answer_command(session: Session, friend: str, file: Path | None, yes: 
     keyring, out = Keyring(await own_identity(session), b""), session.out
     async with session.client() as client:
         owner = await resolve_id(client, friend, FEED)
-        answer = await client.call("lichen.shares")
-        await (names := Names(client)).learn([owner])
-    keyring.add_earlier(member(answer, "earlierKeys"))
-    found = msgspec.convert(answer, shares.Shares)
+        found = await api.GetShares().call(client)
+        names = Names(client)
+        await names.learn([owner])
+    keyring.add_earlier(found.earlier_keys)
     if (kept := next((each for each in found.kept if each.owner == owner), None)) is None:
         words = _("You keep no share of {name}.").format(name=names.name(owner))
         raise ApiError(Exit.NOT_FOUND.slug, words)
-    request = share_requests.Request.parse(_read_text(session, file))
+    request = share_requests.ShareRequest.parse(_read_text(session, file))
     if kept.has_moved:
         out.alert(WORDS.translate(share_requests.MOVED))
     out.alert(f"{WORDS.translate(share_requests.IMPOSTOR)}\n  {' '.join(request.words)}")
@@ -157,12 +160,12 @@ async def ask_command(session: Session, cancel: bool) -> None:
     home, out = session.home, session.out
     make_private_directory(home.directory)
     if cancel:
-        share_requests.OwnRequest(home).erase()
+        share_requests.RequestFile(home).erase()
         out.value({"request": None}, _("The answers are erased, and later ones cannot be opened."))
         return
     if home.secret.exists() and number_member(await session.call("status"), "ownSequence"):
         raise identity_exists(home)
-    request = share_requests.OwnRequest(home).open()
+    request = share_requests.RequestFile(home).open()
     out.value({"request": request.text, "words": [*request.words]}, request.text)
     out.flush()
     out.info(_("Send this text to each friend, by mail or any messenger."))
@@ -187,7 +190,7 @@ async def collect_command(
     The answer is read from FILE, from a pipe, or as you paste it. An empty text adds nothing.
     The exit code is 3 while answers are missing.
     """
-    own, out = share_requests.OwnRequest(session.home), session.out
+    own, out = share_requests.RequestFile(session.home), session.out
     if own.request is None:
         raise ApiError(
             Exit.NOT_FOUND.slug,
@@ -242,7 +245,8 @@ def _read_text(session: Session, file: Path | None) -> str:
     with hidden_input() as ask:
         text = line = ask(_("Paste the text; it stays hidden. An empty line ends:"))
         while line.strip():
-            text += (line := ask("…"))
+            line = ask("…")
+            text += line
     return text
 
 
@@ -254,6 +258,11 @@ def _decode(data: bytes) -> str:
 shares_command = command_group(
     "shares",
     _("Let friends keep shares of your key."),
-    *(status_command, give_command, drill_command, answer_command, ask_command, collect_command),
+    status_command,
+    give_command,
+    drill_command,
+    answer_command,
+    ask_command,
+    collect_command,
     default="status",
 )

@@ -18,6 +18,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.prompt import hidden_input
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
+from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.node.errors import ApiError, cannot_read, no_data
 from lichen.node.later import later
 
@@ -84,8 +85,8 @@ async def check_command(session: Session, words_file: Path | None) -> None:
     elif (other := ask_identity(session, words_file)).id != own.id:
         message = _("These words belong to another identity: {id}").format(id=other.id)
         raise ApiError(Exit.WRONG_KEY.slug, message, _("To see yours: lichen identity words"))
-    await session.call("lichen.noteWordsChecked", own.id)
-    session.out.value({"id": own.id, "isChecked": True}, _("Your words are correct."))
+    checked = await session.ask(NoteWordsChecked(own.id))
+    session.out.value(checked, _("Your words are correct."))
 
 
 async def own_identity(session: Session) -> "Identity":

@@ -3,11 +3,12 @@
 import asyncio
 from pathlib import Path
 
+from lichen.appkit.forms import form_page, shown_form
 from lichen.features.maintenance.folders import spell_path
 from lichen.features.recovery.backups import Backups, Status
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Watch, digest_of
 from lichen.node.recovery.checked_words import is_checked
 from lichen.system.drives import find_drives
 
@@ -19,7 +20,7 @@ async def card(visit: OwnVisit) -> Status:
     return Backups.of(visit.service).status()
 
 
-async def show_backups(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the state and the forms."""
     status, drives = Backups.of(visit.service).status(), await _drives()
     data = {
@@ -27,10 +28,8 @@ async def show_backups(visit: OwnVisit, error: ApiError | None = None) -> Answer
         "is_checked": is_checked(visit.service.store.local, visit.peer.id),
         "drives": {spell_path(each): each.name for each in drives},
         "version": _version(status, drives),
-        "fault": error,
-        "typed": visit.form,
     }
-    return Shown("web/recovery/backups.html", data, 400 if error else 200)
+    return shown_form(visit, "web/recovery/backups.html", data, error)
 
 
 async def _drives() -> list[Path]:
@@ -48,26 +47,23 @@ async def watch_backups(visit: OwnVisit) -> JsonValue:
 
 
 async def act_on_backups(visit: OwnVisit) -> Answer:
-    """Do what the form's button says."""
+    """Change the schedule, begin a backup, or dismiss the reminder. Raises ApiError."""
     backups, form = Backups.of(visit.service), visit.form
-    try:
-        match form.get("act"):
-            case "choose":
-                await backups.choose(form.get("drive") or form.get("folder", ""), form.get("every"))
-                backups.begin()
-            case "every":
-                await backups.choose(None, form.get("every"))
-            case "now":
-                backups.begin()
-            case "off":
-                await backups.turn_off()
-            case "later":
-                backups.dismiss_reminder()
-                return Moved("/")
-    except ApiError as error:
-        return await show_backups(visit, error)
+    match form.get("act"):
+        case "choose":
+            await backups.choose(form.get("drive") or form.get("folder", ""), form.get("every"))
+            backups.begin()
+        case "every":
+            await backups.choose(None, form.get("every"))
+        case "now":
+            backups.begin()
+        case "off":
+            await backups.turn_off()
+        case "later":
+            backups.dismiss_reminder()
+            return Moved("/")
     return Moved(PATH)
 
 
-PAGES = (Page(PATH, show_backups), Page(PATH, act_on_backups, "POST"))
+PAGES = form_page(PATH, show_backups, act_on_backups)
 WATCHES = (Watch("web.backups", watch_backups, is_polled=True),)

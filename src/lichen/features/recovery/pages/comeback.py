@@ -6,6 +6,7 @@ Between the two, the key is only in the peer's memory. The forms carry its id.
 import asyncio
 from typing import TYPE_CHECKING
 
+from lichen.appkit.forms import form_page, shown_form
 from lichen.features.maintenance.folders import parse_folder, spell_path
 from lichen.features.recovery.handover import refuse_if_used
 from lichen.features.recovery.pages.publishing import PROGRESS
@@ -23,16 +24,14 @@ from lichen.words import N_
 if TYPE_CHECKING:
     from lichen.features.recovery import comeback, words
 else:
-    comeback, words = (
-        later("lichen.features.recovery.comeback"),
-        later("lichen.features.recovery.words"),
-    )
+    comeback = later("lichen.features.recovery.comeback")
+    words = later("lichen.features.recovery.words")
 
 RETURN = "/recovery/return"
 CONFIRM = "/recovery/return/confirm"
 KEPT_S_MAX = 1800.0
 """How long a key waits for the owner's answer."""
-PATIENCE_S = 3.0
+RESTORE_WAIT_S = 3.0
 """How long the form waits for a restore before the page shows its progress."""
 
 
@@ -66,36 +65,31 @@ class _Pending:
             self.fault = error
 
 
-async def show_return(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+async def show_return(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the ways back, or why this folder cannot take another identity."""
     data = {
         "is_used": visit.peer.log.received(visit.peer.id) > 0,
-        "typed": dict(visit.form),
         "drives": [*map(spell_path, await asyncio.to_thread(find_drives))],
-        "fault": error,
     }
-    return Shown("web/recovery/return.html", data, 400 if error else 200)
+    return shown_form(visit, "web/recovery/return.html", data, error)
 
 
 async def read_key(visit: OwnVisit) -> Answer:
-    """Read the words or the secret file, and find the backup."""
+    """Read the words or the secret file, and find the backup. Raises ApiError."""
     typed, folder = visit.form.get("words", "").strip(), visit.form.get("folder", "")
     arrival = None
-    try:
-        if typed:
-            identity = await asyncio.to_thread(words.read_words, typed)
-            arrival = comeback.Arrival(identity, has_words=True)
-        elif file := visit.uploads.get("secret"):
-            arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
-        if folder.strip():
-            path = await asyncio.to_thread(parse_folder, folder)
-            arrival = await asyncio.to_thread(comeback.add_backup, arrival, path)
-        if arrival is not None:
-            return _ask(visit, arrival)
-    except ApiError as error:
-        return await show_return(visit, error)
-    nothing = N_("Enter your recovery words, or choose a secret file or a backup.")
-    return await show_return(visit, ApiError("usage", nothing))
+    if typed:
+        identity = await asyncio.to_thread(words.read_words, typed)
+        arrival = comeback.Arrival(identity, has_words=True)
+    elif file := visit.uploads.get("secret"):
+        arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
+    if folder.strip():
+        path = await asyncio.to_thread(parse_folder, folder)
+        arrival = await asyncio.to_thread(comeback.add_backup, arrival, path)
+    if arrival is None:
+        message = N_("Enter your recovery words, or choose a secret file or a backup.")
+        raise ApiError("usage", message)
+    return _ask(visit, arrival)
 
 
 def ask_to_confirm(visit: OwnVisit, identity: Identity) -> Answer:
@@ -141,7 +135,7 @@ async def answer_confirm(visit: OwnVisit) -> Answer:
         return Moved(RETURN)
     if arrival and visit.form.get("only-here") == arrival.identity.id and not pending.is_working:
         pending.task = asyncio.create_task(pending.take_in(visit.service, arrival))
-        await asyncio.wait([pending.task], timeout=PATIENCE_S if arrival.backup else None)
+        await asyncio.wait([pending.task], timeout=RESTORE_WAIT_S if arrival.backup else None)
     return Moved(PROGRESS if visit.service.is_handing_over else CONFIRM)
 
 
@@ -157,8 +151,7 @@ async def watch_restore(visit: OwnVisit) -> JsonValue:
 
 
 PAGES = (
-    Page(RETURN, show_return),
-    Page(RETURN, read_key, "POST"),
+    *form_page(RETURN, show_return, read_key),
     Page(CONFIRM, show_confirm),
     Page(CONFIRM, answer_confirm, "POST"),
 )

@@ -1,9 +1,12 @@
 """Moving to a new identity: the preview with its form, and what is left to do afterwards."""
 
-from msgspec import convert
+from typing import TYPE_CHECKING
+
 from msgspec.structs import replace
 
+from lichen.appkit.forms import form_page
 from lichen.features.recovery import move_texts as texts
+from lichen.features.recovery.api import move as api
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
 from lichen.feed.refs import is_feed_id
@@ -11,48 +14,53 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch
 from lichen.node.later import later
 from lichen.node.recovery.checked_words import is_checked
-from lichen.node.recovery.move_state import LOST, Move, saved_move
+from lichen.node.recovery.move_state import LOST
 from lichen.words import N_, moment_at
+
+if TYPE_CHECKING:
+    from lichen.features.recovery import move as moves
+    from lichen.node import times
+else:
+    moves = later("lichen.features.recovery.move")
+    times = later("lichen.node.times")
 
 PATH = "/recovery/move"
 DONE = f"{PATH}/done"
 _WITHOUT = "without-"
-_moves = later("lichen.features.recovery.move")
-_times = later("lichen.node.times")
 
 
-async def card(visit: OwnVisit) -> Move | None:
+async def card(visit: OwnVisit) -> api.MoveResult | None:
     """Return the last move, for the overview."""
-    return saved_move(visit.service.context)
+    return moves.saved_move(visit.service.context)
 
 
-def _parse_choices(visit: OwnVisit) -> JsonValue:
-    """Return the options in the query or the form. Raises ApiError."""
+def _read_move(visit: OwnVisit) -> api.Move:
+    """Return the move that the query or the form asks for. Raises ApiError."""
     typed, moment = visit.form or visit.query, None
     if as_of := typed.get("as-of", "").strip():
-        now = moment_at(visit.now, _times.local_zone().rules)
-        if (moment := _times.parse_past(as_of, now)) is None:
+        now = moment_at(visit.now, times.local_zone().rules)
+        if (moment := times.parse_past(as_of, now)) is None:
             raise ApiError("usage", N_("“{text}” is not a date with a time of day.", text=as_of))
     sequence = visit.form.get("sequence", "")
-    return {
-        "lost": typed.get("lost", ""),
-        "asOfMs": moment and moment.timestamp() * 1000,
-        "without": [name.removeprefix(_WITHOUT) for name in typed if name.startswith(_WITHOUT)],
-        "claim": "claim" in visit.form,
-        "sequence": int(sequence) if sequence.isdecimal() else None,
-        "digest": visit.form.get("digest", ""),
-    }
+    return api.Move(
+        lost=typed.get("lost", ""),
+        as_of_ms=moment.timestamp() * 1000 if moment else None,
+        without=tuple(name.removeprefix(_WITHOUT) for name in typed if name.startswith(_WITHOUT)),
+        claim="claim" in visit.form,
+        sequence=int(sequence) if sequence.isdecimal() else None,
+        digest=visit.form.get("digest", ""),
+    )
 
 
-async def show_preview(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
+async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
     """Show everything that a move would take over."""
     typed = visit.form or visit.query
     try:
-        choices = convert(_parse_choices(visit), _moves.Choices)
+        request = _read_move(visit)
     except ApiError as error:
-        choices, fault = _moves.Choices(typed.get("lost", "")), error
+        request, fault = api.Move(lost=typed.get("lost", "")), error
     try:
-        preview = await _moves.preview_move(visit.service, replace(choices, sequence=None))
+        preview = await moves.preview_move(visit.service, replace(request, sequence=None))
     except ApiError as error:
         if error.slug != "usage":
             raise
@@ -90,21 +98,18 @@ async def watch_lost_feed(visit: OwnVisit) -> JsonValue:
 
 
 async def submit_move(visit: OwnVisit) -> Answer:
-    """Move as previewed. The form of a move that has happened leads to its result."""
-    last = saved_move(visit.service.context)
+    """Move as previewed. A form that is sent again leads to the result. Raises ApiError."""
+    last = moves.saved_move(visit.service.context)
     if last and not visit.form.get("lost") and visit.form.get("old") == last.old:
         return Moved(DONE)
-    try:
-        await _moves.move(visit.service, convert(_parse_choices(visit), _moves.Choices))
-    except ApiError as error:
-        return await show_preview(visit, error)
+    await moves.move(visit.service, _read_move(visit))
     return Moved(DONE)
 
 
 async def show_done(visit: OwnVisit) -> Answer:
     """Show the steps after a move."""
     service = visit.service
-    if (last := await _moves.last_move(service)) is None:
+    if (last := await moves.last_move(service)) is None:
         return Moved(PATH)
     data = {
         "move": last,
@@ -117,13 +122,12 @@ async def show_done(visit: OwnVisit) -> Answer:
 
 async def submit_claim(visit: OwnVisit) -> Answer:
     """Publish the claim that was left out."""
-    await _moves.publish_claim(visit.service)
+    await moves.publish_claim(visit.service)
     return Moved(DONE)
 
 
 PAGES = (
-    Page(PATH, show_preview),
-    Page(PATH, submit_move, "POST"),
+    *form_page(PATH, show_preview, submit_move),
     Page(f"{PATH}/lost", show_lost),
     Page(DONE, show_done),
     Page(DONE, submit_claim, "POST"),

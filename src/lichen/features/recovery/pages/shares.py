@@ -3,10 +3,12 @@
 import asyncio
 from typing import TYPE_CHECKING
 
+from lichen.appkit.forms import form_page, shown_form
+from lichen.features.recovery.api.shares import GivenShares, Shares
 from lichen.features.recovery.handover import refuse_if_used
 from lichen.features.recovery.pages.comeback import ask_to_confirm
 from lichen.features.recovery.share_messages import WARNINGS, choose_threshold, make_shares
-from lichen.features.recovery.shares import STATES, Given, Shares, read_shares, start_drill
+from lichen.features.recovery.shares import STATES, read_shares, start_drill
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
@@ -30,12 +32,12 @@ async def _read(visit: OwnVisit) -> Shares:
     return await read_shares(visit.service.context, visit.peer)
 
 
-async def card(visit: OwnVisit) -> Given | None:
+async def card(visit: OwnVisit) -> GivenShares | None:
     """Return the newest set, for the overview."""
     return (await _read(visit)).given
 
 
-async def show_shares(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+async def show_shares(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show who has the owner's shares, the form to give new ones, and those kept for others."""
     shares = await _read(visit)
     keepers = [each.id for each in shares.given.keepers] if shares.given else []
@@ -47,10 +49,8 @@ async def show_shares(visit: OwnVisit, error: ApiError | None = None) -> Answer:
         "states": STATES,
         "warnings": WARNINGS,
         "version": digest_of(shares.given),
-        "typed": visit.form,
-        "fault": error,
     }
-    return Shown("web/recovery/shares.html", data, 400 if error else 200)
+    return shown_form(visit, "web/recovery/shares.html", data, error)
 
 
 async def watch_shares(visit: OwnVisit) -> JsonValue:
@@ -59,14 +59,11 @@ async def watch_shares(visit: OwnVisit) -> JsonValue:
 
 
 async def act_on_shares(visit: OwnVisit) -> Answer:
-    """Give shares, or start a drill."""
-    try:
-        if visit.form.get("act") == "give":
-            await _give(visit)
-        else:
-            await start_drill(visit.service.context, visit.peer)
-    except ApiError as error:
-        return await show_shares(visit, error)
+    """Give shares, or start a drill. Raises ApiError."""
+    if visit.form.get("act") == "give":
+        await _give(visit)
+    else:
+        await start_drill(visit.service.context, visit.peer)
     return Moved(PATH)
 
 
@@ -86,9 +83,9 @@ async def _give(visit: OwnVisit) -> None:
             )
 
 
-async def show_recover(visit: OwnVisit, error: ApiError | None = None) -> Answer:
-    """Show the own request and what the answers give."""
-    own = await asyncio.to_thread(share_requests.OwnRequest, visit.service.home)
+async def show_recover(visit: OwnVisit, error: ApiError | None) -> Answer:
+    """Show the own request and the answers so far."""
+    own = await asyncio.to_thread(share_requests.RequestFile, visit.service.home)
     data = {
         "request": own.request,
         "collected": await asyncio.to_thread(own.collected),
@@ -99,25 +96,22 @@ async def show_recover(visit: OwnVisit, error: ApiError | None = None) -> Answer
 
 
 async def act_on_recover(visit: OwnVisit) -> Answer:
-    """Make or cancel the request, add an answer, or go on with the identity that they give."""
-    try:
-        async with visit.peer.lock("share request"):
-            own = await asyncio.to_thread(share_requests.OwnRequest, visit.service.home)
-            match visit.form.get("act"):
-                case "ask":
-                    refuse_if_used(visit.service, replaces_guarded=True)
-                    await asyncio.to_thread(own.open)
-                case "cancel":
-                    await asyncio.to_thread(own.erase)
-                case "add":
-                    await asyncio.to_thread(own.add, visit.form.get("answer", ""))
-                    return Moved(f"{RECOVER}#answers")
-                case "use":
-                    for each in await asyncio.to_thread(own.collected):
-                        if each.identity and each.owner == visit.form.get("owner"):
-                            return ask_to_confirm(visit, each.identity)
-    except ApiError as error:
-        return await show_recover(visit, error)
+    """Make or cancel the request, add an answer, or use the recovered key. Raises ApiError."""
+    async with visit.peer.lock("share request"):
+        own = await asyncio.to_thread(share_requests.RequestFile, visit.service.home)
+        match visit.form.get("act"):
+            case "ask":
+                refuse_if_used(visit.service, replaces_guarded=True)
+                await asyncio.to_thread(own.open)
+            case "cancel":
+                await asyncio.to_thread(own.erase)
+            case "add":
+                await asyncio.to_thread(own.add, visit.form.get("answer", ""))
+                return Moved(f"{RECOVER}#answers")
+            case "use":
+                for each in await asyncio.to_thread(own.collected):
+                    if each.identity and each.owner == visit.form.get("owner"):
+                        return ask_to_confirm(visit, each.identity)
     return Moved(RECOVER)
 
 
@@ -130,7 +124,7 @@ async def help_friend(visit: OwnVisit) -> Answer:
         if form and kept is None:
             raise ApiError("usage", N_("Choose who is asking."))  # noqa: TRY301 (shown like the rest)
         if kept is not None:
-            request = share_requests.Request.parse(form.get("request", ""))
+            request = share_requests.ShareRequest.parse(form.get("request", ""))
             if form.get("compared") == " ".join(request.words):
                 answer = request.answer(visit.service.keyring, kept, shares.name)
     except ApiError as refusal:
@@ -142,17 +136,13 @@ async def help_friend(visit: OwnVisit) -> Answer:
         "answer": answer,
         "texts": share_requests,
         "faces": await visit.peer.faces(each.owner for each in shares.kept),
-        "typed": form,
-        "fault": error,
     }
-    return Shown("web/recovery/shares_help.html", data, 400 if error else 200)
+    return shown_form(visit, "web/recovery/shares_help.html", data, error)
 
 
 PAGES = (
-    Page(PATH, show_shares),
-    Page(PATH, act_on_shares, "POST"),
-    Page(RECOVER, show_recover),
-    Page(RECOVER, act_on_recover, "POST"),
+    *form_page(PATH, show_shares, act_on_shares),
+    *form_page(RECOVER, show_recover, act_on_recover),
     Page(HELP, help_friend),
     Page(HELP, help_friend, "POST"),
 )

@@ -1,5 +1,8 @@
 """The recovery words: shown on request as a printable sheet, and checked by asking for three."""
 
+from pathlib import Path
+
+from lichen.appkit.forms import form_page
 from lichen.features.recovery import words
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown
@@ -9,7 +12,7 @@ from lichen.words import moment_at
 PATH = "/recovery/words"
 
 
-async def card(visit: OwnVisit) -> object:
+async def card(visit: OwnVisit) -> Path:
     """Return the path of the secret file, which is the other form of the words."""
     return visit.service.home.secret
 
@@ -28,7 +31,7 @@ async def show_words(visit: OwnVisit) -> Answer:
     return Shown("web/recovery/words.html", data)
 
 
-async def ask_for_words(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+async def ask_for_words(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Ask for three words; after an error, for the same ones."""
     asked = list(_answers(visit))
     places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
@@ -37,12 +40,9 @@ async def ask_for_words(visit: OwnVisit, error: ApiError | None = None) -> Answe
 
 
 async def check_words(visit: OwnVisit) -> Answer:
-    """Note that the owner has the words, if the three are right."""
+    """Note that the owner has the words. Raises ApiError unless the three are right."""
     identity = visit.service.keyring.identity
-    try:
-        words.check_answers(identity, _answers(visit))
-    except ApiError as error:
-        return await ask_for_words(visit, error)
+    words.check_answers(identity, _answers(visit))
     visit.service.store.local.set_setting(CHECKED, identity.id)
     return Moved("/recovery?checked")
 
@@ -55,6 +55,5 @@ def _answers(visit: OwnVisit) -> dict[int, str]:
 PAGES = (
     Page(PATH, explain_words),
     Page(PATH, show_words, "POST"),
-    Page(f"{PATH}/check", ask_for_words),
-    Page(f"{PATH}/check", check_words, "POST"),
+    *form_page(f"{PATH}/check", ask_for_words, check_words),
 )

@@ -1,23 +1,20 @@
 """The method that notes a check of the recovery words. No method takes or returns the words."""
 
-from lichen.api.call import OwnCall
-from lichen.feed.canonical import JsonValue
+from lichen.api.call import own_methods
+from lichen.features.recovery.api import words as api
 from lichen.node.errors import ApiError
-from lichen.node.interface.app import Method, answer
 from lichen.node.recovery.checked_words import CHECKED
+from lichen.node.runtime.service import Service
 from lichen.words import N_
 
 
-async def note_checked(call: OwnCall) -> JsonValue:
-    """Note that the owner has the recovery words of the own id, which is the argument.
-
-    The caller has compared them with the secret file. Returns ``{id, isChecked}``.
-    """
-    own = call.service.keyring.id
-    if call.arg() != own:
+async def note_checked(service: Service, request: api.NoteWordsChecked) -> api.WordsChecked:
+    """Note that the owner has the words. Raises ApiError unless the request names the own id."""
+    own = service.keyring.id
+    if request.id != own:
         raise ApiError("wrong-key", N_("Your id is {id}.", id=own))
-    call.service.store.local.set_setting(CHECKED, own)
-    return {"id": own, "isChecked": True}
+    service.store.local.set_setting(CHECKED, own)
+    return api.WordsChecked(own, is_checked=True)
 
 
-METHODS: dict[str, Method] = {"lichen.noteWordsChecked": answer(note_checked)}
+METHODS = own_methods(note_checked)
