@@ -6,6 +6,7 @@ import pytest
 
 from lichen.features.devices.listener import invites
 from lichen.features.invites import join
+from lichen.features.invites.api import Joined
 from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import ShortLink, box_link
@@ -26,9 +27,9 @@ def used(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
     """Record the invites that would be used, so that nothing is dialled."""
     found: list[Any] = []
 
-    async def record(service: Any, invite: Any, *_short: Any, **_options: Any) -> join.Joined:
+    async def record(service: Any, invite: Any, *_short: Any, **_options: Any) -> Joined:
         found.append(invite)
-        return join.Joined("peer", service.keyring.id)
+        return Joined("peer", service.keyring.id)
 
     monkeypatch.setattr(join, "join", record)
     monkeypatch.setattr(join, "befriend", record)

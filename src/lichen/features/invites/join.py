@@ -5,6 +5,7 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.features.invites.api import Joined
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.guest_call import follow_back, redeem
@@ -33,26 +34,20 @@ from lichen.words import N_
 KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting")
 
 
-class Joined(msgspec.Struct, frozen=True):
-    """The result of an invite; ``name`` is that of a room, or the one in a friend link."""
+class JoinNotice(msgspec.Struct, frozen=True):
+    """What a page says about the invite that was just used. ``name`` is that of a room."""
 
     kind: str
     peer: FeedId
-    name: str = ""
+    name: str
 
 
-class Waiting(Joined, frozen=True):
-    """The result of a short link: its maker has to confirm the request with this code."""
-
-    code: str = ""
-
-
-def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> Joined | None:
+def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> JoinNotice | None:
     """Return the result of the invite just used, from a page's query and the names of rooms."""
     kind, peer = query.get("joined", ""), query.get("peer")
     if kind not in KINDS or not is_feed_id(peer):
         return None
-    return Joined(kind, peer, rooms.get(peer, ""))
+    return JoinNotice(kind, peer, rooms.get(peer, ""))
 
 
 def outcome(kind: str, name: str) -> str:
@@ -143,7 +138,7 @@ async def befriend(
             code = await Approvals.of(service).ask(
                 msgspec.structs.replace(link, circle=circle), name
             )
-            return Waiting("waiting", friend.peer, link.name, code)
+            return Joined("waiting", friend.peer, link.name, code)
         hint = _offline_hint(service, link)
         await redeem(service.context, _worth_dialling(service, link), link.seed, hint)
     except ApiError as error:

@@ -9,6 +9,7 @@ from ipaddress import IPv6Address, ip_address
 import msgspec
 
 from lichen.features.invites import friend_links
+from lichen.features.invites.api import FriendsAlias, InviteFriend
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink
 from lichen.features.reach.reach import Reach
@@ -44,69 +45,52 @@ _ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
 """A room with one of these is open, admits guests, or gives us invites."""
 
 
-class LinkOptions(msgspec.Struct, frozen=True):
-    """The user's choices for a friend link."""
-
-    name: str | None = None
-    """None means the name in the owner's profile."""
-    note: str = ""
-    days: int = 7
-    room: str = ""
-    address: str = ""
-    """``HOST:PORT`` at which this peer is reached from outside."""
-    local: bool = False
-    direct: bool = False
-    """Use no room, even if one is joined."""
-    circle: str = ""
-    share_history: bool = msgspec.field(default=False, name="shareHistory")
-    """The owner has seen ``HISTORY_WARNING``; a link to a private circle needs it."""
-
-
-class FriendsAlias(msgspec.Struct, frozen=True):
-    """An alias that a followed person has published."""
-
-    peer: FeedId
-    link: str
-
-
-async def invite_friend(service: Service, options: LinkOptions) -> IssuedLink:
+async def invite_friend(service: Service, request: InviteFriend) -> IssuedLink:
     """Create a friend link. Raises ApiError."""
     require_running(service.context)
-    own, name = service.keyring.id, options.name
+    own, name = service.keyring.id, request.name
     if name is None:
         name = (await service.peer_for("").faces(()))[own].name or ""
-    name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(options.note, TEXT_BYTES_MAX)
-    check_link(service.context, options.days, name + note)
-    circle = await _linked_circle(service, options) if options.circle else None
-    place, invite = await _room_for(service, options)
+    name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(request.note, TEXT_BYTES_MAX)
+    check_link(service.context, request.days, name + note)
+    circle = await _linked_circle(service, request) if request.circle else None
+    place, invite = await _room_for(service, request)
     if place is None:
-        address = _direct_address(service, options)
+        address = _direct_address(service, request)
     else:
-        offered = () if options.room else Reach.of(service).addresses.offered
+        offered = () if request.room else Reach.of(service).addresses.offered
         address = ";".join((*offered, tunnel_address(place.peer, own)))
-    link = FriendLink(PeerAddress(address, own), os.urandom(32), place, invite, name, note, circle)
-    shorten = partial(service.rooms.store_link, place.peer, days=options.days) if place else None
-    return await FriendLinks.of(service).make(link, options.days, shorten)
+    link = FriendLink(
+        friend=PeerAddress(address, own),
+        seed=os.urandom(32),
+        room=place,
+        room_invite=invite,
+        name=name,
+        note=note,
+        circle=circle,
+    )
+    shorten = partial(service.rooms.store_link, place.peer, days=request.days) if place else None
+    return await FriendLinks.of(service).make(link, request.days, shorten)
 
 
-async def _room_for(service: Service, options: LinkOptions) -> tuple[PeerAddress | None, str]:
+async def _room_for(service: Service, request: InviteFriend) -> tuple[PeerAddress | None, str]:
     """Return the room of a link, if it has one, and an invite to that room."""
-    is_direct = options.local or options.direct or options.address
-    if not options.room and (is_direct or not service.rooms.joined):
+    is_direct = request.local or request.direct or request.address
+    if not request.room and (is_direct or not service.rooms.joined):
         return None, ""
-    room = service.rooms.find(options.room) if options.room else best_rooms(service)[0]
+    room = service.rooms.find(request.room) if request.room else best_rooms(service)[0]
     try:
         await _enter_as_attendant(service, room)
         return PeerAddress(room.address, room.id), await service.rooms.new_invite(room)
     except ApiError:
-        if options.room or not Reach.of(service).addresses.offered:
+        if request.room or not Reach.of(service).addresses.offered:
             raise
         return None, ""
 
 
-async def _linked_circle(service: Service, options: LinkOptions) -> LinkedCircle:
-    circle = await CircleLinks.of(service).describe(options.circle)
-    if circle.group is not None and not options.share_history:
+async def _linked_circle(service: Service, request: InviteFriend) -> LinkedCircle:
+    circle = await CircleLinks.of(service).describe(request.circle)
+    if circle.group is not None and not request.share_history:
         raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
     return msgspec.structs.replace(circle, name=clean_line(circle.name, NAME_CHARACTERS_MAX))
 
@@ -172,16 +156,16 @@ def own_addresses(service: Service, *, is_local: bool) -> list[str]:
     return list(dict.fromkeys(found))
 
 
-def _direct_address(service: Service, options: LinkOptions) -> str:
-    if options.address:
-        place = options.address.strip().replace("[", "").replace("]", "")
+def _direct_address(service: Service, request: InviteFriend) -> str:
+    if request.address:
+        place = request.address.strip().replace("[", "").replace("]", "")
         given = parse_direct_address(f"{place}:{service.keyring.id}")
         if given is None:
             raise ApiError("usage", N_("The address must have the form HOST:PORT."))
         return given.address
-    if found := own_addresses(service, is_local=options.local):
+    if found := own_addresses(service, is_local=request.local):
         return ";".join(found)
-    if options.local:
+    if request.local:
         hint = N_("Connect to a Wi-Fi, without a proxy, or join a room.")
         raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
     raise ApiError(
@@ -216,9 +200,8 @@ async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
     for stored in sorted(found, key=lambda stored: stored.sequence):
         with suppress(ValueError, RecursionError):
             claim = msgspec.json.decode(stored.data, type=_AliasMessage).content
-            links[stored.author, claim.room, claim.alias] = (
-                claim.action == "registered" and claim.link
-            )
+            link = claim.link if claim.action == "registered" else ""
+            links[stored.author, claim.room, claim.alias] = link
     return {alias: link for alias, link in links.items() if link}
 
 

@@ -2,23 +2,20 @@
 
 import time
 
-import msgspec
-
-from lichen.api.call import OwnCall
-from lichen.features.invites import join as joining
-from lichen.features.invites import rendezvous
+from lichen.api.call import own_methods
+from lichen.features.invites import api, join, rendezvous
+from lichen.features.invites.api import Attendant
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
 from lichen.features.invites.own_requests import own_requests
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import parse_code
-from lichen.node.interface.app import Method, answer
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish, to_json
+from lichen.node.values import finish
 from lichen.people.network import BLOCKS, FOLLOWS
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -34,58 +31,44 @@ REASONS = {
 _RANKS = {reason: rank for rank, reason in enumerate(REASONS)}
 
 
-class RoomState(JoinedRoom, frozen=True, kw_only=True):
-    """A joined room with its current state."""
-
-    presence: str
-    is_member: bool
-    features: tuple[str, ...]
-    attendants: int
-
-
-class Attendant(msgspec.Struct, frozen=True):
-    """A peer in a room; ``reason`` is a key of ``REASONS``."""
-
-    peer: FeedId
-    address: str
-    reason: str
-
-
-class RequestRow(msgspec.Struct, frozen=True):
-    """A request made with a short link, to the owner (``asks``) or by the owner."""
-
-    code: str
-    state: str
-    """``asks``; or ``waiting``, ``confirmed`` or ``refused``."""
-    peer: FeedId
-    name: str
-    """What the other side calls itself."""
-    asked_s: float
-    circle: MsgId | None
-    link: FeedId | None = None
-    """The id of the owner's link."""
-
-
-def requests_of(service: Service) -> list[RequestRow]:
+def requests_of(service: Service) -> list[api.RequestRow]:
     """Return the requests to the owner, then the owner's own, each with the newest first."""
-    rows = [
-        RequestRow(each.code, "asks", each.peer, each.name, each.asked_s, link.circle, link.id)
+    received = [
+        api.RequestRow(
+            code=each.code,
+            state="asks",
+            peer=each.peer,
+            name=each.name,
+            asked_s=each.asked_s,
+            circle=link.circle,
+            link=link.id,
+        )
         for link, each in FriendLinks.of(service).requests()
     ]
-    for own in own_requests(service.context):
-        name = clean_line(own.link.name, NAME_CHARACTERS_MAX)
-        circle = own.link.circle.id if own.link.circle else None
-        rows.append(
-            RequestRow(own.code, own.state, own.link.friend.peer, name, own.asked_s, circle)
+    sent = [
+        api.RequestRow(
+            code=each.code,
+            state=each.state,
+            peer=each.link.friend.peer,
+            name=clean_line(each.link.name, NAME_CHARACTERS_MAX),
+            asked_s=each.asked_s,
+            circle=each.link.circle.id if each.link.circle else None,
+            link=None,
         )
-    return sorted(rows, key=lambda row: (row.link is None, -row.asked_s))
+        for each in own_requests(service.context)
+    ]
+    return sorted(received + sent, key=lambda row: (row.link is None, -row.asked_s))
 
 
-def room_state(service: Service, room: JoinedRoom) -> RoomState:
+def room_state(service: Service, room: JoinedRoom) -> api.RoomState:
     """Return the current state of a joined room."""
     status = service.shell.core.room(room.id)
-    return RoomState(
-        **{**msgspec.structs.asdict(room), "name": room.name or room.host},
+    return api.RoomState(
+        id=room.id,
+        address=room.address,
+        name=room.name or room.host,
+        website=room.website,
+        aliases=room.aliases,
         presence=status.presence.value,
         is_member=status.metadata.membership,
         features=status.metadata.features or (),
@@ -116,187 +99,152 @@ def attendants_of(service: Service, room: FeedId) -> list[Attendant]:
     return sorted(found, key=lambda each: _RANKS[each.reason])
 
 
-async def join(call: OwnCall) -> JsonValue:
-    """Use an invite, a link or an address, given as a text. Returns ``{kind, peer, name}``.
-
-    A circle link is a plain friend link, unless the second argument is true: then the peer also
-    follows the creator that the link names, and asks to join the circle as soon as it can.
-
-    A short link returns the kind ``waiting`` and a ``code``. The rest happens when its maker has
-    confirmed that code; see ``invite.requests``.
-    """
-    invite, joins_circle = joining.read_invite(_text(call)), call.arg(1) is True
-    # An invite works once, so this goes on even if the caller leaves.
-    return to_json(await finish(joining.join(call.service, invite, joins_circle=joins_circle)))
+async def use_invite(service: Service, request: api.Join) -> api.Joined:
+    """Use an invite. It works once, so this goes on even if the caller leaves."""
+    invite = join.read_invite(request.invite)
+    return await finish(join.join(service, invite, joins_circle=request.joins_circle))
 
 
-async def preview(call: OwnCall) -> JsonValue:
-    """Return ``{peer, name, note, circle}`` of a friend link without using it, or null.
-
-    A short link is fetched from its room. ``circle`` is ``{id, creator, group, name}`` or null.
-    """
-    link = await joining.open_invite(call.service, joining.read_invite(_text(call)))
+async def preview_link(service: Service, request: api.PreviewLink) -> api.LinkPreview | None:
+    """Return what a friend link says."""
+    link = await join.open_invite(service, join.read_invite(request.invite))
     if not isinstance(link, FriendLink):
         return None
-    return to_json(
-        {"peer": link.friend.peer, "name": link.name, "note": link.note, "circle": link.circle}
+    return api.LinkPreview(link.friend.peer, link.name, link.note, link.circle)
+
+
+async def invite_friend(service: Service, request: api.InviteFriend) -> api.FriendLinkRow:
+    """Create a friend link."""
+    return _link_row(await rendezvous.invite_friend(service, request))
+
+
+async def list_links(service: Service, _request: api.ListLinks) -> list[api.FriendLinkRow]:
+    """Return the friend links, newest first."""
+    return [_link_row(each) for each in reversed(FriendLinks.of(service).given.values())]
+
+
+async def revoke_link(service: Service, request: api.RevokeLink) -> api.FriendLinkRow:
+    """Revoke a friend link."""
+    links = FriendLinks.of(service)
+    return _link_row(await links.revoke(links.find(request.id)))
+
+
+def _link_row(given: IssuedLink) -> api.FriendLinkRow:
+    return api.FriendLinkRow(
+        id=given.id,
+        link=given.link,
+        note=given.note,
+        created_s=given.created_s,
+        expires_s=given.expires_s,
+        used_by=given.used_by,
+        uses_left=given.uses_left,
+        circle=given.circle,
+        awaits=given.awaits,
+        short_link=given.short_link,
+        state=given.state(time.time()),
     )
 
 
-async def list_requests(call: OwnCall) -> JsonValue:
-    """Return the requests that were made with short friend links, to this peer and by it.
-
-    Each is ``{code, state, peer, name, asked_s, circle, link}``. ``state`` is ``asks`` for a
-    request to this peer, where ``link`` is the id of the link. For its own requests it is
-    ``waiting``, ``confirmed`` or ``refused``. Only ``code`` tells who asks.
-    """
-    return to_json(requests_of(call.service))
+async def list_requests(service: Service, _request: api.ListRequests) -> list[api.RequestRow]:
+    """Return the requests that were made with short links."""
+    return requests_of(service)
 
 
-async def confirm(call: OwnCall) -> JsonValue:
-    """Confirm the request with a code, and follow its peer. Returns ``{code, peer, name}``."""
-    request = await finish(FriendLinks.of(call.service).answer(_text(call), confirms=True))
-    return {"code": request.code, "peer": request.peer, "name": request.name}
+async def confirm(service: Service, request: api.Confirm) -> api.ConfirmedRequest:
+    """Confirm a newcomer's request."""
+    received = await finish(FriendLinks.of(service).answer(request.code, confirms=True))
+    return api.ConfirmedRequest(received.code, received.peer, received.name)
 
 
-async def refuse(call: OwnCall) -> JsonValue:
-    """Refuse the request with a code, or drop this peer's own. Returns ``{code, peer}``."""
-    if own := await Approvals.of(call.service).forget(parse_code(_text(call))):
-        return {"code": own.code, "peer": own.link.friend.peer}
-    request = await FriendLinks.of(call.service).answer(_text(call), confirms=False)
-    return {"code": request.code, "peer": request.peer}
+async def refuse(service: Service, request: api.Refuse) -> api.RefusedRequest:
+    """Refuse a newcomer's request, or drop one of the owner's."""
+    if sent := await Approvals.of(service).forget(parse_code(request.code)):
+        return api.RefusedRequest(sent.code, sent.link.friend.peer)
+    received = await FriendLinks.of(service).answer(request.code, confirms=False)
+    return api.RefusedRequest(received.code, received.peer)
 
 
-async def invite_friend(call: OwnCall) -> JsonValue:
-    """Create a friend link, and return it as ``invite.list`` does.
-
-    Takes the optional ``{name, note, days, room, address, local, direct, circle, shareHistory}``
-    of ``lichen invite friend``. ``circle`` is an id or a name; a private one needs
-    ``shareHistory``.
-    """
-    options = call.options_as(rendezvous.LinkOptions)
-    return _describe(await rendezvous.invite_friend(call.service, options))
+async def list_rooms(service: Service, _request: api.ListRooms) -> list[api.RoomState]:
+    """Return the joined rooms."""
+    return [room_state(service, room) for room in service.rooms.joined.values()]
 
 
-async def list_links(call: OwnCall) -> JsonValue:
-    """Return the friend links and invite codes of this peer, newest first.
-
-    Each is ``{id, link, short_link, note, created_s, expires_s, used_by, uses_left, circle,
-    awaits, state}``. The user of ``link`` is followed at once. ``short_link`` is the ``https``
-    form, whose user must be confirmed, or empty. ``awaits`` is what must still arrive from the user
-    of a circle link: ``follows``, ``request`` or null.
-    """
-    return [_describe(each) for each in reversed(FriendLinks.of(call.service).given.values())]
+async def find_rooms(service: Service, _request: api.FindRooms) -> list[api.FriendsAlias]:
+    """Return the aliases of followed people in other rooms."""
+    return await rendezvous.friends_aliases(service)
 
 
-async def revoke_link(call: OwnCall) -> JsonValue:
-    """Revoke the friend link whose id starts with a text, and return it as ``invite.list`` does."""
-    links = FriendLinks.of(call.service)
-    return _describe(await links.revoke(links.find(_text(call))))
+async def list_attendants(service: Service, request: api.ListAttendants) -> list[Attendant]:
+    """Enter a room, and return who is there."""
+    room = service.rooms.find(request.room)
+    await service.rooms.enter(room)
+    return attendants_of(service, room.id)
 
 
-async def list_rooms(call: OwnCall) -> JsonValue:
-    """Return the joined rooms. The other ``rooms`` methods take one by name, host or id.
-
-    Each is ``{id, address, name, website, aliases, presence, is_member, features, attendants}``.
-    """
-    return to_json([room_state(call.service, room) for room in call.service.rooms.joined.values()])
-
-
-async def find_rooms(call: OwnCall) -> JsonValue:
-    """Return ``{peer, link}`` for each alias of a followed person in a room that is not joined."""
-    return to_json(await rendezvous.friends_aliases(call.service))
-
-
-async def attendants(call: OwnCall) -> JsonValue:
-    """Return ``{peer, address, reason}`` for each peer in a room, except blocked ones.
-
-    ``reason`` is ``connected``, ``asked``, ``followed``, ``known`` or ``stranger``.
-    """
-    await call.service.rooms.enter(_room(call))
-    return to_json(attendants_of(call.service, _room(call).id))
-
-
-async def leave(call: OwnCall) -> JsonValue:
-    """Leave a room, and revoke the aliases that were published for it. Returns ``{room}``."""
-    room = _room(call)
-    await call.service.rooms.leave(room)
+async def leave_room(service: Service, request: api.LeaveRoom) -> api.AffectedRoom:
+    """Leave a room."""
+    room = service.rooms.find(request.room)
+    await service.rooms.leave(room)
     for alias in room.aliases:
-        await _announce_revoked(call, room.id, alias)
-    return {"room": room.id}
+        await _announce_revoked(service, room.id, alias)
+    return api.AffectedRoom(room.id)
 
 
-async def register_alias(call: OwnCall) -> JsonValue:
-    """Register an alias in a room. Takes ``(room, alias, publish)``.
-
-    With ``publish`` it also publishes the alias for followers. Returns ``{room, alias, link}``.
-    """
-    room, alias = _room(call), _text(call, 1).lower()
-    link = await call.service.rooms.register_alias(room, alias)
-    if call.arg(2):
-        await call.service.publish([{**_about(room.id, alias, "registered"), "aliasURL": link}])
-    return {"room": room.id, "alias": alias, "link": link}
+async def register_alias(service: Service, request: api.RegisterAlias) -> api.RegisteredAlias:
+    """Register an alias."""
+    room, alias = service.rooms.find(request.room), request.alias.lower()
+    link = await service.rooms.register_alias(room, alias)
+    if request.publish:
+        await service.publish([{**_alias_content(room.id, alias, "registered"), "aliasURL": link}])
+    return api.RegisteredAlias(room.id, alias, link)
 
 
-async def revoke_alias(call: OwnCall) -> JsonValue:
-    """Revoke an alias in a room. Takes ``(room, alias)``, and returns ``{room, alias}``."""
-    room, alias = _room(call), _text(call, 1).lower()
-    await call.service.rooms.revoke_alias(room, alias)
-    await _announce_revoked(call, room.id, alias)
-    return {"room": room.id, "alias": alias}
+async def revoke_alias(service: Service, request: api.RevokeAlias) -> api.RevokedAlias:
+    """Revoke an alias."""
+    room, alias = service.rooms.find(request.room), request.alias.lower()
+    await service.rooms.revoke_alias(room, alias)
+    await _announce_revoked(service, room.id, alias)
+    return api.RevokedAlias(room.id, alias)
 
 
-async def _announce_revoked(call: OwnCall, room: FeedId, alias: str) -> None:
+async def _announce_revoked(service: Service, room: FeedId, alias: str) -> None:
     """Publish the revocation of a published alias, since somebody else may get the name."""
-    if (call.peer.id, room, alias) in await rendezvous.published_aliases(call.peer):
-        await call.service.publish([_about(room, alias, "revoked")])
+    peer = service.peer_for("")
+    if (peer.id, room, alias) in await rendezvous.published_aliases(peer):
+        await service.publish([_alias_content(room, alias, "revoked")])
 
 
-async def sign_in(call: OwnCall) -> JsonValue:
-    """Return ``{link}``, which signs a browser in to the website of a room."""
-    return {"link": await call.service.rooms.sign_in_link(_room(call))}
-
-
-async def sign_out(call: OwnCall) -> JsonValue:
-    """Sign all browsers out of the website of a room. Returns ``{room}``."""
-    await call.service.rooms.sign_out(_room(call))
-    return {"room": _room(call).id}
-
-
-def _about(room: FeedId, alias: str, action: str) -> dict[str, JsonValue]:
+def _alias_content(room: FeedId, alias: str, action: str) -> dict[str, JsonValue]:
     return {"type": "room/alias", "action": action, "alias": alias, "room": room}
 
 
-def _describe(given: IssuedLink) -> JsonValue:
-    members = msgspec.structs.asdict(given)
-    del members["short"]
-    return {**members, "short_link": given.short_link, "state": given.state(time.time())}
+async def sign_in(service: Service, request: api.SignInToRoom) -> api.SignInLink:
+    """Return a sign-in link for the website of a room."""
+    return api.SignInLink(await service.rooms.sign_in_link(service.rooms.find(request.room)))
 
 
-def _room(call: OwnCall) -> JoinedRoom:
-    return call.service.rooms.find(_text(call))
+async def sign_out(service: Service, request: api.SignOutOfRoom) -> api.AffectedRoom:
+    """Sign out of the website of a room."""
+    room = service.rooms.find(request.room)
+    await service.rooms.sign_out(room)
+    return api.AffectedRoom(room.id)
 
 
-def _text(call: OwnCall, at: int = 0) -> str:
-    text = call.arg(at)
-    return text.strip() if isinstance(text, str) else ""
-
-
-METHODS: dict[str, Method] = {
-    "lichen.join": answer(join),
-    "invite.friend": answer(invite_friend),
-    "invite.list": answer(list_links, reads="always"),
-    "invite.revoke": answer(revoke_link),
-    "invite.preview": answer(preview),
-    "invite.requests": answer(list_requests, reads="always"),
-    "invite.confirm": answer(confirm),
-    "invite.refuse": answer(refuse),
-    "rooms.list": answer(list_rooms, reads="always"),
-    "rooms.find": answer(find_rooms, reads="always"),
-    "rooms.attendants": answer(attendants),
-    "rooms.leave": answer(leave),
-    "rooms.registerAlias": answer(register_alias),
-    "rooms.revokeAlias": answer(revoke_alias),
-    "rooms.signIn": answer(sign_in),
-    "rooms.signOut": answer(sign_out),
-}
+METHODS = own_methods(
+    use_invite,
+    invite_friend,
+    list_links,
+    revoke_link,
+    preview_link,
+    list_requests,
+    confirm,
+    refuse,
+    list_rooms,
+    find_rooms,
+    list_attendants,
+    leave_room,
+    register_alias,
+    revoke_alias,
+    sign_in,
+    sign_out,
+)

@@ -8,6 +8,7 @@ check here: they lead only to public hosts, whoever uses them.
 from msgspec.structs import replace
 
 from lichen.features.invites import join
+from lichen.features.invites.api import Joined
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.invites import FriendLink, Invite, OpenRoom, PeerAddress, PubInvite, parse_invite
 from lichen.feed.rooms import room_of
@@ -18,7 +19,7 @@ from lichen.node.runtime.service import Service
 from lichen.words import N_
 
 
-async def join_from_device(service: Service, invite: Invite) -> join.Joined:
+async def join_from_device(service: Service, invite: Invite) -> Joined:
     """Accept an invite without the addresses that a device may not choose. Raises ApiError."""
     http, opened = service.http_client, await join.open_invite(service, invite)
     match opened:

@@ -8,15 +8,14 @@ import click
 import msgspec
 
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
-from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.members import member, number_member, text_member
 from lichen.cli.publishing import read_stdin
+from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
+from lichen.features.invites import api
 from lichen.feed.invites import Flaw, FriendLink, LinkedCircle, SignIn, parse_invite, text_of_file
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
@@ -72,22 +71,22 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, 
             _("This link signs a browser in to a room's website, in your name."),
             _("If you copied it from your own browser, add --sign-in."),
         )
-    is_friends = isinstance(invite, FriendLink | ShortLink)
-    link = await session.call("invite.preview", text) if is_friends else None
-    if note := text_member(link, "note"):
-        session.out.info(_("Note: {note}").format(note=clean_line(note, 600)))
-    circle = msgspec.convert(member(link, "circle"), LinkedCircle | None)
-    if circle:
-        await _confirm_circle(session, circle, FeedId(text_member(link, "peer")), is_sure=yes)
+    circle = None
+    is_friend_link = isinstance(invite, FriendLink | ShortLink)
+    if is_friend_link and (link := await session.ask(api.PreviewLink(text))):
+        if link.note:
+            session.out.info(_("Note: {note}").format(note=clean_line(link.note, 600)))
+        if circle := link.circle:
+            await _confirm_circle(session, circle, link.peer, is_sure=yes)
     session.out.info(_("Connecting…"))
     async with session.client() as client:
-        answer = await client.call("lichen.join", text, circle is not None)
-        peer, names = text_member(answer, "peer"), Names(client)
-        await names.learn([peer])
-    name = clean_line(text_member(answer, "name"), 80) or names.name(peer)
-    code = text_member(answer, "code")
-    session.out.value(answer, code or peer)
-    session.out.info(WORDS.translate(outcome(text_member(answer, "kind"), name)))
+        joined = await api.Join(text, joins_circle=circle is not None).call(client)
+        names = Names(client)
+        await names.learn([joined.peer])
+    name = clean_line(joined.name, 80) or names.name(joined.peer)
+    code = "" if joined.code is msgspec.UNSET else joined.code
+    session.out.value(joined, code or joined.peer)
+    session.out.info(WORDS.translate(outcome(joined.kind, name)))
     if code:
         told = _("Tell your friend the number {code}. To see the answer: lichen invite requests")
         session.out.info(told.format(code=code))
@@ -164,11 +163,20 @@ def _read(given: str) -> str:
 @click.option("--file", type=_FILE, help=_("Write the link to this file."))
 async def friend_command(
     session: Session,
+    *,
+    name: str | None,
+    note: str,
+    days: int,
+    room: str,
+    local: bool,
+    direct: bool,
+    address: str,
+    circle: str,
+    share_history: bool,
     long: bool,
     qr: bool,
     svg: Path | None,
     file: Path | None,
-    **options: JsonValue,
 ) -> None:
     """Make a link with which a friend connects to you. You then follow each other.
 
@@ -183,25 +191,35 @@ async def friend_command(
     from lichen.features.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
     from lichen.node.invites.errors import needs_of  # noqa: PLC0415 (slow, and not for --help)
 
-    options["shareHistory"] = options.pop("share_history")
-    answer = await session.call("invite.friend", options)
-    short = "" if long else text_member(answer, "short_link")
-    link, out = short or text_member(answer, "link"), session.out
+    request = api.InviteFriend(
+        name=name,
+        note=note,
+        days=days,
+        room=room,
+        address=address,
+        local=local,
+        direct=direct,
+        circle=circle,
+        share_history=share_history,
+    )
+    made = await session.ask(request)
+    short = "" if long else made.short_link
+    link, out = short or made.link, session.out
     if qr and not out.is_json:
         lines = qr_lines(link)
         out.raw("\n".join([*lines, ""]).encode())
         if sys.stdout.isatty() and 2 * len(lines) - 1 > shutil.get_terminal_size().columns:
             out.info(_("The terminal is too narrow for this QR code. Widen it, or use --svg."))
-    out.value(answer, link)
+    out.value(made, link)
     if svg is not None:
         _write(svg, qr_svg(link))
     if file is not None:
         _write(file, link)
     words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
-    out.info(words.format(time=WORDS.moment(number_member(answer, "expires_s"))))
+    out.info(words.format(time=WORDS.moment(made.expires_s)))
     if short:
         out.info(_("When your friend has used it, confirm them: lichen invite requests"))
-    elif isinstance(made := parse_invite(link), FriendLink) and (needs := needs_of(made)):
+    elif isinstance(parsed := parse_invite(link), FriendLink) and (needs := needs_of(parsed)):
         out.info(WORDS.translate(needs))
 
 
@@ -219,33 +237,30 @@ def _write(file: Path, text: str) -> None:
 @since_option
 async def list_command(session: Session, since: Since) -> None:
     """List your friend links and what became of them. With --json, one per line."""
-
-    def row(link: JsonValue, names: Names) -> list[str]:
-        state = _STATES[text_member(link, "state")].format(
-            time=WORDS.moment(number_member(link, "expires_s")),
-            name=names.name(text_member(link, "used_by")),
-        )
-        return [text_member(link, "id")[:9], state, text_member(link, "note")]
-
-    header = [_("ID"), _("STATE"), _("NOTE")]
-    empty = _("No links yet. Make one: lichen invite friend")
-    await list_rows(
+    await print_rows(
         session,
-        "invite.list",
-        header=header,
-        row=row,
-        empty=since.if_empty(empty),
-        who="used_by",
-        is_shown=lambda link: since.includes(1000 * number_member(link, "created_s")),
+        api.ListLinks(),
+        header=(_("ID"), _("STATE"), _("NOTE")),
+        cells=_link_cells,
+        empty=since.if_empty(_("No links yet. Make one: lichen invite friend")),
+        person=lambda link: link.used_by,
+        is_shown=lambda link: since.includes(1000 * link.created_s),
     )
+
+
+def _link_cells(link: api.FriendLinkRow, names: Names) -> tuple[str, ...]:
+    state = _STATES[link.state].format(
+        time=WORDS.moment(link.expires_s), name=names.name(link.used_by or "")
+    )
+    return link.id[:9], state, link.note
 
 
 @command("revoke", examples=("lichen invite revoke @8UlX9W",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("link", metavar="ID")
 async def revoke_command(session: Session, link: str) -> None:
     """Make a friend link useless. This does not unfollow somebody who has used it."""
-    answer = await session.call("invite.revoke", link)
-    session.out.value(answer, text_member(answer, "id"))
+    revoked = await session.ask(api.RevokeLink(link))
+    session.out.value(revoked, revoked.id)
 
 
 @command("requests", examples=("lichen invite requests",))
@@ -254,19 +269,20 @@ async def requests_command(session: Session) -> None:
 
     Anybody can claim any name. Ask your friend for the number, and confirm only that one.
     """
+    await print_rows(
+        session,
+        api.ListRequests(),
+        header=(_("NUMBER"), _("NAME"), _("SINCE"), _("STATE")),
+        cells=_request_cells,
+        empty=_("Nobody is waiting."),
+        person=lambda request: request.peer,
+    )
 
-    def row(each: JsonValue, names: Names) -> list[str]:
-        name = text_member(each, "name") or names.name(text_member(each, "peer"))
-        state = _REQUEST_STATES[text_member(each, "state")].format(code=text_member(each, "code"))
-        return [
-            text_member(each, "code"),
-            name,
-            WORDS.moment(number_member(each, "asked_s")),
-            state,
-        ]
 
-    header, empty = [_("NUMBER"), _("NAME"), _("SINCE"), _("STATE")], _("Nobody is waiting.")
-    await list_rows(session, "invite.requests", header=header, row=row, empty=empty)
+def _request_cells(request: api.RequestRow, names: Names) -> tuple[str, ...]:
+    name = request.name or names.name(request.peer)
+    state = _REQUEST_STATES[request.state].format(code=request.code)
+    return request.code, name, WORDS.moment(request.asked_s), state
 
 
 _number = click.argument("number", nargs=-1, required=True)
@@ -278,24 +294,27 @@ _number = click.argument("number", nargs=-1, required=True)
 @_number
 async def confirm_command(session: Session, number: tuple[str, ...]) -> None:
     """Confirm and follow the person who has used your link, by the number that they tell you."""
-    answer = await session.call("invite.confirm", "".join(number))
-    peer = text_member(answer, "peer")
-    session.out.value(answer, peer)
+    confirmed = await session.ask(api.Confirm("".join(number)))
+    session.out.value(confirmed, confirmed.peer)
     words = _("You follow {name}. They follow you as soon as you are both online.")
-    session.out.info(words.format(name=text_member(answer, "name") or peer))
+    session.out.info(words.format(name=confirmed.name or confirmed.peer))
 
 
 @command("refuse", examples=("lichen invite refuse 123-456",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @_number
 async def refuse_command(session: Session, number: tuple[str, ...]) -> None:
     """Refuse a request; your friend can still use the link. Your own number stops your wait."""
-    answer = await session.call("invite.refuse", "".join(number))
-    session.out.value(answer, text_member(answer, "peer"))
+    refused = await session.ask(api.Refuse("".join(number)))
+    session.out.value(refused, refused.peer)
 
 
 invite_command = command_group(
     "invite",
     _("Invite a friend with a link."),
-    *(friend_command, list_command, revoke_command),
-    *(requests_command, confirm_command, refuse_command),
+    friend_command,
+    list_command,
+    revoke_command,
+    requests_command,
+    confirm_command,
+    refuse_command,
 )

@@ -3,14 +3,13 @@
 import click
 
 from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
-from lichen.cli.members import member, number_member, text_member
+from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
+from lichen.features.invites import api
 from lichen.features.invites.commands.invites import NETWORK_EXITS
-from lichen.feed.canonical import JsonValue
 
 _room_option = click.option(
     "--room", default="", metavar="ROOM", help=_("Its name, host or id, if you are in several.")
@@ -20,32 +19,37 @@ _room_option = click.option(
 @command("list", examples=("lichen rooms list",))
 async def list_command(session: Session) -> None:
     """List your rooms. With --json, one per line."""
+    await print_rows(
+        session,
+        api.ListRooms(),
+        header=(_("ID"), _("ROOM"), _("STATE"), _("OTHERS"), _("ALIASES")),
+        cells=_room_cells,
+        empty=_("You are in no room. Next: lichen rooms find"),
+    )
 
-    def row(room: JsonValue, _names: Names) -> list[str]:
-        is_present, aliases = member(room, "presence") == "present", member(room, "aliases")
-        role = _("member") if member(room, "is_member") else _("guest")
-        return [
-            text_member(room, "id")[:9],
-            text_member(room, "name"),
-            role if is_present else _("not connected"),
-            WORDS.number(number_member(room, "attendants")) if is_present else "",
-            " ".join(map(str, aliases.values())) if isinstance(aliases, dict) else "",
-        ]
 
-    header = [_("ID"), _("ROOM"), _("STATE"), _("OTHERS"), _("ALIASES")]
-    empty = _("You are in no room. Next: lichen rooms find")
-    await list_rows(session, "rooms.list", header=header, row=row, empty=empty)
+def _room_cells(room: api.RoomState, _names: Names) -> tuple[str, ...]:
+    is_present = room.presence == "present"
+    role = _("member") if room.is_member else _("guest")
+    return (
+        room.id[:9],
+        room.name,
+        role if is_present else _("not connected"),
+        WORDS.number(room.attendants) if is_present else "",
+        " ".join(room.aliases.values()),
+    )
 
 
 @command("find", examples=("lichen rooms find",))
 async def find_command(session: Session) -> None:
     """List rooms in which people you follow have published an alias. With --json, one per line."""
-    await list_rows(
+    await print_rows(
         session,
-        "rooms.find",
-        header=[_("PEER"), _("LINK")],
-        row=lambda each, names: [names.name(text_member(each, "peer")), text_member(each, "link")],
+        api.FindRooms(),
+        header=(_("PEER"), _("LINK")),
+        cells=lambda alias, names: (names.name(alias.peer), alias.link),
         empty=_("Nobody you follow has named a room."),
+        person=lambda alias: alias.peer,
     )
     session.out.info(
         _(
@@ -65,12 +69,18 @@ async def who_command(session: Session, room: str) -> None:
     """
     from lichen.features.invites.service import REASONS  # noqa: PLC0415 (slow, and not for --help)
 
-    def row(each: JsonValue, names: Names) -> list[str]:
-        reason = WORDS.translate(REASONS[text_member(each, "reason")])
-        return [names.name(text_member(each, "peer")), reason, text_member(each, "address")]
+    def cells(attendant: api.Attendant, names: Names) -> tuple[str, ...]:
+        reason = WORDS.translate(REASONS[attendant.reason])
+        return names.name(attendant.peer), reason, attendant.address
 
-    header, empty = [_("PEER"), _("STATE"), _("ADDRESS")], _("Nobody else is here right now.")
-    await list_rows(session, "rooms.attendants", room, header=header, row=row, empty=empty)
+    await print_rows(
+        session,
+        api.ListAttendants(room),
+        header=(_("PEER"), _("STATE"), _("ADDRESS")),
+        cells=cells,
+        empty=_("Nobody else is here right now."),
+        person=lambda attendant: attendant.peer,
+    )
 
 
 @command(
@@ -89,22 +99,28 @@ async def alias_command(
 
     While you have an alias, anybody you do not block can connect to you through that room.
     """
-    method = "rooms.revokeAlias" if revoke else "rooms.registerAlias"
-    await _ask(session, "alias" if revoke else "link", method, room, name, publish)
+    if revoke:
+        revoked = await session.ask(api.RevokeAlias(room, name))
+        session.out.value(revoked, revoked.alias)
+    else:
+        registered = await session.ask(api.RegisterAlias(room, name, publish))
+        session.out.value(registered, registered.link)
 
 
 @command("sign-in", examples=("lichen rooms sign-in",), exits=NETWORK_EXITS)
 @_room_option
 async def sign_in_command(session: Session, room: str) -> None:
     """Print a link that signs you in to a room's website. It works once, for two minutes."""
-    await _ask(session, "link", "rooms.signIn", room)
+    answer = await session.ask(api.SignInToRoom(room))
+    session.out.value(answer, answer.link)
 
 
 @command("sign-out", examples=("lichen rooms sign-out",), exits=NETWORK_EXITS)
 @_room_option
 async def sign_out_command(session: Session, room: str) -> None:
     """Sign all your browsers out of a room's website."""
-    await _ask(session, "room", "rooms.signOut", room)
+    answer = await session.ask(api.SignOutOfRoom(room))
+    session.out.value(answer, answer.room)
 
 
 @command(
@@ -113,12 +129,8 @@ async def sign_out_command(session: Session, room: str) -> None:
 @click.argument("room")
 async def leave_command(session: Session, room: str) -> None:
     """Disconnect from a room and forget it. If it is connected, your aliases are revoked."""
-    await _ask(session, "room", "rooms.leave", room)
-
-
-async def _ask(session: Session, shown: str, method: str, *args: JsonValue) -> None:
-    answer = await session.call(method, *args)
-    session.out.value(answer, text_member(answer, shown))
+    answer = await session.ask(api.LeaveRoom(room))
+    session.out.value(answer, answer.room)
 
 
 rooms_command = command_group(

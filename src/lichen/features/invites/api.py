@@ -1,0 +1,360 @@
+"""The requests and results of invites, friend links and rooms.
+
+The members of the results are snake_case in JSON. Times are Unix times in seconds.
+"""
+
+from collections.abc import Sequence
+from typing import Self
+
+from msgspec import UNSET, UnsetType
+
+from lichen.api.requests import Number, OwnRequest, Record
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import LinkedCircle
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.interface.requests import Result, members_in
+
+
+def _text(value: JsonValue) -> str:
+    return value.strip() if isinstance(value, str) else ""
+
+
+class _TextRequest(OwnRequest[Result]):
+    """A request whose members are all positional texts."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Strip the texts. Any other value counts as an empty text."""
+        members = members_in(args, cls.POSITIONAL)
+        return super().parse([_text(members.get(name)) for name in cls.POSITIONAL])
+
+
+# Using an invite
+
+
+class Joined(Record, frozen=True):
+    """The result of using an invite."""
+
+    kind: str
+    """``friend``, ``pub``, ``followed``, ``room``, ``peer``, ``sign-in`` or ``waiting``."""
+    peer: FeedId
+    name: str = ""
+    """That of a room, or the one in a friend link."""
+    code: str | UnsetType = UNSET
+    """Only with the kind ``waiting``."""
+
+
+class LinkPreview(Record, Hidden, frozen=True):
+    """What a friend link says."""
+
+    peer: FeedId
+    name: str
+    note: str
+    circle: LinkedCircle | None
+
+
+class Join(OwnRequest[Joined]):
+    """Use an invite, a link or an address.
+
+    A short link returns the kind ``waiting`` and a ``code``. The rest happens when its maker has
+    confirmed that code; see ``invite.requests``.
+    """
+
+    METHOD = "lichen.join"
+    POSITIONAL = ("invite", "joinsCircle")
+
+    invite: str
+    joins_circle: bool = False
+    """A circle link is a plain friend link, unless this is true: then the peer also follows the
+    creator that the link names, and asks to join the circle as soon as it can."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Take only ``true`` as the consent to join a circle."""
+        members = members_in(args, cls.POSITIONAL)
+        return cls(_text(members.get("invite")), members.get("joinsCircle") is True)
+
+
+class PreviewLink(_TextRequest[LinkPreview | None]):
+    """Return what a friend link says without using it; null for any other invite.
+
+    A short link is fetched from its room.
+    """
+
+    METHOD = "invite.preview"
+    POSITIONAL = ("invite",)
+
+    invite: str
+
+
+# Friend links
+
+
+class FriendLinkRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
+    """A friend link or an invite code of this peer."""
+
+    id: FeedId
+    link: str
+    """Its user is followed at once. Empty once it is used or revoked."""
+    note: str
+    created_s: Number
+    expires_s: Number
+    used_by: FeedId | None
+    uses_left: int
+    circle: MsgId | None = None
+    awaits: str | None = None
+    """What must still arrive from the user of a circle link: ``follows``, ``request`` or null."""
+    short_link: str = ""
+    """The ``https`` form, whose user must be confirmed, or empty."""
+    state: str
+    """``open``, ``used``, ``revoked`` or ``expired``."""
+
+
+class InviteFriend(OwnRequest[FriendLinkRow]):
+    """Create a friend link, as ``lichen invite friend`` does."""
+
+    METHOD = "invite.friend"
+
+    name: str | None = None
+    """The owner's name in the link; by default that of the profile."""
+    note: str = ""
+    days: int = 7
+    room: str = ""
+    """Meet in this room."""
+    address: str = ""
+    """``HOST:PORT`` at which this peer is reached from outside."""
+    local: bool = False
+    """Meet on the local network."""
+    direct: bool = False
+    """Use no room, even if one is joined."""
+    circle: str = ""
+    """The id or name of a circle into which the link also leads."""
+    share_history: bool = False
+    """Needed for a private circle: the friend can read all that was ever written there."""
+
+
+class ListLinks(OwnRequest[list[FriendLinkRow]]):
+    """Return the friend links and invite codes of this peer, newest first."""
+
+    METHOD = "invite.list"
+    READS = "always"
+
+
+class RevokeLink(_TextRequest[FriendLinkRow]):
+    """Revoke a friend link, and return it."""
+
+    METHOD = "invite.revoke"
+    POSITIONAL = ("id",)
+
+    id: str
+    """Its id, or the start of it."""
+
+
+# Requests made with short links
+
+
+class RequestRow(Record, frozen=True, rename=None):
+    """A request that was made with a short link, to this peer or by it."""
+
+    code: str
+    """Only this tells who asks."""
+    state: str
+    """``asks`` for a request to this peer; ``waiting``, ``confirmed`` or ``refused`` for its
+    own."""
+    peer: FeedId
+    name: str
+    """What the other side calls itself."""
+    asked_s: Number
+    circle: MsgId | None
+    link: FeedId | None
+    """The id of this peer's link; null for its own requests."""
+
+
+class ConfirmedRequest(Record, frozen=True):
+    """A request that was confirmed."""
+
+    code: str
+    peer: FeedId
+    name: str
+
+
+class RefusedRequest(Record, frozen=True):
+    """A request that was refused or dropped."""
+
+    code: str
+    peer: FeedId
+
+
+class ListRequests(OwnRequest[list[RequestRow]]):
+    """Return the requests that were made with short friend links, to this peer and by it."""
+
+    METHOD = "invite.requests"
+    READS = "always"
+
+
+class Confirm(_TextRequest[ConfirmedRequest]):
+    """Confirm the request with a code, and follow its peer."""
+
+    METHOD = "invite.confirm"
+    POSITIONAL = ("code",)
+
+    code: str
+
+
+class Refuse(_TextRequest[RefusedRequest]):
+    """Refuse the request with a code, or drop this peer's own."""
+
+    METHOD = "invite.refuse"
+    POSITIONAL = ("code",)
+
+    code: str
+
+
+# Rooms
+
+
+class RoomState(Record, frozen=True, rename=None):
+    """A joined room with its current state."""
+
+    id: FeedId
+    address: str
+    name: str
+    """Its host if it has no name."""
+    website: str
+    """Empty unless it was joined by a link."""
+    aliases: dict[str, str]
+    """The link of each own alias."""
+    presence: str
+    """``present`` while this peer is in it; else, for example, ``away`` or ``entering``."""
+    is_member: bool
+    features: tuple[str, ...]
+    attendants: int
+
+
+class Attendant(Record, frozen=True):
+    """A peer in a room."""
+
+    peer: FeedId
+    address: str
+    reason: str
+    """``connected``, ``asked``, ``followed``, ``known`` or ``stranger``."""
+
+
+class FriendsAlias(Record, frozen=True):
+    """An alias that a followed person has published."""
+
+    peer: FeedId
+    link: str
+
+
+class AffectedRoom(Record, frozen=True):
+    """The room that a call acted on."""
+
+    room: FeedId
+
+
+class RegisteredAlias(Record, frozen=True):
+    """An alias that was registered."""
+
+    room: FeedId
+    alias: str
+    link: str
+
+
+class RevokedAlias(Record, frozen=True):
+    """An alias that was revoked."""
+
+    room: FeedId
+    alias: str
+
+
+class SignInLink(Record, Hidden, frozen=True):
+    """A link that signs in one browser."""
+
+    link: str
+
+
+class ListRooms(OwnRequest[list[RoomState]]):
+    """Return the joined rooms.
+
+    The other ``rooms`` methods take one by name, host or id. An empty text means the only room.
+    """
+
+    METHOD = "rooms.list"
+    READS = "always"
+
+
+class FindRooms(OwnRequest[list[FriendsAlias]]):
+    """Return the aliases of followed people in rooms that are not joined."""
+
+    METHOD = "rooms.find"
+    READS = "always"
+
+
+class ListAttendants(_TextRequest[list[Attendant]]):
+    """Return the peers in a room, except blocked ones."""
+
+    METHOD = "rooms.attendants"
+    POSITIONAL = ("room",)
+
+    room: str = ""
+
+
+class LeaveRoom(_TextRequest[AffectedRoom]):
+    """Leave a room, and revoke the aliases that were published for it."""
+
+    METHOD = "rooms.leave"
+    POSITIONAL = ("room",)
+
+    room: str = ""
+
+
+class RegisterAlias(OwnRequest[RegisteredAlias]):
+    """Register an alias in a room."""
+
+    METHOD = "rooms.registerAlias"
+    POSITIONAL = ("room", "alias", "publish")
+
+    room: str
+    alias: str
+    publish: bool = False
+    """Also publish the alias for followers."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Strip the texts, and take any truthy value for ``publish``."""
+        members = members_in(args, cls.POSITIONAL)
+        return cls(
+            room=_text(members.get("room")),
+            alias=_text(members.get("alias")),
+            publish=bool(members.get("publish")),
+        )
+
+
+class RevokeAlias(_TextRequest[RevokedAlias]):
+    """Revoke an alias in a room."""
+
+    METHOD = "rooms.revokeAlias"
+    POSITIONAL = ("room", "alias")
+
+    room: str
+    alias: str
+
+
+class SignInToRoom(_TextRequest[SignInLink]):
+    """Return a link that signs a browser in to the website of a room."""
+
+    METHOD = "rooms.signIn"
+    POSITIONAL = ("room",)
+
+    room: str = ""
+
+
+class SignOutOfRoom(_TextRequest[AffectedRoom]):
+    """Sign all browsers out of the website of a room."""
+
+    METHOD = "rooms.signOut"
+    POSITIONAL = ("room",)
+
+    room: str = ""

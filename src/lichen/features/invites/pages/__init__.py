@@ -1,0 +1,24 @@
+"""The pages for invites, friend links and joined rooms."""
+
+from lichen.appkit.forms import form_page
+from lichen.features.invites.pages import joining, links, rooms
+from lichen.node.interface.page import Page, Watch, everyday
+
+PAGES = everyday(
+    Page("/network/connect", joining.show_join),
+    Page("/network/connect", joining.add_peer, "POST"),
+    *form_page("/network/invite", links.show_inviting, links.invite_friend),
+    Page("/network/invite/{link}", links.show_link),
+    Page("/network/invite/{link}/code.svg", links.send_code),
+    Page("/network/invite/{link}/invite.txt", links.send_file),
+    Page("/network/invite/{link}/revoke", links.revoke_link, "POST"),
+    *form_page("/network/requests", links.show_requests, links.answer_request),
+    Page("/network/rooms", rooms.show_rooms),
+    *form_page("/network/room/{room}", rooms.show_room, rooms.act_in_room),
+)
+WATCHES = everyday(
+    Watch("web.invite", links.watch_link),
+    Watch("web.requests", links.watch_requests),
+    Watch("web.asking", links.watch_asking),
+    Watch("web.room", rooms.watch_room),
+)

@@ -1,0 +1,93 @@
+"""The page that helps to find a room, and the page of a joined room."""
+
+from contextlib import suppress
+
+from lichen.api.client import OfflineClient
+from lichen.appkit.forms import shown_form
+from lichen.features.invites import api, join, rendezvous
+from lichen.features.invites.pages.network import address_rows, feed_named
+from lichen.features.invites.service import REASONS, attendants_of, room_state
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.node.interface.paths import segment_of
+from lichen.node.invites.rooms import JoinedRoom
+
+ATTENDANTS_PER_PAGE = 50
+
+
+async def show_rooms(visit: OwnVisit) -> Answer:
+    """Explain rooms, how to find or run one, and what works without."""
+    return Shown("web/invites/rooms.html", await meeting_places(visit))
+
+
+async def meeting_places(visit: OwnVisit) -> dict[str, object]:
+    """Return where this peer can meet others, and the rooms that followed people have named."""
+    service = visit.service
+    suggested = await rendezvous.friends_aliases(service)
+    joined = join.joined_in(visit.query, dict(visit.peer.status().rooms))
+    return {
+        "joined": joined,
+        "outcome": join.outcome,
+        "rooms": rendezvous.best_rooms(service),
+        "is_public": bool(rendezvous.own_addresses(service, is_local=False)),
+        "is_local": bool(rendezvous.own_addresses(service, is_local=True)),
+        "suggested": suggested,
+        "faces": await visit.peer.faces(each.peer for each in (*suggested, joined) if each),
+    }
+
+
+async def show_room(
+    visit: OwnVisit, error: ApiError | None, done: api.SignInLink | api.AffectedRoom | None = None
+) -> Answer:
+    """Show a room; ``done`` is the answer to a sign-in or sign-out."""
+    room, asked = _room(visit), visit.query.get("from", "")
+    first = int(asked[:9]) if asked.isdecimal() else 0
+    everybody, end = attendants_of(visit.service, room.id), first + ATTENDANTS_PER_PAGE
+    data = {
+        "room": room_state(visit.service, room),
+        "attempts": [row for row in address_rows(visit) if row.peer == room.id],
+        "attendants": everybody[first:end],
+        "more_from": end if end < len(everybody) else None,
+        "reasons": REASONS,
+        "version": _room_version(visit),
+        "faces": await visit.peer.faces(each.peer for each in everybody[first:end]),
+        "done": done,
+    }
+    return shown_form(visit, "web/invites/room.html", data, error)
+
+
+async def watch_room(visit: OwnVisit) -> JsonValue:
+    """Return a version that changes when somebody arrives, leaves or connects."""
+    with suppress(ApiError):  # the room has been left
+        return {"version": _room_version(visit)}
+    return {"version": ""}
+
+
+async def act_in_room(visit: OwnVisit) -> Answer:
+    """Handle the page's buttons. A paired device may only sign in and out."""
+    room, act = _room(visit), visit.form.get("act", "")
+    if visit.device and act not in {"sign-in", "sign-out"}:
+        return Shown("web/devices/closed.html", status=403)
+    client, alias = OfflineClient(visit.service), visit.form.get("alias", "")
+    match act:
+        case "sign-in":  # a form may not redirect to another site, so the page shows the link
+            return await show_room(visit, None, await api.SignInToRoom(room.id).call(client))
+        case "sign-out":
+            return await show_room(visit, None, await api.SignOutOfRoom(room.id).call(client))
+        case "leave":
+            await api.LeaveRoom(room.id).call(client)
+            return Moved("/network")
+        case "alias":
+            await api.RegisterAlias(room.id, alias, bool(visit.form.get("publish"))).call(client)
+        case "revoke":
+            await api.RevokeAlias(room.id, alias).call(client)
+    return Moved(f"/network/room/{segment_of(room.id)}")
+
+
+def _room_version(visit: OwnVisit) -> str:
+    return digest_of((visit.service.shell.core.room(_room(visit).id), visit.peer.neighbours()))
+
+
+def _room(visit: OwnVisit) -> JoinedRoom:
+    return visit.service.rooms.find(feed_named(visit, "room"))
