@@ -9,13 +9,13 @@ import click
 from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.commands.peer.browser import web_client
 from lichen.cli.exits import Exit
-from lichen.cli.members import list_member, member, number_member, text_member
 from lichen.cli.output import Output
+from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
+from lichen.features.devices import api
 from lichen.node.errors import ApiError
 from lichen.words import parse_phrase
 
@@ -40,7 +40,7 @@ async def pair_command(session: Session) -> None:
     """
     out = session.out
     async with web_client(session) as client:
-        status = await client.call("web.pairDevice")
+        status = await api.PairDevice().call(client)
         if out.is_json:
             out.line_of_json(status)
             return
@@ -50,29 +50,26 @@ async def pair_command(session: Session) -> None:
             return
         is_confirmed = False
         try:
-            pairing = await _wait_for_device(client, out)
-            number, name = text_member(pairing, "number"), safe_line(text_member(pairing, "name"))
+            number, name = await _wait_for_device(client, out)
             question = _("“{name}” wants to connect. Does your device show {number}?")
             is_confirmed = out.confirm(question.format(name=WORDS.isolate(name), number=number))
         finally:
             if not is_confirmed:
-                await client.call("web.confirmDevice", False)
+                await api.ConfirmDevice(number=False).call(client)
         if not is_confirmed:
             raise ApiError(Exit.REFUSED.slug, _("The device was refused."))
-        _print_paired(out, await client.call("web.confirmDevice", number))
+        await _confirm(client, out, number)
 
 
-def _print_code(out: Output, status: JsonValue) -> None:
+def _print_code(out: Output, status: api.ListenerStatus) -> None:
     from lichen.features.invites.qr import qr_lines  # noqa: PLC0415 (slow, and not for --help)
 
-    link = str(list_member(status, "pairing", "links")[0])
-    out.raw("\n".join([*qr_lines(link), ""]).encode())
+    assert status.pairing is not None, "a pairing has just begun"
+    out.raw("\n".join([*qr_lines(status.pairing.links[0]), ""]).encode())
     out.text(_("Scan this with your phone. Or open an address below, and type the code."))
     _print_listener(out, status)
-    out.text(f"{_('Code'):<14} {text_member(status, 'pairing', 'code')}")
-    if not member(status, "listener", "isProxied") and not member(
-        status, "listener", "certificate"
-    ):
+    out.text(f"{_('Code'):<14} {status.pairing.code}")
+    if not status.listener.is_proxied and not status.listener.certificate:
         out.info(
             _(
                 "The browser will warn, because this computer made its own certificate. "
@@ -81,29 +78,31 @@ def _print_code(out: Output, status: JsonValue) -> None:
         )
 
 
-def _print_listener(out: Output, status: JsonValue) -> None:
-    for origin in list_member(status, "origins"):
+def _print_listener(out: Output, status: api.ListenerStatus) -> None:
+    for origin in status.origins:
         out.text(f"{_('Address'):<14} {origin}")
-    if member(status, "listener", "isProxied"):
-        out.text(f"{_('Proxy to'):<14} http://127.0.0.1:{member(status, 'listener', 'port')}")
-    if fingerprint := text_member(status, "fingerprint"):
-        out.text(f"{'SHA-256':<14} {fingerprint}")
-    if problem := parse_phrase(member(status, "phrase")):
+    if status.listener.is_proxied:
+        out.text(f"{_('Proxy to'):<14} http://127.0.0.1:{status.listener.port}")
+    if status.fingerprint:
+        out.text(f"{'SHA-256':<14} {status.fingerprint}")
+    if problem := parse_phrase(status.phrase):
         out.warning(WORDS.translate(problem))
 
 
-async def _wait_for_device(client: "Client", out: Output) -> JsonValue:
-    """Return the pairing once a device has used its code. Raises ApiError."""
+async def _wait_for_device(client: "Client", out: Output) -> tuple[str, str]:
+    """Return the number and printable name of the device that uses the code. Raises ApiError."""
     out.info(_("Waiting for the device…"))
-    while pairing := member(await client.call("web.deviceStatus"), "pairing"):
-        if member(pairing, "number"):
-            return pairing
+    while pairing := (await api.GetListener().call(client)).pairing:
+        if pairing.number:
+            return pairing.number, safe_line(pairing.name or "")
         await asyncio.sleep(POLL_S)
     raise ApiError(Exit.NOT_FOUND.slug, _("The code no longer works."))
 
 
-def _print_paired(out: Output, device: JsonValue) -> None:
-    out.value(device, _("Paired: {name}").format(name=safe_line(text_member(device, "name"))))
+async def _confirm(client: "Client", out: Output, number: str) -> None:
+    device = await api.ConfirmDevice(number).call(client)
+    assert device is not None, "a wrong number is an error"
+    out.value(device, _("Paired: {name}").format(name=safe_line(device.name)))
 
 
 @command("confirm", examples=("lichen devices confirm 4711",), exits=(*WEB_EXITS, Exit.NOT_FOUND))
@@ -111,34 +110,28 @@ def _print_paired(out: Output, device: JsonValue) -> None:
 async def confirm_command(session: Session, number: str) -> None:
     """Pair the device that has used the code and shows this number."""
     async with web_client(session) as client:
-        _print_paired(session.out, await client.call("web.confirmDevice", number))
+        await _confirm(client, session.out, number)
 
 
 @command("list", examples=("lichen devices list",))
 @since_option
 async def list_command(session: Session, since: Since) -> None:
     """List the paired devices."""
-    found = list_member(await session.call("lichen.devices"))
-    devices = [each for each in found if since.includes(number_member(each, "pairedAt") * 1000)]
-    if session.out.is_json:
-        for device in devices:
-            session.out.line_of_json(device)
-    elif devices:
-        session.out.table((_("Id"), _("Last used"), _("Name")), [*map(_row, devices)])
-    else:
-        session.out.info(since.if_empty(_("No devices. Pair one: lichen devices pair")))
-
-
-def _row(device: JsonValue) -> tuple[str, str, str]:
-    used = WORDS.moment(number_member(device, "usedAt"))
-    return text_member(device, "id"), used, text_member(device, "name")
+    await print_rows(
+        session,
+        api.ListDevices(),
+        header=(_("Id"), _("Last used"), _("Name")),
+        cells=lambda device, _names: (device.id, WORDS.moment(device.used_at), device.name),
+        empty=since.if_empty(_("No devices. Pair one: lichen devices pair")),
+        is_shown=lambda device: since.includes(device.paired_at * 1000),
+    )
 
 
 @command("revoke", examples=("lichen devices revoke iPhone",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("device")
 async def revoke_command(session: Session, device: str) -> None:
     """Revoke a device by its name or id. Its open pages end at once."""
-    revoked = await session.call("lichen.revokeDevice", device)
+    revoked = await session.ask(api.RevokeDevice(device))
     session.out.value(revoked, _("The device can no longer connect."))
 
 
@@ -169,26 +162,43 @@ async def revoke_command(session: Session, device: str) -> None:
     help=_("A reverse proxy provides HTTPS; listen for plain HTTP on 127.0.0.1."),
 )
 @click.option("--reset", is_flag=True, help=_("Return to the defaults, but keep the port."))
-async def address_command(session: Session, reset: bool, **given: str | int | Path | None) -> None:
+async def address_command(
+    session: Session,
+    *,
+    url: str | None,
+    port_number: int | None,
+    interface: str | None,
+    certificate: Path | None,
+    key: Path | None,
+    behind_proxy: bool,
+    reset: bool,
+) -> None:
     """Show or set where devices connect.
 
     The options replace all earlier ones. If the address changes, pair the devices again.
     """
-    names = {"port_number": "port", "interface": "host", "behind_proxy": "isProxied"}
-    options: dict[str, JsonValue] = {
-        names.get(name, name): str(value.absolute()) if isinstance(value, Path) else value
-        for name, value in given.items()
-        if value
-    }
+    settings = api.SetListener(
+        port=port_number or 0,
+        host=interface or "",
+        url=url or "",
+        certificate=_absolute(certificate),
+        key=_absolute(key),
+        is_proxied=behind_proxy,
+    )
+    has_options = settings != api.SetListener()
+    request = settings if has_options or reset else api.GetListener()
     async with web_client(session) as client:
-        method = "web.deviceListener" if options or reset else "web.deviceStatus"
-        status = await client.call(method, options)
+        status = await request.call(client)
     if session.out.is_json:
         session.out.line_of_json(status)
-    elif member(status, "isOpen") or member(status, "problem"):
+    elif status.is_open or status.problem:
         _print_listener(session.out, status)
     else:
         session.out.info(_("No devices. Pair one: lichen devices pair"))
+
+
+def _absolute(file: Path | None) -> str:
+    return str(file.absolute()) if file else ""
 
 
 devices_command = command_group(

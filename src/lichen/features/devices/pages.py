@@ -1,33 +1,35 @@
 """Settings → Devices: pairing, the paired devices, and where they connect. Closed to devices."""
 
-from typing import Any
-
 from lichen.api.client import OfflineClient
+from lichen.appkit.forms import form_page
+from lichen.features.devices import api
 from lichen.features.invites.qr import qr_svg
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Sent, Shown, Watch, digest_of
+from lichen.node.values import to_json
 from lichen.sdk.forms import number_in
 from lichen.words import N_, parse_phrase
 
 PATH = "/settings/devices"
 
 
-async def _status(visit: OwnVisit) -> Any:
-    return await OfflineClient(visit.service).call("web.deviceStatus")
+async def _status(visit: OwnVisit) -> api.ListenerStatus:
+    return await api.GetListener().call(OfflineClient(visit.service))
 
 
-def _version(visit: OwnVisit, status: JsonValue) -> str:
-    return digest_of((status, [each.id for each in visit.service.devices.all()]))
+def _version(visit: OwnVisit, status: api.ListenerStatus) -> str:
+    # With a path that is not UTF-8, the digest is that of the repr, which would hide the pairing.
+    return digest_of((to_json(status), [each.id for each in visit.service.devices.all()]))
 
 
-async def show_devices(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+async def show_devices(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the pairing in progress, the devices and the settings of their listener."""
     status = await _status(visit)
     data = {
         "status": status,
         "version": _version(visit, status),
-        "problem": parse_phrase(status["phrase"]),
+        "problem": parse_phrase(status.phrase),
         "devices": visit.service.devices.all(),
         "has_begun": "pairing" in visit.query,
         "is_saved": "saved" in visit.query,
@@ -44,45 +46,47 @@ async def watch_devices(visit: OwnVisit) -> JsonValue:
 
 async def act_on_devices(visit: OwnVisit) -> Answer:
     """Do what the form's button says."""
-    call, form, query = OfflineClient(visit.service).call, visit.form, ""
-    try:
-        match form.get("act"):
-            case "pair":
-                await call("web.pairDevice")
-                query = "?pairing"
-            case "confirm":
-                await call("web.confirmDevice", form.get("number", ""))
-            case "cancel":
-                await call("web.confirmDevice", False)
-            case "revoke":
-                await call("lichen.revokeDevice", form.get("device", ""))
-            case "listen":
-                await call("web.deviceListener", _listener_in(visit))
-                query = "?saved"
-    except ApiError as error:
-        return await show_devices(visit, error)
-    return Moved(PATH + query)
+    client = OfflineClient(visit.service)
+    match visit.form.get("act"):
+        case "pair":
+            await api.PairDevice().call(client)
+            return Moved(f"{PATH}?pairing")
+        case "listen":
+            await _listener_in(visit).call(client)
+            return Moved(f"{PATH}?saved")
+        case "confirm":
+            await api.ConfirmDevice(visit.form.get("number", "")).call(client)
+        case "cancel":
+            await api.ConfirmDevice(number=False).call(client)
+        case "revoke":
+            await api.RevokeDevice(visit.form.get("device", "")).call(client)
+    return Moved(PATH)
 
 
-def _listener_in(visit: OwnVisit) -> JsonValue:
+def _listener_in(visit: OwnVisit) -> api.SetListener:
     form = visit.form
     port = number_in(form, "port") if form.get("port", "").strip() else 0
-    texts = {name: form.get(name, "").strip() for name in ("host", "url", "certificate", "key")}
-    return {**texts, "port": -1 if port is None else port, "isProxied": "proxied" in form}
+    return api.SetListener(
+        port=-1 if port is None else port,  # the method refuses -1
+        host=form.get("host", "").strip(),
+        url=form.get("url", "").strip(),
+        certificate=form.get("certificate", "").strip(),
+        key=form.get("key", "").strip(),
+        is_proxied="proxied" in form,
+    )
 
 
 async def send_code(visit: OwnVisit) -> Answer:
     """Send a link of the pairing as a QR code."""
-    pairing, number = (await _status(visit))["pairing"], number_in(visit.query, "link") or 0
-    if pairing is None or number >= len(pairing["links"]):
+    pairing, number = (await _status(visit)).pairing, number_in(visit.query, "link") or 0
+    if pairing is None or number >= len(pairing.links):
         raise ApiError("not-found", N_("This page does not exist."))
-    svg = qr_svg(pairing["links"][number]).encode()
+    svg = qr_svg(pairing.links[number]).encode()
     return Sent(svg, "image/svg+xml", {"cache-control": "no-store"})
 
 
 PAGES = (
-    Page("/settings/devices", show_devices),
-    Page("/settings/devices", act_on_devices, "POST"),
+    *form_page(PATH, show_devices, act_on_devices),
     Page("/settings/devices/code.svg", send_code),
 )
 PRIVATE_PAGES = tuple(page.path for page in PAGES)

@@ -1,24 +1,26 @@
 """The methods that list and revoke paired devices. Pairing needs the web app."""
 
-from lichen.api.call import OwnCall
-from lichen.feed.canonical import JsonValue
-from lichen.node.interface.app import Method, answer
-from lichen.node.values import to_json
+from lichen.api.call import own_methods
+from lichen.features.devices import api
+from lichen.node.runtime.devices import Device
+from lichen.node.runtime.service import Service
 
 
-async def list_devices(call: OwnCall) -> JsonValue:
-    """Return ``{id, name, pairedAt, usedAt}`` of each paired device, in Unix time."""
-    return to_json(call.service.devices.all())
+async def list_devices(service: Service, _request: api.ListDevices) -> list[api.DeviceRow]:
+    """Return the paired devices."""
+    return [device_row(device) for device in service.devices.all()]
 
 
-async def revoke(call: OwnCall) -> JsonValue:
-    """Revoke the device with this id or name, which ends its open pages, and return it."""
-    device = call.service.devices.named(str(call.arg()))
-    call.service.devices.revoke(device)
-    return to_json(device)
+async def revoke_device(service: Service, request: api.RevokeDevice) -> api.DeviceRow:
+    """Revoke a device. Raises ApiError."""
+    device = service.devices.named(request.device)
+    service.devices.revoke(device)
+    return device_row(device)
 
 
-METHODS: dict[str, Method] = {
-    "lichen.devices": answer(list_devices, reads="always"),
-    "lichen.revokeDevice": answer(revoke),
-}
+def device_row(device: Device) -> api.DeviceRow:
+    """Return a device as the result of a method."""
+    return api.DeviceRow(device.id, device.name, device.paired_at, device.used_at)
+
+
+METHODS = own_methods(list_devices, revoke_device)

@@ -23,7 +23,7 @@ USE_S = 60.0
 """The resolution of the time of last use, so that most requests write nothing."""
 
 
-class Device(msgspec.Struct, frozen=True, rename="camel"):
+class Device(msgspec.Struct, frozen=True):
     """A paired device. The times are in seconds since 1970."""
 
     id: str

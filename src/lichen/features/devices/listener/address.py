@@ -5,12 +5,12 @@ import socket
 from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Annotated, Self
+from typing import Self
 from urllib.parse import urlsplit
 
-import msgspec
 from msgspec.structs import replace
 
+from lichen.features.devices.api import ListenerSettings
 from lichen.node.errors import ApiError
 from lichen.node.net.monitor import own_networks
 from lichen.web.guard import HTTPS_PORT
@@ -21,20 +21,8 @@ LOOKUP_S_MAX = 1.0
 """The computer's own ``.local`` name resolves at once, if it does at all."""
 
 
-class Address(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """The settings of the listener."""
-
-    port: Annotated[int, msgspec.Meta(ge=0, le=65535)] = 0
-    """0 until one is chosen. It is then kept, since bookmarks contain it."""
-    host: str = ""
-    """The interface. Empty: that of the peer."""
-    url: str = ""
-    """The only origin that devices use. Empty: the computer's ``.local`` name and addresses."""
-    certificate: str = ""
-    """A PEM file. Empty: Lichen's own certificate."""
-    key: str = ""
-    is_proxied: bool = False
-    """A reverse proxy provides HTTPS, and the listener speaks plain HTTP on loopback."""
+class Address(ListenerSettings, frozen=True, forbid_unknown_fields=True):
+    """The saved settings of the listener, with the host names that follow from them."""
 
     def checked(self) -> Self:
         """Return the settings in their normal form. Raises ApiError if they do not fit together."""

@@ -13,18 +13,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
-from lichen.api.call import OwnCall
+from lichen.features.devices import api
 from lichen.features.devices.listener.address import LOOPBACK, Address
 from lichen.features.devices.listener.application import DeviceApplication, DeviceGuard
 from lichen.features.devices.listener.pairing import CODE_CHARACTERS, Pairing, is_same, parse_code
-from lichen.feed.canonical import JsonValue
+from lichen.features.devices.service import device_row
 from lichen.node.errors import ApiError
-from lichen.node.interface.app import answer
+from lichen.node.interface.methods import typed_methods
 from lichen.node.logs import log
 from lichen.node.runtime.service import Service
-from lichen.node.values import phrase_json, to_json
+from lichen.node.values import phrase_json
 from lichen.store.setting_text import encode_setting, parse_setting
 from lichen.web import limits
 from lichen.web.application import Site
@@ -44,7 +44,9 @@ class DeviceServer:
     """Opens and closes the listener as needed, and holds the pairing in progress."""
 
     def __init__(self, service: Service, site: Site) -> None:
-        self._service, self._devices, self._site = service, service.devices, site
+        self._service = service
+        self._devices = service.devices
+        self._site = site
         self._file = self._devices.folder / "listener.json"
         self._address = Address()
         with suppress(OSError, ValueError):
@@ -57,12 +59,13 @@ class DeviceServer:
         self._needed_at = 0.0
         self._watcher: asyncio.Task[None] | None = None
         self._lock = asyncio.Lock()
-        self.methods = {
-            "web.deviceStatus": answer(self._status),
-            "web.deviceListener": answer(self._configure),
-            "web.pairDevice": answer(self._pair),
-            "web.confirmDevice": answer(self._confirm),
-        }
+        handlers = (
+            DeviceServer._get_listener,
+            DeviceServer._set_listener,
+            DeviceServer._pair,
+            DeviceServer._confirm,
+        )
+        self.methods = typed_methods(handlers, lambda _call: self)
 
     def pairing(self) -> Pairing | None:
         """Return the pairing in progress, unless its time is over."""
@@ -164,33 +167,35 @@ class DeviceServer:
 
     # Methods
 
-    async def _status(self, _call: OwnCall) -> JsonValue:
-        """Return ``{listener, isOpen, origins, fingerprint, problem, phrase, pairing}``."""
+    async def _get_listener(self, _request: api.GetListener) -> api.ListenerStatus:
+        return self._status()
+
+    def _status(self) -> api.ListenerStatus:
         problem, pairing = self._problem, self.pairing()
-        return {
-            "listener": to_json(self._address),
-            "isOpen": self._listener is not None,
-            "origins": [*self._origins] if self._listener else [],
-            "fingerprint": self._facts.fingerprint if self._facts else None,
-            "problem": str(problem.message) if problem else None,
-            "phrase": phrase_json(problem.message) if problem else None,
-            "pairing": self._describe(pairing) if pairing else None,
-        }
+        return api.ListenerStatus(
+            listener=self._address,
+            is_open=self._listener is not None,
+            origins=self._origins if self._listener else [],
+            fingerprint=self._facts.fingerprint if self._facts else None,
+            problem=str(problem.message) if problem else None,
+            phrase=phrase_json(problem.message) if problem else None,
+            pairing=self._pairing_state(pairing) if pairing else None,
+        )
 
-    def _describe(self, pairing: Pairing) -> JsonValue:
+    def _pairing_state(self, pairing: Pairing) -> api.PairingState:
         claim, half = pairing.claim, CODE_CHARACTERS // 2
-        return {
-            "code": None if pairing.is_locked else f"{pairing.code[:half]}-{pairing.code[half:]}",
-            "links": [f"{origin}/pair?code={pairing.long_code}" for origin in self._origins],
-            "expiresAt": pairing.until_s,
-            "name": claim.name if claim else None,
-            "number": claim.number if claim else None,
-            "isContested": pairing.is_contested,
-        }
+        return api.PairingState(
+            code=None if pairing.is_locked else f"{pairing.code[:half]}-{pairing.code[half:]}",
+            links=[f"{origin}/pair?code={pairing.long_code}" for origin in self._origins],
+            expires_at=pairing.until_s,
+            name=claim.name if claim else None,
+            number=claim.number if claim else None,
+            is_contested=pairing.is_contested,
+        )
 
-    async def _configure(self, call: OwnCall) -> JsonValue:
+    async def _set_listener(self, request: api.SetListener) -> api.ListenerStatus:
         """Replace the settings of the listener, unless the new ones do not work."""
-        address = call.options_as(Address).checked()
+        address = Address(**asdict(request)).checked()
         address = replace(address, port=address.port or self._address.port)
         try:
             async with self._lock:
@@ -198,9 +203,9 @@ class DeviceServer:
                 await self._open(address)
         finally:
             await self._try_open()  # after an error, with the old settings
-        return await self._status(call)
+        return self._status()
 
-    async def _pair(self, call: OwnCall) -> JsonValue:
+    async def _pair(self, _request: api.PairDevice) -> api.ListenerStatus:
         """Open the listener and make a code. An earlier code stops working."""
         if len(self._devices.all()) >= limits.DEVICES_MAX:
             words = N_("{n} devices are paired. Revoke one first.", n=limits.DEVICES_MAX)
@@ -212,22 +217,22 @@ class DeviceServer:
         if was_open:
             await self._find_origins()
         self._pairing = Pairing(time.time())
-        return await self._status(call)
+        return self._status()
 
-    async def _confirm(self, call: OwnCall) -> JsonValue:
+    async def _confirm(self, request: api.ConfirmDevice) -> api.DeviceRow | None:
         """Pair the device that shows a number, and return it. ``false`` ends the pairing."""
-        if call.arg() is False:
+        if request.number is False:
             self._pairing = None
             return None
         claim = pairing.claim if (pairing := self.pairing()) else None
-        if claim is None or not is_same(parse_code(str(call.arg())), claim.number):
+        if claim is None or not is_same(parse_code(str(request.number)), claim.number):
             raise ApiError(
                 "not-found",
                 N_("No device with this number is waiting. A code works for five minutes."),
             )
         device = self._devices.add(claim.secret, claim.name, time.time())
         self._pairing = None
-        return to_json(device)
+        return device_row(device)
 
 
 def _bind(interface: str, port: int) -> socket.socket:

@@ -1,0 +1,143 @@
+"""The requests and results of paired devices. The ``web`` methods need the running web app."""
+
+from collections.abc import Sequence
+from typing import Annotated, Self
+
+import msgspec
+
+from lichen.api.requests import Number, OwnRequest, Record
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.requests import Json, members_in
+from lichen.words import N_
+
+Port = Annotated[int, msgspec.Meta(ge=0, le=65535)]
+
+
+class DeviceRow(Record, frozen=True):
+    """A paired device. Times are Unix times."""
+
+    id: str
+    name: str
+    paired_at: Number
+    used_at: Number
+
+
+class ListenerSettings(Record, frozen=True):
+    """The settings of the listener for devices."""
+
+    port: Port = 0
+    """0 until one is chosen. It is then kept, since bookmarks contain it."""
+    host: str = ""
+    """The interface. Empty: that of the peer."""
+    url: str = ""
+    """The only origin that devices use. Empty: the computer's ``.local`` name and addresses."""
+    certificate: str = ""
+    """A PEM file. Empty: Lichen's own certificate."""
+    key: str = ""
+    is_proxied: bool = False
+    """A reverse proxy provides HTTPS, and the listener speaks plain HTTP on loopback."""
+
+
+class PairingState(Record, Hidden, frozen=True):
+    """The pairing in progress."""
+
+    code: str | None
+    """The code to type; null after too many wrong guesses."""
+    links: list[str]
+    """The link to scan, for each origin."""
+    expires_at: Number
+    name: str | None
+    """What the device calls itself. Like ``number``, it is null until one has used the code."""
+    number: str | None
+    is_contested: bool
+    """A second device has tried the right code."""
+
+
+class ListenerStatus(Record, frozen=True):
+    """The state of the listener for devices."""
+
+    listener: ListenerSettings
+    is_open: bool
+    origins: list[str]
+    fingerprint: str | None
+    """The SHA-256 of the certificate."""
+    problem: str | None
+    """Why devices cannot connect."""
+    phrase: Json
+    """The problem in a form that can be translated."""
+    pairing: PairingState | None
+
+
+class ListDevices(OwnRequest[list[DeviceRow]]):
+    """Return the paired devices."""
+
+    METHOD = "lichen.devices"
+    READS = "always"
+
+
+class RevokeDevice(OwnRequest[DeviceRow]):
+    """Revoke a device, which ends its open pages, and return it."""
+
+    METHOD = "lichen.revokeDevice"
+    POSITIONAL = ("device",)
+
+    device: str
+    """Its id or name."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Also take a number, since an id can consist of digits."""
+        return cls(str(members_in(args, cls.POSITIONAL).get("device")))
+
+
+class GetListener(OwnRequest[ListenerStatus]):
+    """Return the state of the listener, with the pairing in progress."""
+
+    METHOD = "web.deviceStatus"
+
+
+class SetListener(OwnRequest[ListenerStatus], forbid_unknown_fields=True):
+    """Replace all ``ListenerSettings``, unless the new ones do not work."""
+
+    METHOD = "web.deviceListener"
+
+    port: Port = 0
+    """0 keeps the port."""
+    host: str = ""
+    url: str = ""
+    certificate: str = ""
+    key: str = ""
+    is_proxied: bool = False
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Refuse unknown members and null, but take numbers and booleans as texts."""
+        try:
+            return msgspec.convert(members_in(args, ()), cls, strict=False)
+        except ValueError as error:
+            words = N_("An option is not valid: {reason}.", reason=error)
+            raise ApiError("usage", words) from error
+
+
+class PairDevice(OwnRequest[ListenerStatus]):
+    """Open the listener and make a code. An earlier code stops working."""
+
+    METHOD = "web.pairDevice"
+
+
+class ConfirmDevice(OwnRequest[DeviceRow | None]):
+    """Pair the device that shows a number, and return it."""
+
+    METHOD = "web.confirmDevice"
+    POSITIONAL = ("number",)
+
+    number: str | bool
+    """``false`` ends the pairing instead, and returns null."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Read anything but ``false`` as the text of a number."""
+        number = members_in(args, cls.POSITIONAL).get("number")
+        return cls(False if number is False else str(number))
