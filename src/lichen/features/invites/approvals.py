@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from lichen.features.invites.circle_links import AWAITED_S_MAX, CircleLinks
 from lichen.features.invites.friend_links import Reply
 from lichen.features.invites.guest_call import follow_back, redeem
-from lichen.features.invites.own_requests import SETTING, OwnRequest, own_requests
+from lichen.features.invites.own_requests import SETTING, SentRequest, own_requests
 from lichen.feed.invites import FriendLink
 from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError, store_errors
@@ -61,7 +61,7 @@ class Approvals(Part):
                 self._tasks[each.code] = asyncio.create_task(self._wait(each))
 
     async def close(self) -> None:
-        """Stop; the next start resumes."""
+        """Cancel the tasks. The requests stay saved for the next start."""
         for task in self._tasks.values():
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
@@ -80,12 +80,12 @@ class Approvals(Part):
             await self._call(link, nonce=nonce, name=name)
             self._context.shell.automatic.allow_link(code)
             try:
-                await self._save(link, OwnRequest(link, nonce, code, time.time()))
+                await self._save(link, SentRequest(link, nonce, code, time.time()))
             finally:
                 self._resume()  # a request that the disk refuses stays in memory
         return code
 
-    async def forget(self, code: str) -> OwnRequest | None:
+    async def forget(self, code: str) -> SentRequest | None:
         """Stop waiting for an answer, or stop showing it. Returns the request, if there is one."""
         found = next((each for each in own_requests(self._context) if each.code == code), None)
         if task := self._tasks.pop(code, None):
@@ -102,7 +102,7 @@ class Approvals(Part):
             words = N_("This invite is used up, or the other side does not know it.")
             raise ApiError("refused", words, ASK_FOR_NEW) from error
 
-    async def _wait(self, request: OwnRequest) -> None:
+    async def _wait(self, request: SentRequest) -> None:
         while True:
             waited_s = time.time() - request.asked_s
             await asyncio.sleep(min(max(waited_s / 100, PAUSE_S_MIN), PAUSE_S_MAX))
@@ -114,7 +114,7 @@ class Approvals(Part):
                     self._context.hub.notify(f"friend-{answered.state}", peer=peer)
                     return
 
-    async def _poll(self, request: OwnRequest) -> OwnRequest | None:
+    async def _poll(self, request: SentRequest) -> SentRequest | None:
         """Ask once, and act on a confirmation. Returns the request if it has been answered."""
         link, context = request.link, self._context
         is_old = time.time() > request.asked_s + AWAITED_S_MAX
@@ -136,12 +136,14 @@ class Approvals(Part):
             await self._circle_links.accept(link.circle, link.friend.peer)
         return replace(request, state="confirmed")
 
-    async def _save(self, link: FriendLink, request: OwnRequest | None) -> None:
+    async def _save(self, link: FriendLink, request: SentRequest | None) -> None:
         context = self._context
         async with context.lock(SETTING):
             kept = [each for each in own_requests(context) if each.link.seed != link.seed]
             old = [each for each in kept if each.state != "waiting"][:-ANSWERED_MAX]
-            kept = [each for each in (*kept, request) if each and each not in old]
+            kept = [each for each in kept if each not in old]
+            if request is not None:
+                kept.append(request)
             with store_errors():
                 saved = context.store.local.set_setting(SETTING, to_json(kept), is_durable=True)
                 await asyncio.wrap_future(saved)

@@ -67,7 +67,7 @@ class CircleLinks(Part):
             self._task = asyncio.create_task(self._watch())
 
     async def close(self) -> None:
-        """Stop; the next start resumes."""
+        """Cancel the task. What is awaited stays saved for the next start."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
@@ -94,7 +94,8 @@ class CircleLinks(Part):
                 await steps
             self.faults.pop(key, None)
         except ApiError as error:
-            is_new, self.faults[key] = key not in self.faults, error
+            is_new = key not in self.faults
+            self.faults[key] = error
             if is_new:
                 log.warning("circle-link", reason=error.slug)
                 self._context.hub.notify("invite")
@@ -157,7 +158,7 @@ class CircleLinks(Part):
         follows = ((own, feed), (feed, own), (feed, info.creator))
         if any(graph.value(*pair) != FOLLOWS for pair in follows):
             return False
-        check_room(circle, feed not in circle.members)
+        check_room(circle, 0 if feed in circle.members else 1)
         await self._groups.invite(group, [feed])
         return True
 
@@ -191,7 +192,7 @@ class CircleLinks(Part):
             )
 
     async def accept(self, circle: LinkedCircle, inviter: FeedId) -> None:
-        """Begin to join the circle of a link that the inviter has just honoured."""
+        """Begin to join the circle of a link that the inviter has just accepted."""
         pending = PendingCircle(**asdict(circle), inviter=inviter, accepted_s=time.time())
         self._context.shell.automatic.allow_link(circle.id)
         async with self._context.lock(SETTING):

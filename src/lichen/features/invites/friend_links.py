@@ -16,6 +16,7 @@ from secrets import token_hex
 from typing import Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.features.invites.own_requests import own_requests
 from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
@@ -61,7 +62,7 @@ REFUSALS = {
 Awaited = Literal["follows", "request"]
 
 
-class Request(msgspec.Struct, frozen=True):
+class ReceivedRequest(msgspec.Struct, frozen=True):
     """A newcomer's request. Anybody can claim a feed and a name; only ``code`` tells who it is."""
 
     commitment: str
@@ -78,7 +79,7 @@ class ShortForm(msgspec.Struct, frozen=True):
     link: str
     room_invite: str
     """Only the confirmed newcomer gets it."""
-    requests: tuple[Request, ...] = ()
+    requests: tuple[ReceivedRequest, ...] = ()
     confirmed: str = ""
     """The commitment of the request that was confirmed."""
 
@@ -115,14 +116,17 @@ class IssuedLink(msgspec.Struct, frozen=True):
         return self.short.link if self.short and self.link else ""
 
     @property
-    def requests(self) -> tuple[Request, ...]:
+    def requests(self) -> tuple[ReceivedRequest, ...]:
         """Return the unanswered requests. One that came in time outlasts the link's expiry."""
         return self.short.requests if self.short and self.link else ()
 
-    def with_short(self, **changes: object) -> "IssuedLink":
-        """Return the link with changes to its short form."""
+    def with_requests(
+        self, requests: tuple[ReceivedRequest, ...], *, confirmed: str = ""
+    ) -> "IssuedLink":
+        """Return the link with other unanswered requests, and the confirmed commitment if given."""
         assert self.short is not None, "only a short link gets requests"
-        return msgspec.structs.replace(self, short=msgspec.structs.replace(self.short, **changes))
+        short = replace(self.short, requests=requests, confirmed=confirmed or self.short.confirmed)
+        return replace(self, short=short)
 
     def state(self, now_s: float) -> str:
         """Return ``open``, ``used``, ``revoked`` or ``expired``."""
@@ -136,7 +140,7 @@ class IssuedLink(msgspec.Struct, frozen=True):
         left = self.uses_left - 1
         link = self.link if left > 0 else ""
         awaits = "follows" if self.circle else None
-        return msgspec.structs.replace(self, link=link, used_by=feed, uses_left=left, awaits=awaits)
+        return replace(self, link=link, used_by=feed, uses_left=left, awaits=awaits)
 
 
 class _RefusalError(ApiError):
@@ -169,15 +173,15 @@ class FriendLinks(Part):
     async def make(
         self, link: FriendLink, days: int, shorten: Callable[[str], Awaitable[str]] | None
     ) -> IssuedLink:
-        """Issue a link. ``shorten`` leaves a link with its room, and returns the short one."""
+        """Issue a link. ``shorten`` stores it in its room, and returns the short form."""
         text, short = encode_friend_link(link), None
         if len(text) > LINK_CHARACTERS_MAX:
             raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
-        stored = msgspec.structs.replace(link, seed=os.urandom(32), room_invite="")
+        stored = replace(link, seed=os.urandom(32), room_invite="")
         if link.room:  # the room can read this form, and need not learn the other addresses
             own = link.friend.peer
             tunnel = PeerAddress(tunnel_address(link.room.peer, own), own)
-            stored = msgspec.structs.replace(stored, friend=tunnel)
+            stored = replace(stored, friend=tunnel)
         if shorten and (short_text := await shorten(encode_friend_link(stored))):
             key = self._context.keyring.for_invite(stored.seed).id
             short = ShortForm(key, short_text, link.room_invite)
@@ -206,7 +210,14 @@ class FriendLinks(Part):
                 del self.given[key]
         key = self._context.keyring.for_invite(seed).id
         given = self.given[key] = IssuedLink(
-            key, text, note, now_s, now_s + days * DAY_S, None, uses, circle, short=short
+            id=key,
+            link=text,
+            note=note,
+            created_s=now_s,
+            expires_s=now_s + days * DAY_S,
+            uses_left=uses,
+            circle=circle,
+            short=short,
         )
         try:
             await self._save()
@@ -228,10 +239,10 @@ class FriendLinks(Part):
         return found[0]
 
     async def revoke(self, given: IssuedLink) -> IssuedLink:
-        """Revoke a link. The user of a circle link gets nothing that is still outstanding."""
+        """Revoke a link. For a used circle link, this cancels the remaining steps."""
         async with self._context.lock(SETTING):
             given = self.given.get(given.id, given)
-            return await self._update(msgspec.structs.replace(given, link="", awaits=None))
+            return await self._update(replace(given, link="", awaits=None))
 
     def awaiting(self) -> list[IssuedLink]:
         """Return the used circle links that still need a step of this peer."""
@@ -239,7 +250,7 @@ class FriendLinks(Part):
 
     async def set_awaited(self, given: IssuedLink, awaits: Awaited | None) -> None:
         """Save what a used circle link awaits next."""
-        await self._update(msgspec.structs.replace(given, awaits=awaits))
+        await self._update(replace(given, awaits=awaits))
 
     def expects(self, key: FeedId) -> bool:
         """Return whether a key belongs to a link."""
@@ -301,19 +312,19 @@ class FriendLinks(Part):
         if len(waiting) >= REQUESTS_MAX or any(code == each.code for _, each in self.requests()):
             raise _RefusalError("crowded")
         name = clean_line(str(options.get("name", "")), NAME_CHARACTERS_MAX)
-        request = Request(commitment, code, feed, name, time.time())
-        await self._update(given.with_short(requests=(*waiting, request)))
+        request = ReceivedRequest(commitment, code, feed, name, time.time())
+        await self._update(given.with_requests((*waiting, request)))
         self._context.hub.notify("friend-request", peer=feed)
         return Reply()
 
-    def _unblocked(self, given: IssuedLink) -> list[Request]:
+    def _unblocked(self, given: IssuedLink) -> list[ReceivedRequest]:
         return [each for each in given.requests if self._context.relation(each.peer) != BLOCKS]
 
-    def requests(self) -> list[tuple[IssuedLink, Request]]:
+    def requests(self) -> list[tuple[IssuedLink, ReceivedRequest]]:
         """Return the requests that await the owner's answer, each with its link."""
         return [(link, each) for link in self.given.values() for each in self._unblocked(link)]
 
-    async def answer(self, code: str, *, confirms: bool) -> Request:
+    async def answer(self, code: str, *, confirms: bool) -> ReceivedRequest:
         """Confirm or refuse the request with a code. A refusal leaves the link open."""
         async with self._context.lock(SETTING):
             found = [pair for pair in self.requests() if pair[1].code == parse_code(code)]
@@ -323,11 +334,11 @@ class FriendLinks(Part):
             given, request = found[0]
             if confirms:
                 used = given.after_use(request.peer)
-                used = used.with_short(requests=(), confirmed=request.commitment)
+                used = used.with_requests((), confirmed=request.commitment)
                 await self._follow(used, request.peer)
             else:
                 others = tuple(each for each in given.requests if each != request)
-                await self._update(given.with_short(requests=others))
+                await self._update(given.with_requests(others))
         return request
 
     async def _update(self, given: IssuedLink) -> IssuedLink:

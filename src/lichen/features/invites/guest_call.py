@@ -64,10 +64,8 @@ async def redeem(
     context: Context, host: PeerAddress, seed: bytes, offline_hint: str, **options: str
 ) -> bytes:
     """Dial with the key of an invite, and return the answer to ``invite.use``. Raises ApiError."""
-    guest, keyring = (
-        _Guest({"feed": context.keyring.id, **options}),
-        context.keyring.for_invite(seed),
-    )
+    guest = _Guest({"feed": context.keyring.id, **options})
+    keyring = context.keyring.for_invite(seed)
     transports = [tunnel_transport(context.shell.relays, keyring.id), *context.shell.transports]
     dialer = Dialer(keyring, guest, Handshakes(), guest.failed, transports)
     dialer.begin(host.address, host.peer)

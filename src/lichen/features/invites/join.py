@@ -97,7 +97,7 @@ async def join(service: Service, invite: Invite, *, joins_circle: bool = False) 
         case invites.RoomInvite():
             return await _claim(service, invite)
         case invites.Alias():
-            return await _visit(service, invite)
+            return await _connect_to_alias(service, invite)
         case invites.SignIn():
             await service.rooms.sign_in(invite)
             return Joined("sign-in", invite.room, service.rooms.find(invite.room).name)
@@ -150,7 +150,10 @@ async def befriend(
 
 
 def _worth_dialling(service: Service, link: invites.FriendLink) -> PeerAddress:
-    """Leave out tunnels through absent introducers, whose failure would hide that of the rest."""
+    """Return the friend's address without tunnels through introducers that are not connected.
+
+    Their errors would hide why the other addresses failed.
+    """
     present = {None, link.room.peer if link.room else None, *service.shell.core.introducers()}
     parts = [part for part in link.friend.address.split(";") if room_of(part) in present]
     return PeerAddress(";".join(parts), link.friend.peer) if parts else link.friend
@@ -200,7 +203,7 @@ async def _join_room(service: Service, room: PeerAddress, website: str = "") -> 
     return Joined("room", joined.id, joined.name or joined.host)
 
 
-async def _visit(service: Service, alias: invites.Alias) -> Joined:
+async def _connect_to_alias(service: Service, alias: invites.Alias) -> Joined:
     check_peer(service.context, alias.member)
     await service.http_client.require_public(alias.room.address)
     await service.rooms.join(alias.room)

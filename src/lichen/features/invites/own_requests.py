@@ -12,7 +12,7 @@ from lichen.node.runtime.context import Context
 SETTING = "own-requests"
 
 
-class OwnRequest(Hidden, frozen=True):
+class SentRequest(Hidden, frozen=True):
     """A request to the maker of a link. ``link`` has a circle only if the owner agreed to it."""
 
     link: FriendLink
@@ -22,8 +22,8 @@ class OwnRequest(Hidden, frozen=True):
     state: Literal["waiting", "confirmed", "refused"] = "waiting"
 
 
-def own_requests(context: Context) -> list[OwnRequest]:
+def own_requests(context: Context) -> list[SentRequest]:
     """Return the requests, oldest first."""
     with suppress(msgspec.ValidationError):  # never set
-        return msgspec.convert(context.store.local.setting(SETTING) or [], list[OwnRequest])
+        return msgspec.convert(context.store.local.setting(SETTING) or [], list[SentRequest])
     return []

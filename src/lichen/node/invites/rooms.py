@@ -184,7 +184,7 @@ class Rooms:
         signature = self._context.keyring.sign_alias(room.id, alias)
         with (
             room_errors(N_("Try another name. Only members can have a web address in the room.")),
-            _hyphens(alias),
+            _explain_refused_hyphens(alias),
         ):
             answer = await self._relays.ask(room.id, ("room", "registerAlias"), alias, signature)
         link = websites.link_in(answer) or f"https://{alias}.{room.host}"
@@ -210,7 +210,7 @@ class Rooms:
         return ""
 
     async def store_link(self, room: FeedId, full: str, days: int) -> str:
-        """Leave a friend link with a room; return the short link, or "" if it stores none."""
+        """Store a friend link in a room; return the short link, or "" if it stores none."""
         if short_links.FEATURE in (self._context.shell.core.room(room).metadata.features or ()):
             secret, box = short_links.box_link(full)
             key = short_links.ShortLink("", secret).key
@@ -292,7 +292,7 @@ def _challenge() -> str:
 
 
 @contextmanager
-def _hyphens(alias: str) -> Iterator[None]:
+def _explain_refused_hyphens(alias: str) -> Iterator[None]:
     """Explain the error of go-ssb-room, which rejects hyphens without saying so."""
     try:
         yield

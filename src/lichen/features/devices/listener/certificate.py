@@ -21,21 +21,21 @@ SKEW = timedelta(days=2)
 """A phone's clock may be behind."""
 
 
-class Facts(msgspec.Struct, frozen=True):
+class CertificateFacts(msgspec.Struct, frozen=True):
     """A certificate's SHA-256 fingerprint as browsers show it, and its expiry in Unix time."""
 
     fingerprint: str
     expires_s: float
 
 
-def read_facts(file: Path) -> Facts | None:
+def read_facts(file: Path) -> CertificateFacts | None:
     """Return the facts of the first certificate in a PEM file, or None if it cannot be read."""
     try:
         found = x509.load_pem_x509_certificate(file.read_bytes())
     except (OSError, ValueError):
         return None
     fingerprint = found.fingerprint(hashes.SHA256()).hex(" ").upper()
-    return Facts(fingerprint, found.not_valid_after_utc.timestamp())
+    return CertificateFacts(fingerprint, found.not_valid_after_utc.timestamp())
 
 
 def make_certificate(now_s: float) -> bytes:

@@ -32,7 +32,7 @@ from lichen.web.listeners import Certificate, WebListener, listen
 from lichen.words import N_
 
 if TYPE_CHECKING:
-    from lichen.features.devices.listener.certificate import Facts
+    from lichen.features.devices.listener.certificate import CertificateFacts
 
 PORT_DEFAULT = 8992
 """8991 belongs to the website of a room."""
@@ -53,7 +53,7 @@ class DeviceServer:
             self._address = msgspec.convert(parse_setting(self._file.read_text("utf-8")), Address)
         self._pairing: Pairing | None = None
         self._origins: list[str] = []
-        self._facts: Facts | None = None
+        self._facts: CertificateFacts | None = None
         self._problem: ApiError | None = None
         self._listener: AsyncExitStack | None = None
         self._needed_at = 0.0
