@@ -5,6 +5,7 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.features.invites.api import Joined
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.guest_call import follow_back, redeem
@@ -33,26 +34,20 @@ from lichen.words import N_
 KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting")
 
 
-class Joined(msgspec.Struct, frozen=True):
-    """The result of an invite; ``name`` is that of a room, or the one in a friend link."""
+class JoinNotice(msgspec.Struct, frozen=True):
+    """What a page says about the invite that was just used. ``name`` is that of a room."""
 
     kind: str
     peer: FeedId
-    name: str = ""
+    name: str
 
 
-class Waiting(Joined, frozen=True):
-    """The result of a short link: its maker has to confirm the request with this code."""
-
-    code: str = ""
-
-
-def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> Joined | None:
+def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> JoinNotice | None:
     """Return the result of the invite just used, from a page's query and the names of rooms."""
     kind, peer = query.get("joined", ""), query.get("peer")
     if kind not in KINDS or not is_feed_id(peer):
         return None
-    return Joined(kind, peer, rooms.get(peer, ""))
+    return JoinNotice(kind, peer, rooms.get(peer, ""))
 
 
 def outcome(kind: str, name: str) -> str:
@@ -102,7 +97,7 @@ async def join(service: Service, invite: Invite, *, joins_circle: bool = False) 
         case invites.RoomInvite():
             return await _claim(service, invite)
         case invites.Alias():
-            return await _visit(service, invite)
+            return await _connect_to_alias(service, invite)
         case invites.SignIn():
             await service.rooms.sign_in(invite)
             return Joined("sign-in", invite.room, service.rooms.find(invite.room).name)
@@ -143,7 +138,7 @@ async def befriend(
             code = await Approvals.of(service).ask(
                 msgspec.structs.replace(link, circle=circle), name
             )
-            return Waiting("waiting", friend.peer, link.name, code)
+            return Joined("waiting", friend.peer, link.name, code)
         hint = _offline_hint(service, link)
         await redeem(service.context, _worth_dialling(service, link), link.seed, hint)
     except ApiError as error:
@@ -155,7 +150,10 @@ async def befriend(
 
 
 def _worth_dialling(service: Service, link: invites.FriendLink) -> PeerAddress:
-    """Leave out tunnels through absent introducers, whose failure would hide that of the rest."""
+    """Return the friend's address without tunnels through introducers that are not connected.
+
+    Their errors would hide why the other addresses failed.
+    """
     present = {None, link.room.peer if link.room else None, *service.shell.core.introducers()}
     parts = [part for part in link.friend.address.split(";") if room_of(part) in present]
     return PeerAddress(";".join(parts), link.friend.peer) if parts else link.friend
@@ -205,7 +203,7 @@ async def _join_room(service: Service, room: PeerAddress, website: str = "") -> 
     return Joined("room", joined.id, joined.name or joined.host)
 
 
-async def _visit(service: Service, alias: invites.Alias) -> Joined:
+async def _connect_to_alias(service: Service, alias: invites.Alias) -> Joined:
     check_peer(service.context, alias.member)
     await service.http_client.require_public(alias.room.address)
     await service.rooms.join(alias.room)
