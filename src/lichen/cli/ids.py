@@ -8,8 +8,9 @@ that only others have is ambiguous too if a contact has a similar one.
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
+import msgspec
+
 from lichen.cli.exits import Exit
-from lichen.cli.members import list_member, member, text_member
 from lichen.cli.output import AmbiguousId
 from lichen.cli.terminal import safe_line, short_id, short_name
 from lichen.cli.words import WORDS, _
@@ -20,7 +21,6 @@ from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.feed.canonical import JsonValue
 
 CANDIDATES_SHOWN_MAX = 10
 """The most candidates that are listed for an ambiguous id."""
@@ -34,6 +34,15 @@ ANY = "any"
 """The ``kind`` for which ``resolve_id`` accepts feeds and messages."""
 
 _KIND_WORDS = {FEED: _("feed"), MESSAGE: _("message"), ANY: _("message or feed")}
+
+
+class _Named(msgspec.Struct, frozen=True, rename="camel"):
+    """A result of ``social.byName``. The social app's own requests would import the store."""
+
+    id: str
+    name: str
+    is_followed: bool = False
+    is_similar: bool = False
 
 
 async def resolve_id(client: "Client", text: str, kind: str) -> str:
@@ -52,7 +61,7 @@ async def resolve_id(client: "Client", text: str, kind: str) -> str:
             )
         return whole
     named = await _named(client, typed) if kind != MESSAGE and not typed.startswith("%") else {}
-    exact = [ref for ref, each in named.items() if not member(each, "isSimilar")]
+    exact = [ref for ref, each in named.items() if not each.is_similar]
     exact += await _beginning_with(client, typed, kind)
     found = list(dict.fromkeys([*named, *exact]))
     if exact and len(found) == 1:
@@ -96,8 +105,9 @@ class Names:
             except ApiError as error:
                 if "is not in list of allowed methods" not in error.words:  # a pub has no apps
                     raise
-                answer = None
-            self._known |= {ref: text_member(answer, ref) or None for ref in ids}
+                answer = {}
+            names = msgspec.convert(answer, dict[str, str])
+            self._known |= {ref: names.get(ref) or None for ref in ids}
 
     def forget(self, ref: str) -> None:
         """Drop a cached name that may have changed."""
@@ -132,22 +142,20 @@ def _id_in(text: str) -> str | None:
     return feed_in(text)
 
 
-async def _named(client: "Client", text: str) -> dict[str, "JsonValue"]:
+async def _named(client: "Client", text: str) -> dict[str, _Named]:
     answer = await client.call("social.byName", text.removeprefix("@"), {"closest": True})
-    return {text_member(item, "id"): item for item in list_member(answer)}
+    return {named.id: named for named in msgspec.convert(answer, list[_Named])}
 
 
-def _describe(named: "JsonValue") -> str:
-    name = safe_line(text_member(named, "name"), 40)
-    return f"{name}  {_('you follow them')}" if member(named, "isFollowed") else name
+def _describe(named: _Named) -> str:
+    name = safe_line(named.name, 40)
+    return f"{name}  {_('you follow them')}" if named.is_followed else name
 
 
 async def _beginning_with(client: "Client", text: str, kind: str) -> list[str]:
     """Return the ids that start with a text. A part after an ellipsis must match their end."""
+    from lichen.api.requests.messages import ResolvePrefix  # noqa: PLC0415 (not for --help)
+
     beginning, _ellipsis, end = text.partition(ELLIPSIS)
-    found = list_member(await client.call("lichen.resolve", beginning, kind))
-    return [
-        ref
-        for ref in found
-        if isinstance(ref, str) and (ref.endswith(end) or ref.partition(".")[0].endswith(end))
-    ]
+    found = await ResolvePrefix(beginning, kind).call(client)
+    return [ref for ref in found if ref.endswith(end) or ref.partition(".")[0].endswith(end)]

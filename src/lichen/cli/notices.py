@@ -13,7 +13,9 @@ from lichen.words import parse_phrase, phrase_of
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.api.requests.health import Pause, Phrases, PublishingState
+    from lichen.api.requests.health import Folding, Pause, Phrases, PublishingState
+    from lichen.node.runtime.progress import Backlog
+    from lichen.store.views.queries import Behind
 
 GUARD_WAITS = _(
     "Publishing is paused until two other computers confirm that your newest message is here."
@@ -22,31 +24,31 @@ GUARD_WAITS = _(
 
 async def warn_if_incomplete(out: Output, client: "Client") -> None:
     """Warn that results may be incomplete if the views are still being indexed."""
-    behind = await client.call("lichen.folding")
+    from lichen.api.requests.health import GetFolding  # noqa: PLC0415 (not for --help)
+
+    behind = await GetFolding().call(client)
     if behind is not None:
         out.warning(_("Still indexing: {progress}").format(progress=format_indexing(behind)))
 
 
-def format_indexing(behind: JsonValue) -> str:
-    """Format the indexing progress that ``lichen.folding`` returns."""
-    total = int(number_member(behind, "total"))
-    return _format_progress(total - int(number_member(behind, "messages")), total, behind)
+def format_indexing(behind: "Folding | Behind") -> str:
+    """Format the progress of indexing."""
+    have = behind.total - behind.messages
+    return _format_progress(have, behind.total, behind.rate, behind.left_s)
 
 
-def format_backlog(backlog: JsonValue) -> str:
-    """Format the progress of receiving or of the audit, as ``status`` returns it."""
-    have = int(number_member(backlog, "have"))
-    return _format_progress(have, have + int(number_member(backlog, "behind")), backlog)
+def format_backlog(backlog: "Backlog") -> str:
+    """Format the progress of receiving or of the audit."""
+    total = backlog.have + backlog.behind
+    return _format_progress(backlog.have, total, backlog.rate, backlog.left_s)
 
 
-def _format_progress(have: int, total: int, behind: JsonValue) -> str:
+def _format_progress(have: int, total: int, rate: float, left_s: float | None) -> str:
     words = _("{have} of {all} messages").format(have=WORDS.number(have), all=WORDS.number(total))
-    if member(behind, "left_s") is None:
+    if left_s is None:
         return words
     return _("{progress}, {rate} per second, {left} left").format(
-        progress=words,
-        rate=WORDS.number(round(number_member(behind, "rate"))),
-        left=WORDS.duration(number_member(behind, "left_s")),
+        progress=words, rate=WORDS.number(round(rate)), left=WORDS.duration(left_s)
     )
 
 

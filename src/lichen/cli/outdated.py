@@ -1,5 +1,6 @@
 """The check that the running peer is the installed version of Lichen."""
 
+from lichen.api.requests.health import GetHealth
 from lichen.api.socket_client import SocketClient, is_running
 from lichen.node.errors import ApiError
 from lichen.node.runtime.home import Home
@@ -22,18 +23,20 @@ async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
     methods; looking up a new method would make an old peer import all that replaced its files.
     """
     try:
-        answer = await peer.call("lichen.health", {"version": True})
+        health = await GetHealth(version=True).call(peer)
     except ApiError as error:
         if not peer.link.is_open and await is_running(home):  # it cannot import its methods
             words = N_("Lichen is running but does not answer. This can happen after an update.")
             raise ApiError(error.slug, words, _RESTART_BY_HAND) from error
         if not _is_missing_method(error):
             return None  # the command's own call reports it
-        answer = None
-    found = answer if isinstance(answer, dict) else {}
-    running = found.get("version", _UNREPORTED)
-    if running == __version__:
-        return replaced_error() if found.get("isReplaced") else None
+        return _other_version(_UNREPORTED)
+    if health.version != __version__:
+        return _other_version(health.version or _UNREPORTED)
+    return replaced_error() if health.is_replaced else None
+
+
+def _other_version(running: str) -> ApiError:
     words = N_(
         "Lichen {running} is running, but Lichen {installed} is installed.",
         running=running,

@@ -22,6 +22,7 @@ from lichen.system.terminal import END_OF_INPUT, terminal_path
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
+    from lichen.api.requests.blobs import AttachedFile
 
 dry_run_option = click.option(
     "--dry-run",
@@ -164,27 +165,28 @@ async def attach_files(
     ``descriptions`` belong to the files in order. ``is_private`` encrypts the blobs. If a file
     reveals where it was recorded, the user is warned and, on a terminal, asked to confirm.
     """
+    from lichen.api.requests.blobs import AttachFile  # noqa: PLC0415 (rarely needed)
     from lichen.node.attachments.files import with_links  # noqa: PLC0415 (slow, rarely needed)
 
     attached = []
     for file, description in zip_longest(files, descriptions):
-        asked = {"path": str(file.absolute()), "private": is_private, "description": description}
-        attached.append(await client.call("blobs.attach", asked))
+        request = AttachFile(str(file.absolute()), is_private, description or "")
+        attached.append(await request.call(client))
         _warn_about(out, file, attached[-1])
-    has_location = any(member(each, "hasLocation") for each in attached)
+    has_location = any(each.has_location for each in attached)
     if has_location and not is_dry_run and _is_declined(out):
         raise ApiError(
             Exit.REFUSED.slug,
             _("You chose not to publish the location."),
             _("Export the file without its location, and attach that."),
         )
-    return with_links(text, [text_member(each, "markdown") for each in attached])
+    return with_links(text, [each.markdown for each in attached])
 
 
-def _warn_about(out: Output, file: Path, attached: JsonValue) -> None:
+def _warn_about(out: Output, file: Path, attached: "AttachedFile") -> None:
     """Warn if an attached file has a location or was converted to PDF."""
-    name = text_member(attached, "name")
-    if member(attached, "hasLocation"):
+    name = attached.name
+    if attached.has_location:
         words = _(
             "{name} says where it was recorded. Whoever gets the file can read that location."
         )

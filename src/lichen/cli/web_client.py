@@ -23,11 +23,16 @@ async def web_client(session: Session) -> AsyncIterator["Client"]:
                 _("No peer is running here, so there is no page to open."),
                 _("Start it: lichen start --open"),
             )
-        manifest = await client.call("manifest")
-        if not isinstance(manifest, dict) or "web" not in manifest:
+        if not await has_web_app(client):
             raise ApiError(
                 Exit.UNREACHABLE.slug,
                 _("The running peer has no web app."),
                 _("Start it again without --no-web."),
             )
         yield client
+
+
+async def has_web_app(client: "Client") -> bool:
+    """Return whether a peer serves the web app now. Raises ApiError."""
+    manifest = await client.call("manifest")
+    return isinstance(manifest, dict) and "web" in manifest

@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
 from lichen.api.client import OfflineClient
+from lichen.api.requests.connections import Connect
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.demo import script
@@ -49,7 +50,7 @@ async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
 async def connect(one: Service, other: Service) -> None:
     """Let one peer dial another. Raises ApiError."""
     assert other.listeners is not None, "it listens"
-    await OfflineClient(one).call("conn.connect", other.listeners.addresses()[0])
+    await Connect(other.listeners.addresses()[0]).call(OfflineClient(one))
 
 
 async def catch_up(reader: Service, authors: Iterable[Service]) -> None:

@@ -1,6 +1,8 @@
 """The pages, watches and places of the web app and of the features, declared as one app."""
 
 from lichen.api.client import OfflineClient
+from lichen.api.requests.connections import Disconnect, Forget, Trust
+from lichen.api.requests.web import OpenWeb
 from lichen.features import load_features
 from lichen.node.interface.app import App, NavItem
 from lichen.node.interface.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, everyday
@@ -13,11 +15,11 @@ from lichen.web.pages import data, desktop, files, network, settings, status
 from lichen.words import N_
 
 
-def _button(path: str, method: str, field: str) -> Page:
-    """Return a form that calls a method with one field, and leads back to the page above it."""
+def _button(path: str, request: type[Disconnect | Forget | Trust], field: str) -> Page:
+    """Return a form that sends a request with one field, and leads back to the page above it."""
 
     async def press(visit: OwnVisit) -> Answer:
-        await OfflineClient(visit.service).call(method, visit.form.get(field, ""))
+        await request(visit.form.get(field, "")).call(OfflineClient(visit.service))
         return Moved(path.rpartition("/")[0])
 
     return Page(path, press, "POST")
@@ -27,7 +29,7 @@ _WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
 
 _EVERYDAY_PAGES = everyday(
     Page("/network", network.show_network),
-    _button("/network/disconnect", "conn.disconnect", "peer"),
+    _button("/network/disconnect", Disconnect, "peer"),
     Page("/guide", status.show_guide),
     Page("/publishing", status.show_publishing),
     Page("/settings", settings.show_settings),
@@ -42,7 +44,7 @@ PAGES = (
     *_EVERYDAY_PAGES,
     *desktop.PAGES,
     *(page for feature in load_features() for page in feature.pages),
-    _button("/network/forget", "conn.forget", "address"),
+    _button("/network/forget", Forget, "address"),
     Page("/network/lan", network.allow_lan, "POST"),
     Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/publishing", status.allow_publishing, "POST"),
@@ -54,7 +56,7 @@ PAGES = (
     *(Page(f"/subscribe{path}", show_subscription) for path in _WITH_ATOM),
     *(Page(f"/atom{path}", send_atom, is_feed=True) for path in _WITH_ATOM),
     Page("/atom/blob/{blob}", data.send_feed_blob, is_feed=True),
-    _button("/status/trust", "lichen.trust", "peer"),
+    _button("/status/trust", Trust, "peer"),
 )
 WATCHES = everyday(
     Watch("web.network", network.watch_network, is_polled=True),
@@ -85,7 +87,7 @@ WEB_APP = App(
     ),
 )
 TAKEN = (
-    (METHOD, "web.open"),
+    (METHOD, OpenWeb.METHOD),
     (METHOD, "web.deviceStatus"),
     (METHOD, "web.deviceListener"),
     (METHOD, "web.pairDevice"),

@@ -8,13 +8,12 @@ from pathlib import Path
 
 import click
 
+from lichen.api.requests.blobs import AddFile, BlobQuota, PinBlob
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.files import atomic_file, refuse_existing
-from lichen.cli.members import number_member
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id
@@ -52,9 +51,9 @@ async def add_command(session: Session, file: str) -> None:
 async def _add(session: Session, file: Path) -> None:
     path = absolute_path(file, must_exist=True)
     async with session.client() as client:
-        blob = await client.call("blobs.addFile", {"path": path})
+        blob = await AddFile(path).call(client)
         size = await client.call("blobs.size", blob)
-    session.out.value({"id": blob, "size": size}, str(blob))
+    session.out.value({"id": blob, "size": size}, blob)
 
 
 @command(
@@ -160,7 +159,7 @@ async def has_command(session: Session, blob: str) -> int:
 async def pin_command(session: Session, blob: str, is_end: bool) -> None:
     """Never delete a blob to make room for others."""
     found = _parse_blob(blob)
-    is_pinned = await session.call("blobs.pin", {"id": found, "isPinned": not is_end})
+    is_pinned = await session.ask(PinBlob(found, is_pinned=not is_end))
     words = _("The blob is pinned.") if is_pinned else _("The blob is no longer pinned.")
     session.out.value({"id": found, "isPinned": is_pinned}, words)
 
@@ -181,8 +180,7 @@ async def room_command(session: Session, quota: float | None) -> None:
     When it is full, blobs of the people farthest from you are deleted first. Your own and pinned
     ones are never deleted, nor are private ones that you opened or got from people you follow.
     """
-    asked: dict[str, JsonValue] = {} if quota is None else {"quota": int(quota * 10**9)}
-    usage = await session.call("blobs.room", asked)
+    usage = await session.ask(BlobQuota(None if quota is None else int(quota * 10**9)))
     kinds = {
         "own": _("Yours"),
         "pinned": _("Pinned"),
@@ -193,13 +191,13 @@ async def room_command(session: Session, quota: float | None) -> None:
     }
     lines = [
         _("{taken} of {quota} taken").format(
-            taken=WORDS.size(int(number_member(usage, "total"))),
-            quota=WORDS.size(int(number_member(usage, "quota"))),
+            taken=WORDS.size(usage.total),
+            quota=WORDS.size(usage.quota),
         )
     ]
     for kind, label in kinds.items():
-        if size := int(number_member(usage, "kinds", kind, "size")):
-            lines.append(f"  {label}: {WORDS.size(size)}")
+        if (used := usage.kinds.get(kind)) and used.size:
+            lines.append(f"  {label}: {WORDS.size(used.size)}")
     session.out.value(usage, "\n".join(lines))
 
 

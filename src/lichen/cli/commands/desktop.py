@@ -66,11 +66,9 @@ def status_command(session: Session) -> None:
 
 def _show(session: Session) -> None:
     autostart, entry = _autostart(session), entry_for(session.home.directory)
-    is_in_menu, at_login, log = (
-        autostart.is_in_menu(),
-        autostart.state() == "on",
-        log_path(entry.name),
-    )
+    is_in_menu = autostart.is_in_menu()
+    at_login = autostart.state() == "on"
+    log = log_path(entry.name)
     lines = [
         _("{title} is in the applications menu: {path}").format(title=entry.title, path=entry.path)
         if is_in_menu

@@ -4,13 +4,12 @@ import asyncio
 
 import click
 
+from lichen.api.requests.health import GetHealth, Health
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
-from lichen.cli.members import text_member
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.session import Session
 from lichen.cli.words import _
-from lichen.feed.canonical import JsonValue
 
 ANSWER_S_MAX = 20
 """A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
@@ -29,19 +28,18 @@ async def health_command(session: Session, ready: bool) -> int:
     The exit code is 0 only for ok. Paused: the data folder is a copy, or your feed is forked. For
     causes and remedies, run lichen doctor.
     """
-    answer = await _ask(session, ready=ready, warns=True)
-    status = text_member(answer, "status")
-    session.out.value(answer, status)
-    warn_if_paused(session.out, answer)
-    return _EXITS.get(status, Exit.FAILED)
+    health = await _ask(session, ready=ready, warns=True) or Health("unreachable")
+    session.out.value(health, health.status)
+    warn_if_paused(session.out, health.paused)
+    return _EXITS.get(health.status, Exit.FAILED)
 
 
 async def is_peer_reachable(session: Session) -> bool:
     """Return whether a running peer answers, without opening the data directory."""
-    return text_member(await _ask(session, ready=False), "status") != "unreachable"
+    return await _ask(session, ready=False) is not None
 
 
-async def _ask(session: Session, *, ready: bool, warns: bool = False) -> JsonValue:
+async def _ask(session: Session, *, ready: bool, warns: bool = False) -> Health | None:
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     try:
@@ -50,7 +48,6 @@ async def _ask(session: Session, *, ready: bool, warns: bool = False) -> JsonVal
             running_peer(session.home) as peer,
             session.checking(peer if warns else None),
         ):
-            answer = await peer.call("lichen.health", {"ready": ready}) if peer else None
+            return await GetHealth(ready=ready).call(peer) if peer else None
     except TimeoutError:
-        answer = None
-    return answer or {"status": "unreachable"}
+        return None

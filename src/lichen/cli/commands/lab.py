@@ -23,7 +23,6 @@ from lichen.cli.commands.lab_runs import (
     require_libraries,
 )
 from lichen.cli.exits import Exit
-from lichen.cli.members import with_counts
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
@@ -156,8 +155,9 @@ def _show_pace(out: Output, run: Run, lasted_s: float) -> None:
     count = sum(events for events in counts if isinstance(events, int))
     if count:
         words = _("{count} gossip events processed in {seconds} s on one core: {pace} per second")
-        numbers: JsonValue = {"count": count, "pace": round(count / lasted_s)}
-        out.info(with_counts(words, numbers, seconds=WORDS.number(round(lasted_s, 1))))
+        seconds = WORDS.number(round(lasted_s, 1))
+        pace = WORDS.number(round(count / lasted_s))
+        out.info(words.format(count=WORDS.number(count), seconds=seconds, pace=pace))
 
 
 def write_report_of(out: Output, path: Path, runs: Sequence[Run]) -> None:
@@ -543,9 +543,9 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
         ) from error
     except OSError as error:
         raise cannot_write(out, error) from error
-    path, counts = out / "corpus.jsonl.gz", {"count": messages, "authors": authors}
-    text = with_counts(
-        _("{count} messages of {authors} people written to {path}"), {**counts}, path=path
+    path = out / "corpus.jsonl.gz"
+    text = _("{count} messages of {authors} people written to {path}").format(
+        count=WORDS.number(messages), authors=WORDS.number(authors), path=path
     )
     session.out.value({"folder": str(out), **msgspec.to_builtins(summary)}, text)
     session.out.info(_("Next: lichen import {path}").format(path=path))

@@ -16,10 +16,9 @@ from lichen.cli.commands.lab_runs import (
     require_libraries,
 )
 from lichen.cli.exits import Exit
-from lichen.cli.members import with_counts
 from lichen.cli.output import Output
 from lichen.cli.session import Session
-from lichen.cli.words import _
+from lichen.cli.words import WORDS, _
 from lichen.lab.failures import NAMES
 from lichen.node.errors import cannot_write
 from lichen.research.experiments.experiment import parse_seeds
@@ -100,9 +99,10 @@ def _show(out: Output, row: "Row") -> None:
     if out.is_json:
         out.line_of_json(row)
     else:
-        words = _("{title} (peers: {size}; seeds: {seeds})")
-        counts = with_counts(words, {"size": row.size, "seeds": len(row.seeds)}, title=row.title)
-        out.text(out.style(counts, "bold"))
+        words = _("{title} (peers: {size}; seeds: {seeds})").format(
+            title=row.title, size=WORDS.number(row.size), seeds=WORDS.number(len(row.seeds))
+        )
+        out.text(out.style(words, "bold"))
         verdicts = {True: _("pass"), False: _("FAIL"), None: "-"}
         header = [_("figure"), _("bound"), "Lichen", _("baseline"), _("pass")]
         out.table(header, [[*each.cells(), verdicts[each.passes]] for each in row.figures])

@@ -9,7 +9,6 @@ import click
 
 from lichen.cli.command import usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.members import with_counts
 from lichen.cli.output import Output
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
@@ -79,7 +78,9 @@ def progress_bar(out: Output, count: int, first: int) -> Callable[[int], None]:
             shown_at = now
             bar = ("#" * (BAR_CELLS * done // count)).ljust(BAR_CELLS, ".")
             left = WORDS.duration((now - started_at) / (done - first) * (count - done))
-            words = _("[{bar}] {done}/{count}, {left} left")
-            out.progress(with_counts(words, {"done": done, "count": count}, bar=bar, left=left))
+            words = _("[{bar}] {done}/{count}, {left} left").format(
+                bar=bar, done=WORDS.number(done), count=WORDS.number(count), left=left
+            )
+            out.progress(words)
 
     return show

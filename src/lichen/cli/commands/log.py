@@ -4,7 +4,9 @@ import asyncio
 from typing import TYPE_CHECKING
 
 import click
+from msgspec.structs import replace
 
+from lichen.api.requests.streams import LogStream
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
@@ -83,17 +85,12 @@ async def log_command(
                 _("No peer is running here, so nothing new can arrive."),
                 _("Run in another terminal: lichen start"),
             )
-        selection: dict[str, JsonValue] = {}
-        if author is not None:
-            selection["author"] = await resolve_id(client, author, FEED)
-        if type_name is not None:
-            selection["type"] = type_name
+        feed = None if author is None else await resolve_id(client, author, FEED)
+        selection = LogStream(type=type_name, author=feed, lt=before_ms)
         names = Names(client)
         if is_following:
             await _follow(session.out, client, names, selection, limit, since)
         else:
-            if before_ms is not None:
-                selection["lt"] = before_ms
             # Fetch one extra to find out whether there are more.
             found = await _newest(client, selection, limit + 1, since)
             shown = found[1:] if len(found) > limit else found
@@ -110,7 +107,7 @@ async def _follow(
     out: Output,
     client: "Client",
     names: Names,
-    selection: dict[str, JsonValue],
+    selection: LogStream,
     limit: int,
     since: Since,
 ) -> None:
@@ -136,15 +133,15 @@ async def _follow(
 
 
 async def _newest(
-    client: "Client", selection: dict[str, JsonValue], limit: int, since: Since
+    client: "Client", selection: LogStream, limit: int, since: Since
 ) -> list[JsonValue]:
     """Return the newest messages, oldest first."""
-    options = {**selection, "reverse": True, "limit": limit}
+    request = replace(selection, reverse=True, limit=limit)
     if since.ms is not None and limit:
         # A message's displayed time is never later than its receipt.
-        options = {**selection, "reverse": True, "gte": since.ms}
+        request = replace(selection, reverse=True, gte=since.ms)
     found = []
-    async for item in client.source("lichen.createLogStream", options):
+    async for item in request.stream(client):
         if since.includes(written_ms(item)):
             found.append(item)
             if since.ms is not None and len(found) == limit:
@@ -153,10 +150,10 @@ async def _newest(
 
 
 async def _listen(
-    client: "Client", selection: dict[str, JsonValue], arrivals: asyncio.Queue[JsonValue]
+    client: "Client", selection: LogStream, arrivals: asyncio.Queue[JsonValue]
 ) -> None:
-    options = {**selection, "live": True, "old": False}
-    async for item in client.source("lichen.createLogStream", options):
+    request = replace(selection, live=True, old=False)
+    async for item in request.stream(client):
         if member(item, "key") is not None:
             await arrivals.put(item)
 

@@ -2,9 +2,9 @@
 
 import click
 
+from lichen.api.requests.messages import AllowPrivateLink, PublishMany, Whoami
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.members import list_member, text_member
 from lichen.cli.publishing import dry_run_option, encoding_option, read_stdin, report_published
 from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session
@@ -40,15 +40,15 @@ async def publish_command(session: Session, encoding: str | None, is_dry_run: bo
     if is_dry_run:
         await _check_keys(session, contents)
         is_sealed = any(map(is_private, contents))
-        own = FeedId(text_member(await session.call("whoami"), "id")) if is_sealed else None
+        own = (await session.ask(Whoami())).id if is_sealed else None
         for number, content in enumerate(contents, start=1):
             _check(number, content, own)
             report_published(session.out, {"content": content, "published": False}, "")
         return
     with offer_retry(session, "publish", piped=text.rstrip()):
-        published = await session.call("lichen.publishMany", list(contents))
-    for item in list_member(published):
-        session.out.value(item, text_member(item, "key"))
+        published = await session.ask(PublishMany(contents))
+    for item in published:
+        session.out.value(item, item.key)
     session.out.info(
         ngettext("Published {count} message.", "Published {count} messages.", len(contents)).format(
             count=WORDS.number(len(contents))
@@ -67,7 +67,7 @@ async def allow_private_link_command(session: Session, undo: bool) -> None:
     Such a link contains the key, so everybody who reads it can open the file. This cannot be taken
     back once it is published. The permission ends after that message, or after ten minutes.
     """
-    is_allowed = await session.call("lichen.allowPrivateLink", not undo)
+    is_allowed = await session.ask(AllowPrivateLink(on=not undo))
     session.out.value(
         {"isAllowed": is_allowed},
         _("One public message may contain a private link, within ten minutes.")
@@ -77,7 +77,7 @@ async def allow_private_link_command(session: Session, undo: bool) -> None:
 
 
 async def _check_keys(session: Session, contents: list[JsonValue]) -> None:
-    if any(map(reveals_key, contents)) and not await session.call("lichen.allowPrivateLink"):
+    if any(map(reveals_key, contents)) and not await session.ask(AllowPrivateLink()):
         from lichen.node.runtime.key_guard import KeyRefused  # noqa: PLC0415 (slow, and rarely needed)
 
         raise KeyRefused

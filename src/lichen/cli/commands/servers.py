@@ -40,8 +40,12 @@ if TYPE_CHECKING:
 
 HOME = [each for each in settings.COMMON if each.name == "home"]
 EXITS = (
-    *(Exit.NOT_FOUND, Exit.REFUSED, Exit.LIMIT, Exit.NO_IDENTITY),
-    *(Exit.NOT_INSTALLED, Exit.DAMAGED),
+    Exit.NOT_FOUND,
+    Exit.REFUSED,
+    Exit.LIMIT,
+    Exit.NO_IDENTITY,
+    Exit.NOT_INSTALLED,
+    Exit.DAMAGED,
 )
 _Row = TypeVar("_Row", bound=msgspec.Struct)
 
@@ -425,9 +429,19 @@ def aliases_command(session: Session, revoke: str | None) -> None:
 
 
 _COMMANDS = (
-    *(start_command, status_command, set_command, notice_command, admin_command),
-    *(invite_command, invites_command, members_command, add_command, remove_command),
-    *(ban_command, unban_command, bans_command),
+    start_command,
+    status_command,
+    set_command,
+    notice_command,
+    admin_command,
+    invite_command,
+    invites_command,
+    members_command,
+    add_command,
+    remove_command,
+    ban_command,
+    unban_command,
+    bans_command,
 )
 pub_command = _server_group(
     "pub", _("Run a pub, which stores its members' messages."), _COMMANDS, without=ROOM_SETTINGS

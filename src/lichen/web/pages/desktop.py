@@ -8,6 +8,7 @@ import asyncio
 from urllib.parse import urlencode
 
 from lichen.api.client import OfflineClient
+from lichen.api.requests.health import Stop
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.feed.refs import RefError
 from lichen.feed.uris import KeyUri, from_uri, parse_uri
@@ -45,7 +46,7 @@ async def quit_lichen(visit: OwnVisit) -> Answer:
     """Stop the peer, and say how to start it again."""
     autostart = visit.service.autostart
     is_in_menu = autostart is not None and await asyncio.to_thread(autostart.is_in_menu)
-    await OfflineClient(visit.service).call("lichen.stop")
+    await Stop().call(OfflineClient(visit.service))
     directory = visit.service.home.directory
     home = [] if name_for(directory) == "lichen" else ["--home", str(directory)]
     command = shell.join(["lichen", "start", "--open", *home])

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 import msgspec
 
 from lichen.api.client import OfflineClient
+from lichen.api.requests.connections import SetLan
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink
 from lichen.features.invites.join import joined_in, outcome
 from lichen.features.invites.service import REASONS, Attendant, attendants_of, room_state
@@ -305,7 +306,7 @@ async def watch_sync(visit: OwnVisit) -> JsonValue:
 
 async def allow_lan(visit: OwnVisit) -> Answer:
     """Set whether this peer is visible on the local network."""
-    await OfflineClient(visit.service).call("lichen.lan", visit.form.get("lan", ""))
+    await SetLan(visit.form.get("lan", "")).call(OfflineClient(visit.service))
     return Moved(back_of(visit))
 
 

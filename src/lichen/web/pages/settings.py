@@ -4,6 +4,8 @@ Each form changes one thing: the fields that are present are saved, and the othe
 """
 
 from lichen.api.client import OfflineClient
+from lichen.api.requests.blobs import BlobQuota
+from lichen.api.requests.connections import SetLan
 from lichen.features.recovery.backups import Backups
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
@@ -24,7 +26,7 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
     """Show all settings with their values."""
     service, local = visit.service, visit.service.store.local
     sessions = local.setting(SESSIONS_SETTING)
-    usage = await OfflineClient(service).call("blobs.room")
+    usage = await BlobQuota().call(OfflineClient(service))
     proxy = service.route.proxy
     problem = None if proxy is None else await find_problem(proxy)
     return Shown(
@@ -63,13 +65,13 @@ async def save_settings(visit: OwnVisit) -> Answer:
     if "hops" in form:
         service.set_hops(_parse_hops(form["hops"]))
     if "lan" in form:
-        await OfflineClient(service).call("lichen.lan", form["lan"])
+        await SetLan(form["lan"]).call(OfflineClient(service))
     if form.get("strangers") in {"on", "off"}:
         service.candidates.set_strangers(form["strangers"] == "on")
     if "quota" in form:
         quota = form["quota"]
         is_number = quota.isascii() and quota.isdigit() and len(quota) < QUOTA_DIGITS_MAX
-        await OfflineClient(service).call("blobs.room", {"quota": int(quota) if is_number else 0})
+        await BlobQuota(int(quota) if is_number else 0).call(OfflineClient(service))
     saved = await save_look(visit)
     if "proxy" in form:
         try:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from lichen.api.requests.web import OpenWeb
 from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
-from lichen.cli.members import text_member
 from lichen.cli.session import Session
 from lichen.cli.web_client import web_client
 from lichen.cli.words import _
@@ -52,12 +52,11 @@ async def open_command(session: Session, is_printed: bool) -> None:
 async def open_web_app(session: Session, link: str = "", *, is_printed: bool = False) -> None:
     """Sign the browser in, and lead it to Home or to an ``ssb:`` link. Raises ApiError."""
     async with web_client(session) as client:
-        answer = await client.call("web.open", {"link": link})
-        url = text_member(answer, "url")
+        login = await OpenWeb(link).call(client)
         if is_printed or session.out.is_json:
-            session.out.value(answer, url)
+            session.out.value(login, login.url)
             return
-        if await asyncio.to_thread(open_file, Path(text_member(answer, "file"))):
+        if await asyncio.to_thread(open_file, Path(login.file)):
             session.out.info(_("Opened in your browser."))
             return
     raise ApiError(

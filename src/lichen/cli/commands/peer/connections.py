@@ -1,20 +1,20 @@
 """Commands that find, list and configure connections to other peers."""
 
 import click
+import msgspec
 
+from lichen.api.requests import connections as api
 from lichen.cli.command import DATA_EXITS, command
-from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.members import count_member, list_member, member, number_member, text_member
+from lichen.cli.ids import FEED, Names
+from lichen.cli.notices import translated
 from lichen.cli.output import Output
 from lichen.cli.rendering import describe_failure
+from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _, ngettext
-from lichen.feed.canonical import JsonValue
-from lichen.words import parse_phrase
 
 _MODE_WORDS = {
     "announce": _("You can see peers on the local network, and they can see you."),
@@ -38,19 +38,27 @@ async def peers_command(session: Session, *, why: bool = False) -> None:
         await _explain_peers(session)
         return
 
-    def row(peer: JsonValue, names: Names) -> list[str]:
+    def cells(peer: api.ConnectedPeer, names: Names) -> list[str]:
         return [
-            names.name(text_member(peer, "peer")),
-            _("outgoing") if member(peer, "is_client") else _("incoming"),
-            count_member(peer, "messages_received"),
-            count_member(peer, "messages_sent"),
-            text_member(peer, "address"),
+            names.name(peer.peer),
+            _("outgoing") if peer.is_client else _("incoming"),
+            WORDS.number(peer.messages_received),
+            WORDS.number(peer.messages_sent),
+            peer.address,
         ]
 
     header = [_("PEER"), _("DIRECTION"), _("RECEIVED"), _("SENT"), _("ADDRESS")]
     next_step = _("Next: {command}").format(command="lichen connect ADDRESS")
     empty = _("No connected peers.") + " " + next_step
-    await list_rows(session, "conn.peers", header=header, row=row, empty=empty, needs_peer=True)
+    await print_rows(
+        session,
+        api.ListPeers(),
+        header=header,
+        cells=cells,
+        person=lambda row: row.peer,
+        empty=empty,
+        needs_peer=True,
+    )
 
 
 @command(
@@ -68,10 +76,9 @@ async def connect_command(session: Session, address: str) -> None:
     The address is the one that the other peer prints: host, port and id. You exchange the messages
     of people whom you, or people you follow, follow.
     """
-    answer = await session.call("conn.connect", address)
-    peer = text_member(answer, "peer")
-    session.out.value(answer, peer)
-    session.out.info(_("Connected. Next: lichen follow {peer}").format(peer=peer))
+    answer = await session.ask(api.Connect(address))
+    session.out.value(answer, answer.peer)
+    session.out.info(_("Connected. Next: lichen follow {peer}").format(peer=answer.peer))
 
 
 @command(
@@ -86,10 +93,8 @@ async def trust_command(session: Session, who: str) -> None:
     Since then, everything it sends is fully checked before it is shown. Once the problem there is
     fixed, this only costs time. lichen doctor lists the distrusted peers.
     """
-    async with session.client() as client:
-        peer = await resolve_id(client, who, FEED)
-        answer = await client.call("lichen.trust", peer)
-    session.out.value(answer, text_member(answer, "peer"))
+    answer = await session.ask(api.Trust(who), peer=FEED)
+    session.out.value(answer, answer.peer)
     session.out.info(_("The peer is trusted again."))
 
 
@@ -100,7 +105,7 @@ async def hops_command(session: Session, number: int | None) -> None:
 
     0: only your own; 1: those you follow; 2: also those whom they follow; and so on.
     """
-    answer = await session.call("lichen.setHops", *([] if number is None else [number]))
+    answer = await session.ask(api.SetHops(number))
     session.reconfigure("hops", number)
     session.out.value({"hops": answer}, str(answer))
 
@@ -113,18 +118,24 @@ async def nearby_command(session: Session) -> None:
     the peer itself announced the address; otherwise, anybody could have done so.
     """
 
-    def row(each: JsonValue, names: Names) -> list[str]:
+    def cells(each: api.NearbyPeer, names: Names) -> list[str]:
         return [
-            names.name(text_member(each, "peer")),
-            _("yes") if member(each, "is_verified") else _("no"),
-            _seconds_ago(number_member(each, "seen_s_ago")),
-            text_member(each, "address"),
+            names.name(each.peer),
+            _("yes") if each.is_verified else _("no"),
+            _seconds_ago(each.seen_s_ago),
+            each.address,
         ]
 
     header = [_("PEER"), _("SIGNED"), _("SEEN"), _("ADDRESS")]
     empty = _("No peers found nearby.") + " " + _("Next: {command}").format(command="lichen lan")
-    if await list_rows(
-        session, "lichen.nearby", header=header, row=row, empty=empty, needs_peer=True
+    if await print_rows(
+        session,
+        api.ListNearby(),
+        header=header,
+        cells=cells,
+        person=lambda row: row.peer,
+        empty=empty,
+        needs_peer=True,
     ):
         session.out.info(_("Next: {command}").format(command="lichen connect ADDRESS"))
 
@@ -144,35 +155,41 @@ async def lan_command(session: Session, mode: str | None) -> None:
     neither.
     """
     async with session.client() as client:
-        answer = await client.call("lichen.lan", *([] if mode is None else [LAN_MODES[mode]]))
+        answer = await api.SetLan(None if mode is None else LAN_MODES[mode]).call(client)
     session.reconfigure("lan", mode)
-    session.out.value(answer, str(_MODE_WORDS.get(text_member(answer, "mode"), "")))
+    session.out.value(answer, str(_MODE_WORDS.get(answer.mode, "")))
     if not client.is_live:
         session.out.info(_("No peer is running here; this takes effect at the next start."))
-    for problem in list_member(answer, "problems"):
-        session.out.warning(str(problem))
+    for problem in answer.problems:
+        session.out.warning(problem)
 
 
 @command("addresses", examples=("lichen addresses", "lichen addresses --json | jq -r .address"))
 async def addresses_command(session: Session) -> None:
     """List the known addresses of peers and their state. With --json, one per line."""
 
-    def row(each: JsonValue, names: Names) -> list[str]:
-        name = names.name(text_member(each, "peer"))
-        return [name, text_member(each, "source"), _state_words(each), text_member(each, "address")]
+    def cells(each: api.KnownAddress, names: Names) -> list[str]:
+        name = names.name(each.peer)
+        return [name, each.source, _state_words(each), each.address]
 
     header = [_("PEER"), _("SOURCE"), _("STATE"), _("ADDRESS")]
     empty = _("No known addresses. Next: {command}").format(command="lichen connect ADDRESS")
-    await list_rows(session, "conn.addresses", header=header, row=row, empty=empty)
+    await print_rows(
+        session,
+        api.ListAddresses(),
+        header=header,
+        cells=cells,
+        person=lambda row: row.peer,
+        empty=empty,
+    )
 
 
-def _state_words(address: JsonValue) -> str:
-    why = describe_failure(text_member(address, "last_error"))
-    due_s = member(address, "next_in_s")
-    if member(address, "is_dialling"):
+def _state_words(address: api.KnownAddress) -> str:
+    why = describe_failure(address.last_error or "")
+    if address.is_dialling:
         state = _("connecting")
-    elif isinstance(due_s, int | float):
-        state = _("next attempt in {seconds} s").format(seconds=int(due_s))
+    elif address.next_in_s is not None:
+        state = _("next attempt in {seconds} s").format(seconds=int(address.next_in_s))
     else:
         state = _("not retried") if why else _("good")
     return f"{state}: {why}" if why else state
@@ -190,10 +207,8 @@ async def disconnect_command(session: Session, peer: str) -> None:
     Your peer does not reconnect to it until you run lichen connect or restart your peer. The other
     peer can still connect to you; to prevent that for good, block it.
     """
-    async with session.client() as client:
-        feed = await resolve_id(client, peer, FEED)
-        answer = await client.call("conn.disconnect", feed)
-    session.out.value(answer, text_member(answer, "peer"))
+    answer = await session.ask(api.Disconnect(peer), peer=FEED)
+    session.out.value(answer, answer.peer)
 
 
 @command(
@@ -206,55 +221,49 @@ async def disconnect_command(session: Session, peer: str) -> None:
 @click.argument("address")
 async def forget_command(session: Session, address: str) -> None:
     """Remove an address from the address book. An open connection to it stays open."""
-    answer = await session.call("conn.forget", address)
-    session.out.value(answer, text_member(answer, "address"))
+    answer = await session.ask(api.Forget(address))
+    session.out.value(answer, answer.address)
 
 
 async def _explain_peers(session: Session) -> None:
     """Print each connection and each candidate with its reason."""
     out = session.out
     async with session.client() as client:
-        answer = await client.call("lichen.why")
-        links, candidates = list_member(answer, "links"), list_member(answer, "candidates")
+        answer = await api.ExplainPeers().call(client)
+        links, candidates = answer.links, answer.candidates
         if out.is_json:
             for each in (*links, *candidates):
-                assert isinstance(each, dict), "a choice is an object"
-                out.line_of_json({name: each[name] for name in each if name != "phrases"})
+                members = msgspec.structs.asdict(each)
+                del members["phrases"]
+                out.line_of_json(members)
             return
         if not client.is_live:
             out.info(_("No peer is running here. Next: lichen start"))
             return
         names = Names(client)
-        await names.learn(text_member(each, "peer") for each in (*links, *candidates))
+        await names.learn(each.peer for each in (*links, *candidates))
     for title, choices in ((_("Current connections"), links), (_("Not connected"), candidates)):
         if choices:
             out.text(out.style(title, "bold"))
             for each in choices:
                 _explain(out, each, names)
             out.text("")
-    for phrase in list_member(answer, "phrases"):
-        out.text(_translate(phrase))
+    for phrase in answer.phrases:
+        out.text(translated(phrase))
 
 
-def _translate(phrase: JsonValue) -> str:
-    return WORDS.translate(parse_phrase(phrase) or "")
-
-
-def _explain(out: Output, choice: JsonValue, names: Names) -> None:
-    reason, *carried = map(_translate, list_member(choice, "phrases", "words"))
-    if member(choice, "why") == "failed" and (error := text_member(choice, "last_error")):
+def _explain(out: Output, choice: api.ExplainedChoice, names: Names) -> None:
+    reason, *carried = map(translated, choice.phrases.words)
+    if choice.why == "failed" and (error := choice.last_error):
         reason = _("Not connected: {reason}.").format(reason=describe_failure(error))
-    due_s = member(choice, "next_in_s")
-    if member(choice, "is_connected"):
-        reason += " " + _("New messages: {count}.").format(count=count_member(choice, "brought"))
-    elif isinstance(due_s, int | float) and due_s:
+    if choice.is_connected:
+        reason += " " + _("New messages: {count}.").format(count=WORDS.number(choice.brought))
+    elif due_s := choice.next_in_s:
         reason += " " + _("Next attempt in {time}.").format(time=WORDS.duration(max(due_s, 1)))
-    name, met = (
-        names.name(text_member(choice, "peer")),
-        _translate(member(choice, "phrases", "met")),
-    )
+    name = names.name(choice.peer)
+    met = translated(choice.phrases.met)
     out.text(f"  {safe_line(name)}  {out.style(met, 'dim')}")
-    for line in filter(None, (reason, " ".join(carried), text_member(choice, "address"))):
+    for line in filter(None, (reason, " ".join(carried), choice.address)):
         out.text(f"    {safe_line(line)}")
 
 
@@ -271,10 +280,11 @@ async def metered_command(session: Session, mode: str | None) -> None:
     On a metered connection your peer keeps fewer neighbours. That saves data, and new messages take
     a little longer.
     """
-    answer = await session.call("lichen.metered", *([] if mode is None else [mode == "on"]))
-    session.reconfigure("metered", None if mode is None else mode == "on")
-    session.out.value(answer, "on" if member(answer, "is_metered") else "off")
-    most = count_member(answer, "dialled_max")
+    is_metered = None if mode is None else mode == "on"
+    answer = await session.ask(api.SetMetered(is_metered))
+    session.reconfigure("metered", is_metered)
+    session.out.value(answer, "on" if answer.is_metered else "off")
+    most = WORDS.number(answer.dialled_max)
     session.out.info(_("Lichen chooses up to {most} outgoing connections.").format(most=most))
 
 
@@ -295,9 +305,9 @@ async def proxy_command(session: Session, address: str | None) -> None:
     is not announced on the local network. Onion addresses need Tor as the proxy, or lichen reach
     onion.
     """
-    answer = await session.call("lichen.proxy", *([] if address is None else [address]))
+    answer = await session.ask(api.SetProxy(address))
     session.reconfigure("proxy", address)
-    proxy, problem = text_member(answer, "proxy"), text_member(answer, "problem")
+    proxy, problem = answer.proxy, answer.problem
     session.out.value(answer, proxy or "off")
     if problem:
         words = _("Nobody can be dialled: {reason}.").format(reason=describe_failure(problem))

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from lichen.cli import settings
 from lichen.cli.exits import Exit
-from lichen.cli.members import member, number_member
 from lichen.cli.session import Session, warn_of_new_identity
+from lichen.cli.web_client import has_web_app
 from lichen.cli.words import _
 from lichen.node.errors import EXIT_CODES, ApiError
 from lichen.node.runtime.autostart import job_for
@@ -59,6 +59,7 @@ async def start_peer(session: Session) -> None:
 
 async def _is_ready(session: Session) -> bool | None:
     """Return whether the peer has finished starting, or None if none answers."""
+    from lichen.api.requests.status import GetStatus  # noqa: PLC0415 (not for --help)
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     wants_web = session.given().get("web", True)
@@ -66,9 +67,10 @@ async def _is_ready(session: Session) -> bool | None:
         async with running_peer(session.home) as peer:
             if peer is None:
                 return None
-            if not wants_web or member(await peer.call("manifest"), "web"):
+            if not wants_web or await has_web_app(peer):
                 return True
-            return time.time() - number_member(await peer.call("status"), "startedAt") > WEB_S_MAX
+            status = await GetStatus().call(peer)
+            return time.time() - status.started_at > WEB_S_MAX
     return None
 
 
@@ -83,6 +85,6 @@ def _failure(code: int, output: str) -> ApiError:
     """Return the error for a peer that has ended, with what it printed besides log entries."""
     lines = dict.fromkeys(line for line in output.splitlines() if not line.startswith("timestamp="))
     slug = next((slug for slug, each in EXIT_CODES.items() if each == code), Exit.FAILED.slug)
-    reason = "\n".join([*lines][-REASON_LINES_MAX:])
+    reason = "\n".join(list(lines)[-REASON_LINES_MAX:])
     silent = _("It ended with exit code {code}. For details, run: lichen start").format(code=code)
     return ApiError(slug, _("Lichen could not start."), reason or silent)

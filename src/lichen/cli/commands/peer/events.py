@@ -4,15 +4,12 @@ import asyncio
 import time
 from typing import TYPE_CHECKING
 
-import msgspec
-
 from lichen.cli.ids import Names
-from lichen.cli.members import member, number_member, text_member
+from lichen.cli.members import text_member
 from lichen.cli.output import Output, json_line, text_line
 from lichen.cli.rendering import describe_failure, feeds_to_name, summarize_message, text_preview
 from lichen.cli.terminal import safe_line, short_id
 from lichen.cli.words import WORDS, _, ngettext
-from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
@@ -43,7 +40,7 @@ class EventPrinter:
 
     def __init__(self, out: Output) -> None:
         self._out = out
-        self._waiting: asyncio.Queue[JsonValue] = asyncio.Queue(WAITING_MAX)
+        self._waiting: asyncio.Queue[Notice] = asyncio.Queue(WAITING_MAX)
         self._counter = _MessageCounter()
         self._dropped = 0
         self._is_closed = False
@@ -53,7 +50,7 @@ class EventPrinter:
         if self._is_closed or (self._out.is_quiet and notice.topic not in WARNINGS):
             return
         try:
-            self._waiting.put_nowait(msgspec.to_builtins(notice))
+            self._waiting.put_nowait(notice)
         except asyncio.QueueFull:
             self._dropped += 1
 
@@ -84,27 +81,27 @@ class EventPrinter:
                 continue
             await self._print_notice(client, notice, names)
 
-    async def _print_notice(self, client: "Client", notice: JsonValue, names: Names) -> None:
-        if text_member(notice, "topic") == "messages":
+    async def _print_notice(self, client: "Client", notice: "Notice | None", names: Names) -> None:
+        if notice is not None and notice.topic == "messages":
             self._counter.add(notice, time.monotonic())
             notice = None
         summary = self._counter.sum(time.monotonic())
         if summary:
             await names.learn([summary[0]] if summary[0] else [])
             await self._line(_sum_words(*summary, names))
-        if text_member(notice, "topic") == "introduced":
-            names.forget(text_member(notice, "peer"))
         # These are for pages and programs.
         unprinted = {"room", "invite", "address-added", "address-removed", "reach"}
-        if notice is None or text_member(notice, "topic") in unprinted:
+        if notice is None or notice.topic in unprinted:
             return
-        if text_member(notice, "topic") == "message":
+        if notice.topic == "introduced" and notice.peer:
+            names.forget(notice.peer)
+        if notice.topic == "message":
             words = await _message_words(client, notice, names)
-            if member(notice, "audited") is False:
+            if not notice.audited:
                 words += "  " + self._out.style(_("not checked yet"), "dim")
             await self._line(words)
             return
-        await names.learn(filter(None, _named_in(notice)))
+        await names.learn(filter(None, (notice.peer, notice.feed)))
         await self._line(format_notice(notice, names))
 
     async def _line(self, words: str) -> None:
@@ -124,12 +121,12 @@ class _MessageCounter:
         self._started_at = 0.0
         self._last = 0.0
 
-    def add(self, notice: JsonValue, now: float) -> None:
+    def add(self, notice: "Notice", now: float) -> None:
         """Count the messages of one batch."""
         if self.count == 0:
             self._started_at = now if now - self._last > SUM_S else self._last
-        self.count += int(number_member(notice, "count"))
-        self._peer = text_member(notice, "peer")
+        self.count += notice.count
+        self._peer = notice.peer or ""
 
     def sum(self, now: float) -> tuple[str, int, float] | None:
         """Return peer, count and rate once a second has passed, and reset the count."""
@@ -152,10 +149,11 @@ def _sum_words(peer: str, count: int, rate: float, names: Names) -> str:
     )
 
 
-def format_notice(notice: JsonValue, names: Names) -> str:
+def format_notice(notice: "Notice", names: Names) -> str:
     """Return the line for one notice."""
-    topic, detail = text_member(notice, "topic"), text_member(notice, "detail")
-    peer, feed = (ref and names.name(ref) for ref in _named_in(notice))
+    topic, detail = notice.topic, notice.detail
+    peer = names.name(notice.peer) if notice.peer else ""
+    feed = names.name(notice.feed) if notice.feed else ""
     line = _line_of(topic)
     if line is None:
         return "  ".join(filter(None, (topic, peer or feed, safe_line(detail, 100))))
@@ -164,39 +162,35 @@ def format_notice(notice: JsonValue, names: Names) -> str:
     return line.format(
         name=feed or peer,
         peer=peer,
-        sequence=int(number_member(notice, "sequence")),
+        sequence=notice.sequence,
         reason=safe_line(_reason(notice, topic), 400),
         address=safe_line(detail, 120),
         blob=short_id(detail),
     )
 
 
-def _named_in(notice: JsonValue) -> tuple[str, str]:
-    return text_member(notice, "peer"), text_member(notice, "feed")
-
-
-async def _message_words(client: "Client", notice: JsonValue, names: Names) -> str:
+async def _message_words(client: "Client", notice: "Notice", names: Names) -> str:
     """Return the author with the start of the text, or else the kind of message."""
-    feed = text_member(notice, "feed")
-    text = text_preview(text_member(notice, "text"), is_public=True)
+    feed = notice.feed or ""
+    text = text_preview(notice.text, is_public=True)
     if text:
         await names.learn([feed])
         return f"{names.name(feed)}: {text}"
-    item = await client.call("get", {"id": text_member(notice, "key"), "meta": True})
-    if text_member(notice, "type") == "about":
+    item = await client.call("get", {"id": notice.key, "meta": True})
+    if notice.type == "about":
         names.forget(text_member(item, "value", "content", "about"))
     await names.learn(feeds_to_name(item))
     return f"{names.name(feed)}: {summarize_message(item, names)}"
 
 
-def _reason(notice: JsonValue, topic: str) -> str:
+def _reason(notice: "Notice", topic: str) -> str:
     """Return the detail of a notice in the language of the terminal."""
-    detail = text_member(notice, "detail")
+    detail = notice.detail
     if topic == "disconnected":
         return describe_failure(detail) or _("no reason given")
     if topic == "refused":
         return _(detail)
-    return WORDS.translate(parse_phrase(member(notice, "phrase")) or detail)
+    return WORDS.translate(parse_phrase(notice.phrase) or detail)
 
 
 def _line_of(topic: str) -> str | None:

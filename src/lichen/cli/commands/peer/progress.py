@@ -4,8 +4,6 @@ import asyncio
 import time
 from typing import TYPE_CHECKING
 
-import msgspec
-
 from lichen.cli.notices import format_backlog, format_indexing
 from lichen.cli.output import Output, text_line
 from lichen.cli.words import _
@@ -33,13 +31,13 @@ def describe_progress(service: "Service") -> str:
     receiving, indexing = service.catching_up(), service.store.views.behind()
     checking = service.auditing()
     if receiving and receiving.behind >= BEHIND_MIN:
-        line, progress = _("Receiving: {progress}"), format_backlog(msgspec.to_builtins(receiving))
+        line, progress = _("Receiving: {progress}"), format_backlog(receiving)
     elif indexing and indexing.messages >= BEHIND_MIN:
         line = _("Still indexing: {progress}")
-        progress = format_indexing(msgspec.to_builtins(indexing))
+        progress = format_indexing(indexing)
     elif checking and checking.behind >= BEHIND_MIN:
         line = _("Checking signatures: {progress}")
-        progress = format_backlog(msgspec.to_builtins(checking))
+        progress = format_backlog(checking)
     else:
         return ""
     return line.format(progress=progress)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, cast
 import click
 import msgspec
 
+from lichen.api.requests.health import Pause
 from lichen.cli import settings
 from lichen.cli.command import command
 from lichen.cli.commands.peer.browser import open_file
@@ -28,7 +29,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import Autostart
-from lichen.node.values import pause_json
+from lichen.node.values import to_json
 from lichen.system.sockets import duplicate
 
 if TYPE_CHECKING:
@@ -221,8 +222,8 @@ async def _introduce(out: Output, service: "Service") -> None:
         from lichen.features.migration.commands.ssb_folder import warn_at_start  # noqa: PLC0415 (slow)
 
         warn_at_start(out, service)
-    pause = pause_json(service.store.pause)
-    warn_if_paused(out, {"paused": pause})
+    pause = Pause.of(service.store.pause)
+    warn_if_paused(out, pause)
     addresses = service.listeners.addresses() if service.listeners is not None else []
     if out.is_json:
         started: dict[str, JsonValue] = {
@@ -234,7 +235,7 @@ async def _introduce(out: Output, service: "Service") -> None:
             "lan": service.lan.mode,
             "proxy": service.route.shown,
             "ssbFolder": service.settings.ssb_folder,
-            "paused": pause,
+            "paused": to_json(pause),
         }
         await out.write_async(json_line(started))
         return

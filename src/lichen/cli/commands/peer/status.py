@@ -4,19 +4,19 @@ import re
 from pathlib import Path
 
 import click
+import msgspec
 
+from lichen.api.requests.messages import Whoami
+from lichen.api.requests.status import GetStatus, RunDoctor, Status
 from lichen.cli.command import command
 from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
-from lichen.cli.members import (
-    count_member,
-    list_member,
-    member,
-    number_member,
-    text_member,
-    with_counts,
+from lichen.cli.notices import (
+    format_backlog,
+    format_indexing,
+    publishing_words,
+    words_and_remedy,
 )
-from lichen.cli.notices import format_backlog, format_indexing, phrase_member, publishing_words
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.tree import broken_commands
@@ -24,7 +24,6 @@ from lichen.cli.words import WORDS, _, ngettext
 from lichen.features.maintenance.commands.storage import limited_words
 from lichen.features.reach.commands import print_rows, reach_rows
 from lichen.features.recovery.commands.backups import backup_words
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.system import shell
 from lichen.words import phrase_of
@@ -35,84 +34,85 @@ _VERDICT_STYLES = {"ok": "green", "warn": "yellow", "fail": "red"}
 @command("whoami", examples=("lichen whoami", "lichen whoami --json | jq -r .id"))
 async def whoami_command(session: Session) -> None:
     """Print your feed id. It is public: give it to people who want to follow you."""
-    answer = await session.call("whoami")
-    session.out.value(answer, text_member(answer, "id"))
+    owner = await session.ask(Whoami())
+    session.out.value(owner, owner.id)
 
 
 @command("status", examples=("lichen status", "lichen status --json | jq .messages"))
 async def status_command(session: Session) -> None:
     """Show a summary of identity, log, addresses and connections."""
     async with session.client() as client:
-        answer = await client.call("status")
+        status = await GetStatus().call(client)
         if session.out.is_json:
-            session.out.line_of_json(answer)
+            session.out.line_of_json(status)
             return
-        ways = await reach_rows(client, member(answer, "reach"))
-    print_rows(session.out, _status_rows(answer))
+        ways = await reach_rows(client, status.reach) if status.reach else []
+    print_rows(session.out, _status_rows(status))
     if ways:
         session.out.text("")
         print_rows(session.out, ways)
-    if not member(answer, "isRunning"):
+    if not status.is_running:
         session.out.info(_("No peer is running here. Next: lichen start"))
 
 
-def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
-    words = _("messages {messages}, feeds {feeds}, of your own {own}")
+def _status_rows(status: Status) -> list[tuple[str, str]]:
+    counts = _("messages {messages}, feeds {feeds}, of your own {own}").format(
+        messages=WORDS.number(status.messages),
+        feeds=WORDS.number(status.feeds),
+        own=WORDS.number(status.own_sequence),
+    )
     rows = [
-        (_("identity"), text_member(answer, "id")),
-        (_("directory"), text_member(answer, "directory")),
-        (_("log"), with_counts(words, answer, own=count_member(answer, "ownSequence"))),
-        (_("hops"), str(int(number_member(answer, "hops")))),
+        (_("identity"), status.id),
+        (_("directory"), status.directory),
+        (_("log"), counts),
+        (_("hops"), str(status.hops)),
     ]
-    if receiving := member(answer, "receiving"):
-        rows.append((_("received"), format_backlog(receiving)))
-    behind = member(answer, "folding")
-    if behind is not None:
-        rows.append((_("indexed"), format_indexing(behind)))
-    waiting = int(number_member(answer, "unaudited"))
-    if waiting:
-        rate = round(number_member(answer, "audit", "rate"))
+    if status.receiving:
+        rows.append((_("received"), format_backlog(status.receiving)))
+    if status.folding:
+        rows.append((_("indexed"), format_indexing(status.folding)))
+    if waiting := status.unaudited:
+        rate = round(status.audit.rate) if status.audit else 0
         words = ngettext(
             "{n} message still to be checked; {rate} per second",
             "{n} messages still to be checked; {rate} per second",
             waiting,
         )
         text = words.format(n=WORDS.number(waiting), rate=WORDS.number(rate))
-        if left_s := number_member(answer, "audit", "left_s"):
+        if status.audit and (left_s := status.audit.left_s):
             text += ". " + _("About {left} left.").format(left=WORDS.duration(left_s))
         rows.append((_("signatures"), text))
-    if doubted := list_member(answer, "distrustedPeers"):
+    if distrusted := status.distrusted_peers:
         words = ngettext(
             "{n} peer once sent messages with invalid signatures; everything it sends is now "
             "fully checked. What to do: lichen doctor",
             "{n} peers once sent messages with invalid signatures; everything they send is now "
             "fully checked. What to do: lichen doctor",
-            len(doubted),
+            len(distrusted),
         )
-        rows.append((_("distrusted"), words.format(n=WORDS.number(len(doubted)))))
-        rows += [("", str(peer)) for peer in doubted]
-    rows += [(_("address"), str(address)) for address in list_member(answer, "addresses")]
-    if member(answer, "proxy"):
-        rows.append((_("proxy"), text_member(answer, "proxy")))
-    if member(answer, "isRunning"):
-        count = len(list_member(answer, "network", "peers"))
+        rows.append((_("distrusted"), words.format(n=WORDS.number(len(distrusted)))))
+        rows += [("", peer) for peer in distrusted]
+    rows += [(_("address"), address) for address in status.addresses]
+    if status.proxy:
+        rows.append((_("proxy"), status.proxy))
+    if status.is_running:
+        count = len(status.network.peers)
         rows.append(
             (_("connected"), ngettext("{n} peer", "{n} peers", count).format(n=WORDS.number(count)))
         )
-    if member(answer, "writeTrouble"):
-        reason = WORDS.translate(phrase_of(text_member(answer, "writeTrouble", "reason")))
+    if status.write_trouble:
+        reason = WORDS.translate(phrase_of(status.write_trouble.reason))
         rows.append((_("disk"), _("cannot write to disk: {reason}").format(reason=reason)))
-    damage = text_member(answer, "damage")
-    if damage:
+    if damage := status.damage:
         words = _("damaged: {reason}. Repair it with: lichen fsck --heal")
         rows.append((_("disk"), words.format(reason=WORDS.translate(phrase_of(damage)))))
-    if publishing := publishing_words(answer):
+    if publishing := publishing_words(status):
         rows.append((_("publishing"), " ".join(publishing)))
-    if member(answer, "backups", "folder"):
-        rows.append((_("backup"), " ".join(backup_words(member(answer, "backups")))))
-    if limited := limited_words(answer):
+    if status.backups and status.backups.folder:
+        rows.append((_("backup"), " ".join(backup_words(status.backups))))
+    if limited := limited_words(status):
         rows.append((_("disk"), limited))
-    if forked := list_member(answer, "forkedFeeds"):
+    if forked := status.forked_feeds:
         words = ngettext(
             "{n} feed; new messages in it are not accepted",
             "{n} feeds; new messages in them are not accepted",
@@ -120,6 +120,16 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         )
         rows.append((_("forked"), words.format(n=WORDS.number(len(forked)))))
     return rows
+
+
+class _ShownFinding(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A finding of the peer or of the command itself, in the language of the terminal."""
+
+    check: str
+    verdict: str
+    feeds: tuple[str, ...] = ()
+    words: str
+    remedy: str
 
 
 @command(
@@ -142,54 +152,43 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
     Exit code 1 if anything failed; warnings do not count.
     """
 
-    def show(finding: JsonValue) -> None:
-        _show_finding(
-            session.out, redact(finding, session.home.directory) if is_redacted else finding
-        )
-
-    def warn(words: str) -> None:
-        show({"check": "config", "verdict": "warn", "words": words, "remedy": ""})
+    def show(
+        check: str, verdict: str, words: str, remedy: str = "", feeds: tuple[str, ...] = ()
+    ) -> None:
+        if is_redacted:
+            directory = session.home.directory
+            words, remedy = redact(words, directory), redact(remedy, directory)
+            feeds = tuple(redact(feed, directory) for feed in feeds)
+        shown = _ShownFinding(check=check, verdict=verdict, feeds=feeds, words=words, remedy=remedy)
+        _show_finding(session.out, shown)
 
     try:
-        session.configured(session.home, warn)
-        answer = await session.call("lichen.doctor")
+        session.configured(session.home, lambda warning: show("config", "warn", warning))
+        findings = await session.ask(RunDoctor())
     except ApiError as error:
         message, hint = error.translate(WORDS)
-        show({"check": "open", "verdict": "fail", "words": message, "remedy": hint})
+        show("open", "fail", message, hint)
         return error.exit_code
-    findings = list_member(answer)
     for finding in findings:
-        show(_translate(finding))
+        words, remedy = words_and_remedy(finding)
+        show(finding.check, finding.verdict, words, remedy, finding.feeds)
     for problem in broken_commands():
-        remedy = _("Update the app, or tell its author.")
-        show({"check": "apps", "verdict": "warn", "words": problem, "remedy": remedy})
-    if any(text_member(finding, "verdict") == "fail" for finding in findings):
+        show("apps", "warn", problem, _("Update the app, or tell its author."))
+    if any(finding.verdict == "fail" for finding in findings):
         return Exit.FAILED
     return Exit.DONE
 
 
-def _translate(finding: JsonValue) -> JsonValue:
-    """Return a finding in the language of the terminal."""
-    return {
-        "check": text_member(finding, "check"),
-        "verdict": text_member(finding, "verdict"),
-        **({"feeds": member(finding, "feeds")} if member(finding, "feeds") else {}),
-        "words": phrase_member(finding, "words"),
-        "remedy": phrase_member(finding, "remedy"),
-    }
-
-
-def _show_finding(out: Output, finding: JsonValue) -> None:
+def _show_finding(out: Output, finding: _ShownFinding) -> None:
     if out.is_json:
         out.line_of_json(finding)
         return
-    verdict = text_member(finding, "verdict")
+    verdict = finding.verdict
     shown = out.style(f"{verdict:<4}", _VERDICT_STYLES.get(verdict, "bold"))
-    out.text(f"{shown}  {text_member(finding, 'check')}: {text_member(finding, 'words')}")
-    remedy = text_member(finding, "remedy")
-    if remedy:
-        out.text(f"      {remedy}")
-    for feed in list_member(finding, "feeds"):
+    out.text(f"{shown}  {finding.check}: {finding.words}")
+    if finding.remedy:
+        out.text(f"      {finding.remedy}")
+    for feed in finding.feeds:
         out.text(f"      {feed}")
 
 
@@ -204,14 +203,8 @@ _IDENTIFYING = {
 }
 
 
-def redact(value: JsonValue, directory: Path) -> JsonValue:
-    """Return a value with ids, addresses and paths replaced in all its texts."""
-    if isinstance(value, dict):
-        return {name: redact(each, directory) for name, each in value.items()}
-    if isinstance(value, list):
-        return [redact(each, directory) for each in value]
-    if not isinstance(value, str):
-        return value
+def redact(value: str, directory: Path) -> str:
+    """Return a text with its ids, addresses and paths replaced."""
     # Replace known paths first: they may contain spaces, so no pattern can find their ends.
     known = {directory: "<data>", directory.resolve(): "<data>", config_path(directory): "<config>"}
     for path, label in (*known.items(), *((above, "<path>") for above in directory.parents)):

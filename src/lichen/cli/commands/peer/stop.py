@@ -3,9 +3,9 @@
 import asyncio
 from typing import TYPE_CHECKING
 
+from lichen.api.requests.health import Stop
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
-from lichen.cli.members import number_member
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
@@ -56,7 +56,7 @@ async def stop_peer(session: Session) -> bool:
 async def _ask(peer: "Client") -> int:
     """Ask a peer to stop, and return the id of its process."""
     try:
-        return int(number_member(await peer.call("lichen.stop"), "pid"))
+        return (await Stop().call(peer)).pid
     except ApiError as error:
         # An older peer finds no such method, or fails to import the updated modules.
         if error.slug not in {Exit.USAGE.slug, Exit.FAILED.slug}:

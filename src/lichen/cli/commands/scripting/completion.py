@@ -197,8 +197,9 @@ async def find_candidates(before: Sequence[str], typed: str) -> dict[str, str]:
     elif (param := position.parameter) is None:
         found = _commands(position)
     elif param.name == "topic":
-        is_first = position.context.info_name == "help" and not position.arguments
-        found = _commands(Position(position.arguments)) | dict.fromkeys([*TOPICS] * is_first, "")
+        found = _commands(Position(position.arguments))
+        if position.context.info_name == "help" and not position.arguments:
+            found |= dict.fromkeys(TOPICS, "")
     elif param.name == "setting":
         found = {name: setting.help for name, setting in BY_NAME.items()}
     else:
@@ -249,6 +250,10 @@ async def _names(param: click.Parameter, directory: str | None, typed: str) -> l
 
 
 async def _ask(client: "Client", kind: str, typed: str) -> list[JsonValue]:
+    """Return results that have a ``name``.
+
+    They stay JSON: importing the requests of the apps would slow down every press of Tab.
+    """
     if kind == "group":
         return list_member(await client.call("groups.list"))
     if kind == "repo":

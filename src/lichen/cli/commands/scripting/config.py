@@ -4,6 +4,7 @@ import re
 
 import click
 
+from lichen.api.requests.connections import SaveSetting
 from lichen.api.saved_settings import SAVED, read_saved
 from lichen.cli import settings
 from lichen.cli.command import command, command_group, usage_error
@@ -143,7 +144,7 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
     if is_saved:
         async with connect(session.home, Settings()) as client, session.checking(client):
             saved = LAN_MODES.get(str(value)) if name == "lan" else value
-            await client.call("lichen.saveSetting", name, saved)
+            await SaveSetting(name, saved).call(client)
         session.out.info(_("Saved."))
     else:
         words = _("Saved in {path}. This takes effect at the next start.")
