@@ -482,6 +482,7 @@ _ROWS = {
     "store.keeping.judge": "store.maintenance.validator",
     "store.log.values": "store.log.reader",
     "store.looking": "store.schema",
+    "store.records": "people.records",
     "store.release": "store.handover",
     "store.revisions": "store.views.base",
     "store.revisions.current": "store.current_log",

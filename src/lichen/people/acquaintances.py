@@ -19,9 +19,9 @@ from lichen.people.confusables import keys_of, shapes_of
 from lichen.people.faces import Face, faces
 from lichen.people.names import answers_to, private_names, ranked_names
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, introducers_of, network_of
+from lichen.people.records import Records
 from lichen.people.rules import Name, name_skeleton
 from lichen.store.log import feed_mark
-from lichen.store.records import Records
 
 NAMESAKES_MAX = 2_000
 """People with similar names who are considered for one text."""

@@ -16,6 +16,7 @@ from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.people.confusables import shapes_of
 from lichen.people.names import CLAIMS_MAX, claim_of, introduced, private_names, ranked_names
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, network_of
+from lichen.people.records import Records
 from lichen.people.rules import (
     AGREEING_MIN,
     Claim,
@@ -24,7 +25,6 @@ from lichen.people.rules import (
     choose_value,
     plain_name,
 )
-from lichen.store.records import Records
 
 NAMERS_MAX = 3
 """Feeds that a face lists as having given its name."""

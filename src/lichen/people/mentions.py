@@ -15,8 +15,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.people.acquaintances import NEARBY, Acquaintance, acquaintances
 from lichen.people.names import names_of, private_names
+from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
-from lichen.store.records import Records
 from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
 from lichen.text.markdown import links_in

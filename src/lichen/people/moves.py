@@ -13,7 +13,7 @@ import msgspec
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, introducers_of
-from lichen.store.records import Records
+from lichen.people.records import Records
 
 CLAIMS_MAX = 10
 """Claims that are listed for one old id, the most credible; the others are counted."""

@@ -12,6 +12,7 @@ from typing import Any, Protocol, TypeGuard
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.people.network import SocialNetwork, as_list, network_of
+from lichen.people.records import Records
 from lichen.people.rules import (
     AGREEING_MIN,
     NAME_CHARACTERS_MAX,
@@ -21,7 +22,6 @@ from lichen.people.rules import (
     plain_name,
     rank_users,
 )
-from lichen.store.records import Records
 from lichen.text.lines import clean_line
 
 NAMESAKES_MAX = 1_000

@@ -25,9 +25,9 @@ from lichen.people.mutes import (
     hidden_people,
     parse_choices,
 )
+from lichen.people.records import Records
 from lichen.store.errors import StoreReadFailed
 from lichen.store.log import feed_mark, message_mark
-from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue
 
 FOLLOWS = 1

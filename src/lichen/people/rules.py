@@ -10,6 +10,8 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.words import SSB_BEGAN_S
 
+NAME_TYPED_MAX = 500
+"""The longest input for finding a person: a name, an id or an address."""
 NAME_CHARACTERS_MAX = 120
 """Characters of a name: the longest real ones are full names with a title."""
 AGREEING_MIN = 2

@@ -22,9 +22,9 @@ from lichen.people.network import (
     introducers_of,
     network_of,
 )
+from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.log import feed_mark
-from lichen.store.records import Records
 from lichen.text.lines import clean_line
 
 INTRODUCERS_MAX = 50

@@ -102,6 +102,11 @@ from lichen.features.recovery.shares import share_items as share_items
 from lichen.sdk.private_senders import cached as cached
 from lichen.sdk.private_senders import is_request as is_request
 from lichen.sdk.private_senders import is_request_among as is_request_among
+from lichen.sdk.private_changes import check_expression as check_expression
+from lichen.sdk.private_changes import delete_private as delete_private
+from lichen.sdk.private_changes import edit_private as edit_private
+from lichen.sdk.private_changes import react_privately as react_privately
+from lichen.sdk.private_changes import with_details as with_details
 
 # Circles
 from lichen.node.interface.circles import Circles as Circles
@@ -114,10 +119,17 @@ from lichen.feed.circles import MinutesEntry as MinutesEntry
 # Texts with names and files
 from lichen.node.attachments.files import file_mentions as file_mentions
 from lichen.node.attachments.files import share_files as share_files
+from lichen.node.attachments.files import FileInfo as FileInfo
+from lichen.node.attachments.files import file_info as file_info
+from lichen.node.attachments.files import prepare_picture as prepare_picture
 from lichen.sdk.mentions import AmbiguousNamesError as AmbiguousNamesError
 from lichen.sdk.mentions import LinkedText as LinkedText
 from lichen.sdk.mentions import link_text as link_text
 from lichen.text.lines import clean_line as clean_line
+
+# External programs
+from lichen.node.interface.processes import ProcessResult as ProcessResult
+from lichen.node.interface.processes import run_limited as run_limited
 
 # Dates and times
 from lichen.node.times import Zone as Zone
@@ -134,8 +146,3 @@ from lichen.words import N_many as N_many
 from lichen.words import Phrase as Phrase
 from lichen.words import Words as Words
 from lichen.words import words_for as words_for
-from lichen.sdk.private_changes import check_expression as check_expression
-from lichen.sdk.private_changes import delete_private as delete_private
-from lichen.sdk.private_changes import edit_private as edit_private
-from lichen.sdk.private_changes import react_privately as react_privately
-from lichen.sdk.private_changes import with_details as with_details

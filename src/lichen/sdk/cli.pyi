@@ -27,6 +27,7 @@ from lichen.cli.ids import FEED as FEED
 from lichen.cli.ids import MESSAGE as MESSAGE
 from lichen.cli.ids import Names as Names
 from lichen.cli.ids import resolve_id as resolve_id
+from lichen.cli.output import AmbiguousId as AmbiguousId
 from lichen.cli.private_groups import find_group as find_group
 
 # Common options

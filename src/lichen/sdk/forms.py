@@ -15,8 +15,6 @@ NUMBER_DIGITS_MAX = 18
 """Every number of this length fits into an integer of SQLite."""
 CHOSEN_PREFIX = "to-"
 """The prefix of a form field that selects a person; the person's path segment follows."""
-NAME_TYPED_MAX = 500
-"""The longest input for finding a person: a name, an id or an address."""
 
 
 def number_in(fields: Mapping[str, str], name: str) -> int | None:

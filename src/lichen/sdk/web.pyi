@@ -36,6 +36,7 @@ from lichen.sdk.entries import title_of as title_of
 # Forms
 from lichen.node.attachments.files import FormText as FormText
 from lichen.node.attachments.files import attach_files as attach_files
+from lichen.sdk.forms import CHOSEN_PREFIX as CHOSEN_PREFIX
 from lichen.sdk.forms import chosen_in as chosen_in
 from lichen.sdk.mentions import choices_in as choices_in
 from lichen.sdk.text_form import FormState as FormState

@@ -15,8 +15,7 @@ import msgspec
 from lichen.apps.activity.inbox import Cursor
 from lichen.apps.activity.news import PAUSE_S_MIN, News, cursor_now, news_after
 from lichen.feed.canonical import JsonValue
-from lichen.node.interface.processes import run_limited
-from lichen.sdk import ApiError, Peer, StoreError, log
+from lichen.sdk import ApiError, Peer, StoreError, log, run_limited
 from lichen.text.lines import clean_line
 from lichen.words import N_, Words, language_of_environment, words_for
 

@@ -15,6 +15,7 @@ from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
 from lichen.people.mentions import Choices, Resolved, resolve
 from lichen.people.network import as_hex, feeds_marked
+from lichen.people.records import Records
 from lichen.sdk import (
     AmbiguousNamesError,
     ApiError,
@@ -27,7 +28,6 @@ from lichen.sdk import (
 from lichen.sdk.checks import parse_warning
 from lichen.sdk.mentions import check_choices, describe_names, parse_choices
 from lichen.store.log import message_mark
-from lichen.store.records import Records
 from lichen.words import N_
 
 WRITERS_MAX = 500

@@ -47,6 +47,7 @@ from lichen.node.interface.processes import run_limited
 from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
 from lichen.text.chat import chat_links
 from lichen.text.emoji import with_emoji
+from lichen.text.file_names import escape_label, label_of, shown_name
 from lichen.text.lines import clean_line
 from lichen.text.markdown import Link, links_in
 from lichen.words import N_
@@ -55,18 +56,11 @@ FIELD = "files"
 """The name of a form's file field. More files are ``files 2``, ``files 3``, …"""
 DESCRIBES = "describe "
 """The prefix of the form field with a picture's description; the picture's link follows."""
-NAME_CHARACTERS_MAX = 100
-NAME_END_CHARACTERS = 20
-"""How much of its end a shortened name keeps, so that the extension survives."""
 FILE_BYTES_MAX = 128 << 20
 """The most that is read of a file: enough for a photograph of 200 megapixels."""
 DESCRIPTION_CHARACTERS_MAX = 500
 COMMAND = (sys.executable, "-m", "lichen.node.attachments.scaler")
 _PLAYED = ("audio", "video")
-_SPECIAL = re.compile(r"([\\\[\]`*<]|~(?=~)|(?<=~)~|(?<![^\W_])_|_(?![^\W_]))")
-"""Characters that would end a label or be markup in it. An underscore inside a word is safe."""
-_ENTITY = re.compile(r"&(?=#?\w+;)")
-"""Escaped as ``&amp;``, because other clients do not accept a backslash before ``&``."""
 _UNDESCRIBED = re.compile(rf"!\[\]\((&{KEY_PATTERN}\.sha256(?:\?unbox=[^)\s]+)?)\)")
 
 
@@ -99,7 +93,7 @@ class Attachment(msgspec.Struct, frozen=True):
         if kind == "image":
             return f"![{label_of(description, DESCRIPTION_CHARACTERS_MAX)}]({self.link})"
         typed = clean_line(description, DESCRIPTION_CHARACTERS_MAX).removesuffix(self.name).rstrip()
-        label = _escaped(f"{typed} - {self.name}" if typed else self.name)
+        label = escape_label(f"{typed} - {self.name}" if typed else self.name)
         return f"![{kind}:{label}]({self.link})" if kind in _PLAYED else f"[{label}]({self.link})"
 
 
@@ -197,15 +191,6 @@ def undescribed(text: str) -> list[str]:
     return list(dict.fromkeys(_UNDESCRIBED.findall(text)))
 
 
-def label_of(text: str, characters_max: int = NAME_CHARACTERS_MAX) -> str:
-    """Return a name or description as one line, escaped for Markdown."""
-    return _escaped(clean_line(text, characters_max))
-
-
-def _escaped(line: str) -> str:
-    return _SPECIAL.sub(r"\\\1", _ENTITY.sub("&amp;", line))
-
-
 def file_links(text: str, *, is_chat: bool = False) -> Iterator[Link]:
     """Yield the links to blobs in a text; with ``is_chat``, those that a chat shows."""
     if "&" in text or "ssb:" in text:  # skip parsing for most texts
@@ -269,18 +254,6 @@ def _blob_in(link: str) -> BlobId | None:
     opened = parse_unbox_link(link)
     ref = link if opened is None else opened.target
     return ref if is_blob_id(ref) else None
-
-
-def shown_name(name: str) -> str:
-    """Return a file name as one line, without the folders that some browsers send.
-
-    A long one is shortened in the middle.
-    """
-    last = re.split(r"[/\\]", name)[-1]
-    line = clean_line(last, len(last))
-    if len(line) <= NAME_CHARACTERS_MAX:
-        return line or "file"
-    return f"{line[: NAME_CHARACTERS_MAX - NAME_END_CHARACTERS - 1]}…{line[-NAME_END_CHARACTERS:]}"
 
 
 async def prepare_face(data: bytes) -> bytes:

@@ -8,10 +8,19 @@ from lichen.apps.groups.pages.paths import group_at, invitation_at, path_of
 from lichen.apps.groups.queries import Group
 from lichen.feed.message import FeedId
 from lichen.node.private.groups import INVITED_MAX
+from lichen.people.rules import NAME_TYPED_MAX
 from lichen.people.suggestions import people_called
 from lichen.sdk import ApiError, Peer
-from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
-from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, segment_of
+from lichen.sdk.web import (
+    CHOSEN_PREFIX,
+    Answer,
+    Moved,
+    Shown,
+    Visit,
+    chosen_in,
+    message_at,
+    segment_of,
+)
 from lichen.words import Phrase
 
 

@@ -9,9 +9,9 @@ from lichen.apps.private.queries import partners
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
+from lichen.people.rules import NAME_TYPED_MAX
 from lichen.people.suggestions import people_called
-from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX, chosen_in
-from lichen.sdk.web import Answer, Moved, Shown, Visit, number_in
+from lichen.sdk.web import CHOSEN_PREFIX, Answer, Moved, Shown, Visit, chosen_in, number_in
 
 DRAFTS_LISTED_MAX = 20
 

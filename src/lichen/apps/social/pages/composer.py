@@ -22,8 +22,8 @@ from lichen.feed.refs import is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
 from lichen.node.attachments.files import form_text
 from lichen.people.mentions import Choices, Resolved
+from lichen.people.records import Records
 from lichen.sdk import ApiError, Peer, StoreError, file_mentions
-from lichen.sdk.forms import message_in
 from lichen.sdk.web import (
     Answer,
     Entry,
@@ -33,10 +33,10 @@ from lichen.sdk.web import (
     Visit,
     attach_files,
     choices_in,
+    message_in,
     read_entry,
     segment_of,
 )
-from lichen.store.records import Records
 
 
 class Composer(msgspec.Struct, frozen=True):

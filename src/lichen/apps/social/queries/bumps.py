@@ -14,8 +14,8 @@ import msgspec
 from lichen.apps.social.queries.cards import Found
 from lichen.feed.message import FeedId
 from lichen.people.network import as_hex, as_numbers
+from lichen.people.records import Records
 from lichen.sdk import SqlValue, as_list, feed_mark
-from lichen.store.records import Records
 
 ROWS_FIRST = 60
 """The newest posts examined first; they usually contain a page of threads."""

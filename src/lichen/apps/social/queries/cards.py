@@ -25,11 +25,11 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.mutes import NAMED_MAX
 from lichen.people.network import as_hex
+from lichen.people.records import Records
 from lichen.sdk import Cause, Peer, SocialNetwork, Stored, link_of
 from lichen.sdk.entries import order_of
 from lichen.sdk.web import Entry, read_entry
 from lichen.store.log import message_mark
-from lichen.store.records import Records
 
 CARDS_MAX = 100
 """The most cards on one page."""

@@ -7,8 +7,8 @@ import orjson
 
 from lichen.apps.social.api import Channel, Channels
 from lichen.feed.message import FeedId
+from lichen.people.records import Records
 from lichen.sdk import SocialNetwork, feed_mark
-from lichen.store.records import Records
 
 PAGE_CHANNELS = 50
 """The channels on one page; a few more if the last post is in several."""

@@ -8,9 +8,9 @@ import msgspec
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.moves import ANSWER, MOVE
 from lichen.feed.refs import is_feed_id
+from lichen.people.records import Records
 from lichen.sdk import Cause, LogPage, SocialNetwork, SqlValue, link_of
 from lichen.sdk.web import Entry, read_entry
-from lichen.store.records import Records
 
 ABOUT_PAGES = (LogPage(limit=100), LogPage(limit=10, newest_first=False))
 """Where to look for a title: the newest ``about`` messages, then the oldest.

@@ -26,6 +26,7 @@ from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.people.faces import NOBODY, faces
 from lichen.people.network import Relation, as_numbers, feeds_marked, read_network, relation_word
+from lichen.people.records import Records
 from lichen.people.suggestions import whom_to_follow
 from lichen.sdk import (
     BLOCKS,
@@ -39,7 +40,6 @@ from lichen.sdk import (
     names_of,
     network_of,
 )
-from lichen.store.records import Records
 
 NEARBY_SPAN = 10_000
 """The range of the log that is searched first; it usually has a few hundred contacts."""

@@ -18,10 +18,10 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.people.faces import faces, nearest
 from lichen.people.names import claim_of
 from lichen.people.network import Relation, as_numbers, feeds_in, feeds_marked, relation_word
+from lichen.people.records import Records
 from lichen.people.rules import choose_value
 from lichen.sdk import BLOCKS, Face, Peer, SocialNetwork, SqlValue, as_list, feed_mark, network_of
 from lichen.sdk.web import Entry, read_entry
-from lichen.store.records import Records
 
 PROFILE_CLAIMS_MAX = 5_000
 """The most descriptions of one feed by other people that are read."""

@@ -21,6 +21,7 @@ from lichen.apps.social.queries.channels import subscriptions_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
 from lichen.people.network import feeds_in, introducers_of
+from lichen.people.records import Records
 from lichen.people.suggestions import Suggestion, whom_to_follow
 from lichen.sdk import (
     LogPage,
@@ -34,7 +35,6 @@ from lichen.sdk import (
     network_of,
 )
 from lichen.store.log import message_mark
-from lichen.store.records import Records
 
 REPLIERS_NAMED = 3
 """The most feeds named in the line above a card."""

@@ -10,10 +10,10 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
 from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
+from lichen.people.records import Records
 from lichen.people.suggestions import people_named
 from lichen.sdk import SocialNetwork, network_of
 from lichen.sdk.web import read_entry
-from lichen.store.records import Records
 
 PEOPLE_MAX = 50
 """The most people that one name can match."""

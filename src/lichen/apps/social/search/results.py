@@ -30,9 +30,9 @@ from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, SearchV
 from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
 from lichen.feed.message import FeedId
 from lichen.people.abouts import parse_about
+from lichen.people.records import Records
 from lichen.sdk import PrivateMessages, SocialNetwork, Stored, Views, as_list
 from lichen.sdk.web import Entry, read_entry, title_of
-from lichen.store.records import Records
 from lichen.words import seconds_at
 
 WINDOW = 1_000

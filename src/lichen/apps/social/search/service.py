@@ -25,6 +25,7 @@ from lichen.apps.social.search.results import (
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.message import FeedId
 from lichen.node.values import phrase_json
+from lichen.people.records import Records
 from lichen.people.view import NamesView
 from lichen.sdk import (
     ApiError,
@@ -36,7 +37,6 @@ from lichen.sdk import (
     method_table,
     network_of,
 )
-from lichen.store.records import Records
 from lichen.words import N_, N_many, Phrase, moment_at
 
 FOLD_S_MAX = 1.0
