@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.groups.api import AcceptInvitation, CreateGroup, ListGroups, ListThreads
-from lichen.apps.private.api import ListConversations, ReadConversation, WritePrivately
+from lichen.appkit.private_requests import ListGroups, WritePrivately
+from lichen.apps.groups.api import AcceptInvitation, CreateGroup, ListThreads
+from lichen.apps.private.api import ListConversations, ReadConversation
 from lichen.sdk import N_, App, Composer, Kind
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import Page, Shown, Visit, circle_parts, message_at, segment_of

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from lichen.cli import mentions
+from lichen.appkit.commands import texts
 from lichen.cli.exits import Exit
 from lichen.sdk import Published, to_json
 from lichen.system.shell import quote
@@ -73,7 +73,7 @@ def test_a_terminal_asks(
     client: Any,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(mentions, "_has_terminal", lambda _out: True)
+    monkeypatch.setattr(texts, "_has_terminal", lambda _out: True)
     ended = lichen("post", "hi @Anna", stdin=typed)
     assert ended.code == Exit.DONE
     assert "  2  Anna (@BBBBBB…)  followed by Anna (@AAAAAA…)\n" in ended.err

@@ -9,11 +9,11 @@ import apsw
 import orjson
 import pytest
 
+from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.message import Message
 from lichen.feed.refs import msg_id_from_bytes
-from lichen.store.log import LOG_SCHEMA, Log, LogWriter, feed_mark, message_mark
-from lichen.store.log.marks import type_pattern
-from lichen.store.log.reader import _BY_KEY
+from lichen.store.log import LOG_SCHEMA, Log, LogWriter
+from lichen.store.log.reader import _BY_KEY, type_pattern
 from lichen.store.schema import open_for_writing
 from lichen.store.store import Store
 

@@ -12,12 +12,13 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.node.interface.peer import Peer
 from lichen.people.abouts import encode_block, encode_follow, encode_unfollow
 from lichen.people.mutes import reason_in
 from lichen.people.network import BLOCKS, FOLLOWS, as_list, as_marks
-from lichen.store.log import Stored, feed_mark
+from lichen.store.log import Stored
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row
 

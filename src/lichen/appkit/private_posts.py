@@ -7,12 +7,8 @@ from typing import Self, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from lichen.appkit.private_requests import (
-    DecryptedPost,
-    Earlier,
-    PrivatePostRequest,
-    PublishedPrivately,
-)
+from lichen.appkit.checks import parse_warning
+from lichen.appkit.private_requests import PrivatePostRequest, PublishedPrivately
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.tangles import parse_tangle
 from lichen.feed.canonical import JsonValue
@@ -26,12 +22,13 @@ from lichen.node.interface.app import Kind
 from lichen.node.interface.peer import Peer
 from lichen.node.logs import log
 from lichen.node.private.messages import Opened
-from lichen.people.mentions import Resolved, linked_in, resolve
+from lichen.people.mentions import Resolved, describe_names, linked_in, resolve
 from lichen.people.network import network_of
 from lichen.people.rules import believable_ms
-from lichen.sdk.checks import check_message_id, parse_warning
+from lichen.sdk.checks import check_message_id
+from lichen.sdk.decrypted import DecryptedPost, Earlier
 from lichen.sdk.entries import Entry, message_json, read_entry
-from lichen.sdk.mentions import AmbiguousNamesError, check_choices, describe_names, parse_choices
+from lichen.sdk.mentions import AmbiguousNamesError, check_choices, parse_choices
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
 from lichen.text.chat import chat_words

@@ -1,49 +1,18 @@
-"""The request and results that the methods for conversations and for groups share."""
+"""The requests and results for conversations and groups that more than one app uses."""
 
-from typing import Literal
+from collections.abc import Sequence
 
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.interface.delivery_state import Delivery, Obstacle
+from lichen.node.interface.delivery_state import Obstacle
 from lichen.node.interface.requests import Json, Request
+from lichen.sdk.decrypted import DecryptedPost
 
 LIMIT_DEFAULT = 30
 LIMIT_MAX = 200
 """The most conversations, threads or messages that one call returns."""
-Earlier = Literal["from", "to"]
-
-
-class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
-    """A decrypted post of a conversation or group, or another app's message that is shown there."""
-
-    key: MsgId
-    author: FeedId
-    timestamp: float
-    """The time that its author claims, in milliseconds; in a group, only if it is plausible."""
-    received: float
-    text: str
-    root: MsgId | None
-    """The first message of its thread; null if it is that message."""
-    type: str = "post"
-    """Absent for a post. Of another type, ``text`` is the title."""
-    label: str = ""
-    """With ``type``: what such a message is called, in English."""
-    quote: MsgId | None = None
-    """The message that it quotes; absent if none."""
-    edited: bool = False
-    """Its author has edited it; ``text`` is the last version."""
-    deleted: bool = False
-    """Its author has deleted it; ``text`` is empty."""
-    reactions: dict[str, list[FeedId]] | None = None
-    """Who reacted, by expression; an empty one is a plain like. Absent in previews."""
-    delivery: Delivery | None = None
-    """Only for the owner's messages to others. Absent in previews."""
-    is_request: bool = msgspec.field(default=False, name="isRequest")
-    """Its author is unknown, and the owner has not written in its conversation."""
-    earlier: Earlier | None = None
-    """Whether it is ``from`` or ``to`` an identity from which the owner has moved; else absent."""
 
 
 class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
@@ -83,3 +52,57 @@ class PrivatePostRequest(Request[PublishedPrivately], kw_only=True):
     """Leave the text as it is, so that no name mentions anybody."""
     dry_run: bool = False
     """Publish nothing, and return the content."""
+
+
+class WritePrivately(PrivatePostRequest):
+    """Encrypt a post for up to six people and the owner, and publish it.
+
+    Without ``root``, it replies to the last message of their conversation. Refuses an empty text,
+    and a name in it that matches several people.
+    """
+
+    METHOD = "private.write"
+    people: list[FeedId]
+
+
+class WriteToGroup(PrivatePostRequest):
+    """Encrypt a post for a group, and publish it. Without ``root``, it starts a thread.
+
+    Refuses an empty text, a name in it that matches several people, and a group that was left.
+    """
+
+    METHOD = "groups.write"
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+
+
+class GroupSummary(Hidden, frozen=True, rename="camel"):
+    """A group that the owner has joined, and perhaps left."""
+
+    id: str
+    root: MsgId
+    """The message that created it."""
+    name: str
+    """Empty if nobody has named it."""
+    creator: FeedId
+    members: list[FeedId]
+    invited_by: FeedId | None
+    left: bool
+    unread: int
+    last: DecryptedPost | None
+    """The newest message; only ``groups.list`` fills in this and ``unread``."""
+    is_earlier: bool = False
+    """Only an identity from which the owner has moved was in it, so it counts as left."""
+    is_exposed: bool = False
+    """Such an identity has its key, and can read what is written there."""
+    former: Sequence[FeedId] = ()
+    """The others who have left. They keep the key, and can read what reaches them."""
+    may_have_more: bool = False
+    """Somebody's invitations do not arrive here, as after a block, so members may be missing."""
+
+
+class ListGroups(Request[list[GroupSummary]]):
+    """List the owner's groups: those with unread messages first, and those that were left last."""
+
+    METHOD = "groups.list"
+    IS_PRIVATE = True

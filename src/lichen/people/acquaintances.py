@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 import msgspec
 
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.people.confusables import keys_of, shapes_of
@@ -21,7 +22,6 @@ from lichen.people.names import answers_to, private_names, ranked_names
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, introducers_of, network_of
 from lichen.people.records import Records
 from lichen.people.rules import Name, name_skeleton
-from lichen.store.log import feed_mark
 
 NAMESAKES_MAX = 2_000
 """People with similar names who are considered for one text."""

@@ -84,6 +84,11 @@ class Resolved(msgspec.Struct, frozen=True):
         return tuple(each for each in self.named if each.is_open)
 
 
+def describe_names(said: Resolved) -> tuple[list[JsonValue], list[str]]:
+    """Return the names in a text for the result of a dry run: the known and the unknown ones."""
+    return [each.to_json() for each in said.named], list(said.unknown)
+
+
 def resolve(
     store: Records,
     viewer: FeedId,

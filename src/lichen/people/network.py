@@ -13,6 +13,7 @@ import msgspec
 import orjson
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.people.mutes import (
@@ -27,7 +28,6 @@ from lichen.people.mutes import (
 )
 from lichen.people.records import Records
 from lichen.store.errors import StoreReadFailed
-from lichen.store.log import feed_mark, message_mark
 from lichen.store.views.queries import SqlValue
 
 FOLLOWS = 1

@@ -8,6 +8,7 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import feed_in
 from lichen.feed.refs import is_feed_id
@@ -24,7 +25,6 @@ from lichen.people.network import (
 )
 from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.store.log import feed_mark
 from lichen.text.lines import clean_line
 
 INTRODUCERS_MAX = 50

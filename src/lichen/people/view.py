@@ -6,13 +6,13 @@ import apsw
 
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.feed.moves import ANSWER, MOVE, parse_answer, parse_move
 from lichen.feed.refs import is_feed_id
 from lichen.people.abouts import parse_about
 from lichen.people.confusables import keys_of, name_shape
 from lichen.people.rules import NAME_CHARACTERS_MAX, name_skeleton
-from lichen.store.log import feed_mark
 from lichen.store.views.rows import FoldRow, Values
 from lichen.text.lines import clean_line
 from lichen.words import N_

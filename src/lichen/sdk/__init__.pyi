@@ -40,7 +40,7 @@ from apsw import Connection as Connection
 from lichen.people.network import as_list as as_list
 from lichen.people.network import as_marks as as_marks
 from lichen.people.rules import believable_ms as believable_ms
-from lichen.store.log import feed_mark as feed_mark
+from lichen.feed.marks import feed_mark as feed_mark
 from lichen.store.views import FoldRow as FoldRow
 from lichen.store.views import View as View
 from lichen.store.views.queries import EVERYTHING as EVERYTHING
@@ -63,6 +63,7 @@ from lichen.node.values import finish as finish
 from lichen.node.values import to_json as to_json
 from lichen.sdk.checks import check_limit as check_limit
 from lichen.sdk.checks import check_message_id as check_message_id
+from lichen.sdk.checks import check_size as check_size
 from lichen.sdk.entries import message_json as message_json
 from lichen.node.interface.methods import method_table as method_table
 from lichen.node.interface.requests import Json as Json
@@ -102,6 +103,7 @@ from lichen.features.recovery.shares import share_items as share_items
 from lichen.sdk.private_senders import cached as cached
 from lichen.sdk.private_senders import is_request as is_request
 from lichen.sdk.private_senders import is_request_among as is_request_among
+from lichen.sdk.decrypted import DecryptedPost as DecryptedPost
 from lichen.sdk.private_changes import check_expression as check_expression
 from lichen.sdk.private_changes import delete_private as delete_private
 from lichen.sdk.private_changes import edit_private as edit_private

@@ -1,5 +1,7 @@
 """Checks of the members of a request, and of whether a content fits into a message."""
 
+import math
+
 from lichen.feed.boxes.curves import KEY_BYTES
 from lichen.feed.boxes.envelope import box2
 from lichen.feed.boxes.groups import Group, Tips, encode_for_group
@@ -15,9 +17,6 @@ from lichen.feed.refs import is_msg_id, msg_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.interface.peer import Peer
 from lichen.words import N_, N_many, Phrase
-
-WARNING_CHARACTERS_MAX = 200
-"""The longest content warning; pages show no more."""
 
 
 def check_message_id(given: JsonValue) -> MsgId:
@@ -35,33 +34,37 @@ def check_limit(limit: int, most: int, least: int = 1) -> int:
     return limit
 
 
-def check_number(name: str, number: int | None) -> int | None:
-    """Return an optional member. Raises ApiError if it is negative or too large for JavaScript."""
-    if number is not None and not 0 <= number < 2**53:
-        raise ApiError("usage", N_("{name} is a whole number, 0 or more.", name=name))
-    return number
+def check_size(peer: Peer, content: dict[str, JsonValue]) -> None:
+    """Raise ApiError if a content is too long for the owner's next message, and say by how much.
+
+    A content with ``recps`` is measured as encrypted, and refused if it cannot be encrypted.
+    """
+    sequence = peer.log.received(peer.id) + 1
+    if content.get("recps") is None:
+        text = encode_compact(content).encode("utf-8", "surrogatepass")
+        excess = draft_units(text, sequence) - TEXT_UNITS_MAX
+    else:
+        excess = _encrypted_excess(content, peer.id, sequence)
+    if excess > 0:
+        words = N_many(
+            "This is about {n} character too long.",
+            "This is about {n} characters too long.",
+            excess,
+        )
+        raise ApiError("invalid", words, N_("Shorten it, or write it in two messages."))
 
 
-def parse_warning(given: str) -> str:
-    """Return a content warning as one line. Raises ApiError if it is too long."""
-    line, most = " ".join(given.split()), WARNING_CHARACTERS_MAX
-    if len(line) > most:
-        words = N_("A content warning is a text of at most {most} characters.", most=most)
-        raise ApiError("usage", words)
-    return line
-
-
-def check_encrypted_size(peer: Peer, content: dict[str, JsonValue]) -> None:
-    """Raise ApiError if a content cannot be encrypted for its ``recps``, or would be too long."""
+def _encrypted_excess(content: dict[str, JsonValue], own: FeedId, sequence: int) -> int:
+    """Return by how many bytes a private content is too long. Raises ApiError."""
     try:
-        sealed = _sample_box(content, peer.id)
+        sealed = _sample_box(content, own)
     except ContentError as error:
         reason = Phrase(error.template, error.values)
         raise ApiError(
             "invalid", N_("This cannot be published: {reason}.", reason=reason)
         ) from error
-    excess = draft_units(sealed, peer.log.received(peer.id) + 1) - TEXT_UNITS_MAX
-    check_excess(-(-3 * excess // 4))  # four characters of base64 hold three bytes
+    excess = draft_units(sealed, sequence) - TEXT_UNITS_MAX
+    return math.ceil(excess * 3 / 4)  # four characters of base64 hold three bytes
 
 
 def _sample_box(content: dict[str, JsonValue], own: FeedId) -> bytes:
@@ -75,12 +78,3 @@ def _sample_box(content: dict[str, JsonValue], own: FeedId) -> bytes:
     plain = encode_for_group(content, keyed, Tips(()))
     box = box2(plain, own, None, [keyed.recipient], message_key=bytes([1]) * KEY_BYTES)
     return encode_boxed(Boxed(BoxKind.BOX2, box))
-
-
-def check_excess(count: int) -> None:
-    """Raise ApiError if a message exceeds the size limit, by ``count`` characters."""
-    if count > 0:
-        words = N_many(
-            "This is about {n} character too long.", "This is about {n} characters too long.", count
-        )
-        raise ApiError("invalid", words, N_("Shorten it, or write it in two messages."))

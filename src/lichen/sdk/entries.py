@@ -67,15 +67,10 @@ class Entry(msgspec.Struct, frozen=True):
     @property
     def message(self) -> ThreadMessage:
         """Return what is needed to sort this message into its thread."""
-        return order_of(self.stored)
-
-
-def order_of(stored: Stored) -> ThreadMessage:
-    """Return what is needed to sort a message into its thread, without decoding it.
-
-    Times of receipt are unique within a log, so the claimed time is never needed.
-    """
-    return ThreadMessage(stored.key, message_links(stored.signed.data), stored.received_ms, 0.0)
+        # Times of receipt are unique within a log, so the claimed time is never needed.
+        return ThreadMessage(
+            self.key, message_links(self.stored.signed.data), self.received_ms, 0.0
+        )
 
 
 def read_entry(stored: Stored, opened: dict[str, JsonValue] | None = None) -> Entry:

@@ -36,15 +36,15 @@ def chosen_in(form: Mapping[str, str]) -> list[FeedId]:
 
 def feed_at(visit: Visit) -> FeedId:
     """Return the feed id in the ``{feed}`` part of a page's path. Raises ApiError."""
-    return parse_part(visit, "feed", feed_of)
+    return _parse_part(visit, "feed", feed_of)
 
 
 def message_at(visit: Visit, part: str = "message") -> MsgId:
     """Return the message id in a ``{part}`` of a page's path. Raises ApiError."""
-    return parse_part(visit, part, message_of)
+    return _parse_part(visit, part, message_of)
 
 
-def parse_part(visit: Visit, part: str, parse: Callable[[str], Id]) -> Id:
+def _parse_part(visit: Visit, part: str, parse: Callable[[str], Id]) -> Id:
     """Parse a part of a page's path. Raises ApiError if ``parse`` raises ValueError."""
     try:
         return parse(visit.path[part])

@@ -75,11 +75,6 @@ def choices_in(form: Mapping[str, str]) -> dict[str, FeedId | None]:
     }
 
 
-def describe_names(said: Resolved) -> tuple[list[JsonValue], list[str]]:
-    """Return the names in a text for the result of a dry run: the known and the unknown ones."""
-    return [each.to_json() for each in said.named], list(said.unknown)
-
-
 def check_choices(choices: Choices, resolved: Resolved) -> None:
     """Raise ApiError if a choice is for a name that is not in the text, such as a mistyped one."""
     written = {name_key(each.name) for each in resolved.named}

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from lichen.appkit.private_requests import DecryptedPost
 from lichen.feed.message import MsgId
 from lichen.feed.posts import TYPE
 from lichen.feed.revisions import DELETION, EDIT, Content
@@ -15,10 +14,11 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.peer import Peer
 from lichen.node.interface.requests import Published
 from lichen.node.private.messages import Opened
-from lichen.people.mentions import Choices, linked_in, resolve
-from lichen.sdk.checks import check_encrypted_size
+from lichen.people.mentions import Choices, describe_names, linked_in, resolve
+from lichen.sdk.checks import check_size
+from lichen.sdk.decrypted import DecryptedPost
 from lichen.sdk.entries import message_json
-from lichen.sdk.mentions import AmbiguousNamesError, check_choices, describe_names
+from lichen.sdk.mentions import AmbiguousNamesError, check_choices
 from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, clean_expression, plain_expression
 from lichen.words import N_
 
@@ -132,7 +132,7 @@ async def _publish(
     addressed = await peer.groups.addressed_like(original, content)
     if is_already:
         return Published(already=True, content=addressed)
-    check_encrypted_size(peer, addressed)
+    check_size(peer, addressed)
     if dry_run:
         return Published(content=addressed)
     (stored,) = await peer.publish([addressed])

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.appkit.private_requests import WriteToGroup
 from lichen.apps.groups import api
 from lichen.node.errors import ApiError
 
@@ -22,8 +23,8 @@ SECRET = "the heron stands by the weir"
         (api.LeaveGroup, {"group": SECRET, "anyway": "no"}, "anyway"),
         (api.ListInvitations, {"declined": "no"}, "declined"),
         (api.ListThreads, {"group": SECRET, "limit": 1.5}, "limit"),
-        (api.WriteToGroup, {"group": "Kin", "text": {SECRET: 1}}, "text"),
-        (api.WriteToGroup, {"group": "Kin", "text": SECRET, "asWritten": "no"}, "asWritten"),
+        (WriteToGroup, {"group": "Kin", "text": {SECRET: 1}}, "text"),
+        (WriteToGroup, {"group": "Kin", "text": SECRET, "asWritten": "no"}, "asWritten"),
     ],
 )
 def test_a_wrong_type_names_the_member_and_quotes_nothing(
@@ -53,7 +54,7 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 def test_no_repr_shows_private_text(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         client = OfflineClient(site.service)
-        create, write = api.CreateGroup(SECRET), api.WriteToGroup(SECRET, text=SECRET)
+        create, write = api.CreateGroup(SECRET), WriteToGroup(SECRET, text=SECRET)
         group, sent = await create.call(client), await write.call(client)
         threads = [each async for each in api.ListThreads(group.id).stream(client)]
         assert (group.name, threads[0].messages[0].text) == (SECRET, SECRET)

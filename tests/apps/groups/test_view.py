@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.apps.groups.view import GroupsView, group_mark
+from lichen.feed.marks import feed_mark
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes, msg_key_bytes
-from lichen.store.log import feed_mark
 from lichen.store.views import FoldRow
 
 FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]

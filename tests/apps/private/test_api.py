@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.appkit.private_requests import WritePrivately
 from lichen.apps.private import api
 from lichen.node.errors import ApiError
 
@@ -16,10 +17,10 @@ SECRET = "the heron stands by the weir"
 @pytest.mark.parametrize(
     ("request_type", "members", "wrong"),
     [
-        (api.WritePrivately, {"people": SECRET}, "people"),
-        (api.WritePrivately, {"people": [], "text": [SECRET]}, "text"),
-        (api.WritePrivately, {"people": [], "text": SECRET, "dryRun": "no"}, "dryRun"),
-        (api.WritePrivately, {"people": [], "mentions": [SECRET]}, "mentions"),
+        (WritePrivately, {"people": SECRET}, "people"),
+        (WritePrivately, {"people": [], "text": [SECRET]}, "text"),
+        (WritePrivately, {"people": [], "text": SECRET, "dryRun": "no"}, "dryRun"),
+        (WritePrivately, {"people": [], "mentions": [SECRET]}, "mentions"),
         (api.ReadConversation, {"limit": 1}, "people"),
         (api.ListConversations, {"limit": "1"}, "limit"),
         (api.MarkRead, {"people": {SECRET: 1}}, "people"),
@@ -52,7 +53,7 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 
 def test_no_repr_shows_private_text(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        client, request = OfflineClient(site.service), api.WritePrivately([site.own], text=SECRET)
+        client, request = OfflineClient(site.service), WritePrivately([site.own], text=SECRET)
         sent, listed = await request.call(client), await api.ListConversations().call(client)
         assert listed[0].last is not None
         assert listed[0].last.text == SECRET

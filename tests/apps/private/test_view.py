@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from lichen.apps.private.rules import conversation_id
 from lichen.apps.private.view import ConversationsView
+from lichen.feed.marks import feed_mark
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
-from lichen.store.log import feed_mark
 from lichen.store.views import FoldRow
 
 FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]

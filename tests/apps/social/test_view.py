@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
+from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
 from lichen.people.view import NamesView
-from lichen.store.log import feed_mark, message_mark
 from lichen.store.views import FoldRow, View
 
 FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]

@@ -21,6 +21,7 @@ from lichen.apps.activity.rules import FOLLOWED, GATHERING, UPDATE, Concern, Int
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.apps.activity.updates import newest_number, updates_of
 from lichen.feed.content import contact_of
+from lichen.feed.marks import link_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.revisions import DELETION
@@ -37,8 +38,6 @@ from lichen.sdk import (
     finish,
     network_of,
 )
-from lichen.store.log import link_mark
-from lichen.store.views.base import IndexView
 from lichen.store.views.intervals import Interval, count, without_interval
 
 BATCH_MESSAGES = 1_000
@@ -284,7 +283,7 @@ _collectors: WeakKeyDictionary[asyncio.Lock, _Collector] = WeakKeyDictionary()
 
 async def inbox_of(peer: Peer, *, shows_hidden: bool = False) -> Inbox:
     """Return the current inbox. The log is not read if nothing has changed."""
-    await peer.folded(IndexView.name)
+    await peer.folded("index")
     await peer.private.folded(FactsView.name)
     # A page waits only briefly for its count. The work continues, so that the next page has it.
     return await finish(_collected(peer, shows_hidden))
@@ -294,7 +293,7 @@ async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
     lock = peer.lock("activity.hidden" if shows_hidden else "activity")
     async with lock:
         basis = _Basis(
-            peer.views.folded(IndexView.name),
+            peer.views.folded("index"),
             SocialNetwork(peer.id) if shows_hidden else network_of(peer, peer.id),
             peer.private.views.changes(FactsView.name),
             peer.log.cuts,

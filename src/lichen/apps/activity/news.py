@@ -17,7 +17,6 @@ from lichen.apps.activity.rules import GATHERING, KINDS, UPDATE
 from lichen.apps.activity.updates import newest_number
 from lichen.sdk import LogPage, Opened, Peer, decode_row, is_request, names_of, network_of
 from lichen.store.views.intervals import first_gap
-from lichen.store.views.private import PrivateView
 from lichen.words import Words
 
 AGE_S_MAX = 3 * 86_400
@@ -58,8 +57,8 @@ async def news_after(
     end = cursor_now(peer)  # a restored folder can end before a browser's cursor
     after = Cursor(min(after.received_no, end.received_no), min(after.update_no, end.update_no))
     inbox = await inbox_of(peer)
-    await peer.private.folded(PrivateView.name)
-    opened = peer.private.views.folded(PrivateView.name)
+    await peer.private.folded("private")
+    opened = peer.private.views.folded("private")
     if not inbox.is_whole or first_gap(opened, inbox.newest_no, after.received_no + 1):
         return None, after
     oldest_ms = (now - AGE_S_MAX) * 1000

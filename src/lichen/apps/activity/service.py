@@ -5,6 +5,7 @@ import sys
 
 import msgspec
 
+from lichen.appkit.checks import check_number
 from lichen.apps.activity import api, hook, queries, requests, threads
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import DEFAULT, thread_of
@@ -20,7 +21,6 @@ from lichen.sdk import (
     is_feed_id,
     method_table,
 )
-from lichen.sdk.checks import check_number
 
 
 async def _list_items(peer: Peer, request: api.ListActivity) -> api.ActivityPage:

@@ -1,6 +1,7 @@
 """The pages to list, read and write articles."""
 
 import asyncio
+from collections.abc import Mapping
 
 from lichen.apps.articles.api import PublishArticle
 from lichen.apps.articles.service import (
@@ -12,7 +13,6 @@ from lichen.apps.articles.service import (
 )
 from lichen.feed.canonical import JsonValue
 from lichen.sdk import ApiError, network_of
-from lichen.sdk.mentions import Options
 from lichen.sdk.web import (
     Answer,
     FormState,
@@ -85,7 +85,7 @@ async def show_writing(visit: Visit) -> Answer:
 async def send_article(visit: Visit) -> Answer:
     """Preview, publish or discard an article."""
 
-    async def publish(options: Options) -> str:
+    async def publish(options: Mapping[str, JsonValue]) -> str:
         result = await publish_article(visit.peer, PublishArticle.parse([{**options}]))
         return path_of(str(result.id))
 

@@ -12,6 +12,7 @@ from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.refs import blob_id_from_bytes, is_blob_id
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.net.blobs import ADDED, SENT
+from lichen.people.mentions import describe_names
 from lichen.sdk import (
     EVERYTHING,
     ApiError,
@@ -25,7 +26,6 @@ from lichen.sdk import (
     method_table,
     network_of,
 )
-from lichen.sdk.mentions import describe_names
 from lichen.sdk.web import Entry, find_entry, read_entry
 from lichen.text.excerpts import first_words
 from lichen.text.lines import clean_line

@@ -12,8 +12,7 @@ from lichen.apps.groups.view import GroupsView
 from lichen.feed.message import FeedId
 from lichen.node.private.groups import EARLIER_GROUP, INVITE_NEW, INVITED_MAX
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import ApiError, Peer, Stored, check_message_id
-from lichen.sdk.checks import check_encrypted_size
+from lichen.sdk import ApiError, Peer, Stored, check_message_id, check_size
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -109,5 +108,5 @@ async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prep
         place = thread, branch_of_answer(thread, causes_by_time(found.messages))
     members = [each for each in group.info.members if each != peer.id]
     prepared = await compose(peer, request, members, place, group.info.id)
-    check_encrypted_size(peer, {**prepared.content, "recps": [group.info.id]})
+    check_size(peer, {**prepared.content, "recps": [group.info.id]})
     return prepared

@@ -1,13 +1,16 @@
-"""Requests and results of the methods for private groups."""
+"""Requests and results of the methods for private groups.
+
+Those that other apps send too are in ``appkit/private_requests.py``.
+"""
 
 from collections.abc import Sequence
 
 from msgspec import Struct
 
-from lichen.appkit.private_requests import LIMIT_DEFAULT, DecryptedPost, PrivatePostRequest
+from lichen.appkit.private_requests import LIMIT_DEFAULT, GroupSummary
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Json, Request, StreamRequest
+from lichen.sdk import DecryptedPost, Json, Request, StreamRequest
 
 
 class GroupThread(Struct, frozen=True):
@@ -18,31 +21,6 @@ class GroupThread(Struct, frozen=True):
     """How many of its messages are stored here."""
     messages: list[DecryptedPost]
     """The first message and the newest replies."""
-
-
-class GroupSummary(Hidden, frozen=True, rename="camel"):
-    """A group that the owner has joined, and perhaps left."""
-
-    id: str
-    root: MsgId
-    """The message that created it."""
-    name: str
-    """Empty if nobody has named it."""
-    creator: FeedId
-    members: list[FeedId]
-    invited_by: FeedId | None
-    left: bool
-    unread: int
-    last: DecryptedPost | None
-    """The newest message; only ``groups.list`` fills in this and ``unread``."""
-    is_earlier: bool = False
-    """Only an identity from which the owner has moved was in it, so it counts as left."""
-    is_exposed: bool = False
-    """Such an identity has its key, and can read what is written there."""
-    former: Sequence[FeedId] = ()
-    """The others who have left. They keep the key, and can read what reaches them."""
-    may_have_more: bool = False
-    """Somebody's invitations do not arrive here, as after a block, so members may be missing."""
 
 
 class GroupInvitation(Hidden, frozen=True, rename="camel"):
@@ -77,13 +55,6 @@ class Unsettled(Hidden, frozen=True):
     """An English sentence."""
     phrase: Json
     """Its template and values, for translating it."""
-
-
-class ListGroups(Request[list[GroupSummary]]):
-    """List the owner's groups: those with unread messages first, and those that were left last."""
-
-    METHOD = "groups.list"
-    IS_PRIVATE = True
 
 
 class ListInvitations(Request[list[GroupInvitation]]):
@@ -195,14 +166,3 @@ class LeaveGroup(Request[GroupSummary]):
     """Its id, its root, or its name if no other group has the same."""
     anyway: bool = False
     """Leave even if ``groups.unsettled`` lists something."""
-
-
-class WriteToGroup(PrivatePostRequest):
-    """Encrypt a post for a group, and publish it. Without ``root``, it starts a thread.
-
-    Refuses an empty text, a name in it that matches several people, and a group that was left.
-    """
-
-    METHOD = "groups.write"
-    group: str
-    """Its id, its root, or its name if no other group has the same."""

@@ -6,25 +6,33 @@ from collections.abc import AsyncIterator, Sequence
 from msgspec.structs import replace
 
 from lichen.appkit.private_posts import PrivatePost
-from lichen.appkit.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
+from lichen.appkit.private_requests import (
+    LIMIT_MAX,
+    GroupSummary,
+    ListGroups,
+    PublishedPrivately,
+    WriteToGroup,
+)
 from lichen.apps.groups import actions, api, queries
 from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.values import phrase_json
 from lichen.sdk import (
     ApiError,
+    DecryptedPost,
     Invitation,
     Peer,
+    Phrase,
     check_limit,
     check_message_id,
     method_table,
+    to_json,
     with_details,
 )
 from lichen.words import N_
 
 
-async def _list(peer: Peer, _request: api.ListGroups) -> list[api.GroupSummary]:
+async def _list(peer: Peer, _request: ListGroups) -> list[GroupSummary]:
     await actions.folded(peer)
     return [_summary(each) for each in await asyncio.to_thread(queries.summaries, peer)]
 
@@ -66,7 +74,7 @@ async def _messages(peer: Peer, request: api.ReadGroupThread) -> AsyncIterator[D
         yield each
 
 
-async def _create(peer: Peer, request: api.CreateGroup) -> api.GroupSummary:
+async def _create(peer: Peer, request: api.CreateGroup) -> GroupSummary:
     people = _check_people(request.people)
     group, error = await actions.create(peer, request.name, people, request.text)
     if error is not None:
@@ -81,7 +89,7 @@ async def _invite(peer: Peer, request: api.InviteToGroup) -> list[api.GroupMembe
     return await _members(peer, api.ListMembers(group.info.id))
 
 
-async def _accept(peer: Peer, request: api.AcceptInvitation) -> api.GroupSummary:
+async def _accept(peer: Peer, request: api.AcceptInvitation) -> GroupSummary:
     info = await peer.groups.accept((await _find_invitation(peer, request.group)).id)
     return _summary(Summary(await _group(peer, info.id)))
 
@@ -95,16 +103,20 @@ async def _decline(peer: Peer, request: api.DeclineInvitation) -> api.GroupInvit
 async def _unsettled(peer: Peer, request: api.ListUnsettled) -> list[api.Unsettled]:
     group = await _group(peer, request.group)
     found = [] if group.info.is_left else await peer.groups.unsettled(group.info.id)
-    return [api.Unsettled(str(each), phrase_json(each)) for each in found]
+    # An installed app may give a plain text.
+    return [
+        api.Unsettled(str(each), to_json(each.to_json()) if isinstance(each, Phrase) else None)
+        for each in found
+    ]
 
 
-async def _leave(peer: Peer, request: api.LeaveGroup) -> api.GroupSummary:
+async def _leave(peer: Peer, request: api.LeaveGroup) -> GroupSummary:
     group = await _group(peer, request.group)
     await actions.leave(peer, group, is_forced=request.anyway)
     return _summary(Summary(await _group(peer, group.info.id)))
 
 
-async def _write(peer: Peer, request: api.WriteToGroup) -> PublishedPrivately:
+async def _write(peer: Peer, request: WriteToGroup) -> PublishedPrivately:
     group = await _group(peer, request.group)
     prepared = await actions.prepare(peer, group, request)
     sent, info = await prepared.answer(peer, request), group.info
@@ -149,9 +161,9 @@ def _check_people(people: Sequence[FeedId]) -> Sequence[FeedId]:
     return people
 
 
-def _summary(found: Summary) -> api.GroupSummary:
+def _summary(found: Summary) -> GroupSummary:
     info = found.group.info
-    return api.GroupSummary(
+    return GroupSummary(
         id=info.id,
         root=info.root,
         name=found.group.name,

@@ -11,7 +11,6 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Mute, hidden_people
 from lichen.people.network import public_blockers
 from lichen.sdk import BLOCKS, Cause, Circle, FactsView, Peer, SocialNetwork, decode_row, network_of
-from lichen.store.views.private import PrivateView
 from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 100
@@ -24,7 +23,7 @@ NEW, HIDDEN, SPARED = "new", "hidden", "spared"
 
 async def own_network(peer: Peer) -> SocialNetwork:
     """Return the owner's network with the latest choices. Raises ApiError without private data."""
-    await peer.private.folded(FactsView.name, PrivateView.name)
+    await peer.private.folded(FactsView.name, "private")
     await peer.folded("contacts")
     return await asyncio.to_thread(network_of, peer, peer.id)
 

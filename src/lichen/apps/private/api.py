@@ -1,11 +1,14 @@
-"""Requests and results of the methods for private conversations."""
+"""Requests and results of the methods for private conversations.
+
+Those that other apps send too are in ``appkit/private_requests.py``.
+"""
 
 import msgspec
 
-from lichen.appkit.private_requests import LIMIT_DEFAULT, DecryptedPost, PrivatePostRequest
+from lichen.appkit.private_requests import LIMIT_DEFAULT
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId
-from lichen.sdk import Request, StreamRequest
+from lichen.sdk import DecryptedPost, Request, StreamRequest
 
 
 class ConversationSummary(Hidden, frozen=True):
@@ -37,17 +40,6 @@ class ReadConversation(StreamRequest[DecryptedPost]):
     people: list[FeedId]
     limit: int = LIMIT_DEFAULT
     """From 1 to 200."""
-
-
-class WritePrivately(PrivatePostRequest):
-    """Encrypt a post for up to six people and the owner, and publish it.
-
-    Without ``root``, it replies to the last message of their conversation. Refuses an empty text,
-    and a name in it that matches several people.
-    """
-
-    METHOD = "private.write"
-    people: list[FeedId]
 
 
 class MarkRead(Request[None]):

@@ -8,8 +8,7 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from lichen.sdk import Peer
-from lichen.store.views.rows import decode_value
+from lichen.sdk import Peer, decode_row
 
 NOTE = "begun"
 OLD_FOR_S = 30 * 86_400
@@ -41,7 +40,6 @@ def old_until(peer: Peer) -> tuple[float, int]:
     """
     since_ms = first_use_ms(peer)
     first = next(filter(None, (peer.log.at(own, 1) for own in peer.private.own_ids[::-1])), None)
-    claimed_ms = None if first is None else decode_value(first.data).get("timestamp")
-    if not isinstance(claimed_ms, int | float) or claimed_ms >= since_ms:
+    if first is None or decode_row(first).timestamp >= since_ms:
         return 0.0, 0
     return since_ms, peer.log.last_no_at(since_ms + OLD_FOR_S * 1000)

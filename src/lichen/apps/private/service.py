@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 from msgspec.structs import replace
 
 from lichen.appkit.private_posts import Prepared, compose, moved_among
-from lichen.appkit.private_requests import LIMIT_MAX, DecryptedPost, PublishedPrivately
+from lichen.appkit.private_requests import LIMIT_MAX, PublishedPrivately, WritePrivately
 from lichen.apps.private import api, queries
 from lichen.apps.private.queries import folded, place_in
 from lichen.apps.private.rules import OTHERS_MAX
@@ -14,14 +14,15 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import (
     ApiError,
+    DecryptedPost,
     Peer,
     check_limit,
     check_message_id,
+    check_size,
     is_request_among,
     method_table,
     with_details,
 )
-from lichen.sdk.checks import check_encrypted_size
 from lichen.words import N_
 
 
@@ -55,12 +56,12 @@ async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[
         yield each
 
 
-async def _write(peer: Peer, request: api.WritePrivately) -> PublishedPrivately:
+async def _write(peer: Peer, request: WritePrivately) -> PublishedPrivately:
     _check_people(request.people)
     return await (await prepare(peer, request)).answer(peer, request)
 
 
-async def prepare(peer: Peer, request: api.WritePrivately) -> Prepared:
+async def prepare(peer: Peer, request: WritePrivately) -> Prepared:
     """Build the next message of a conversation, and check its size. Raises ApiError."""
     others = sorted({*request.people})
     answers = None if request.root is None else check_message_id(request.root)
@@ -79,7 +80,7 @@ async def prepare(peer: Peer, request: api.WritePrivately) -> Prepared:
         )
     place = await asyncio.to_thread(place_in, peer, others, answers)
     prepared = await compose(peer, request, others, place)
-    check_encrypted_size(peer, {**prepared.content, "recps": [*prepared.recps(peer.id)]})
+    check_size(peer, {**prepared.content, "recps": [*prepared.recps(peer.id)]})
     return prepared
 
 

@@ -6,12 +6,12 @@ from functools import partial
 
 import msgspec
 
+from lichen.appkit.checks import check_number
 from lichen.apps.social import api
 from lichen.apps.social.publish import folded, publish
 from lichen.apps.social.queries import cards, channels, timeline
 from lichen.feed.canonical import JsonValue
 from lichen.sdk import ApiError, Peer, Published, message_json, method_table, network_of
-from lichen.sdk.checks import check_number
 from lichen.sdk.web import Entry
 from lichen.text.references import channel_meant
 from lichen.words import N_

@@ -5,15 +5,17 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
+from lichen.appkit.checks import parse_warning
 from lichen.apps.social import content as social
 from lichen.apps.social.api import Post
 from lichen.apps.social.publish import folded, publish
 from lichen.apps.social.queries import threads
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
-from lichen.people.mentions import Choices, Resolved, resolve
+from lichen.people.mentions import Choices, Resolved, describe_names, resolve
 from lichen.people.network import as_hex, feeds_marked
 from lichen.people.records import Records
 from lichen.sdk import (
@@ -25,9 +27,7 @@ from lichen.sdk import (
     file_mentions,
     share_files,
 )
-from lichen.sdk.checks import parse_warning
-from lichen.sdk.mentions import check_choices, describe_names, parse_choices
-from lichen.store.log import message_mark
+from lichen.sdk.mentions import check_choices, parse_choices
 from lichen.words import N_
 
 WRITERS_MAX = 500

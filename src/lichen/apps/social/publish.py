@@ -5,7 +5,6 @@ A content is checked before it is signed, so a dry run refuses whatever publishi
 
 from collections.abc import Callable, Mapping
 
-from lichen.apps.social import content as social
 from lichen.apps.social.api import PublishRequest
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
@@ -13,8 +12,7 @@ from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
 from lichen.people.view import NamesView
-from lichen.sdk import ApiError, Peer, Published, decode_row, message_json
-from lichen.sdk.checks import check_excess
+from lichen.sdk import ApiError, Peer, Published, check_size, decode_row, message_json
 from lichen.words import N_, Phrase
 
 VIEWS = (ThreadsView.name, ChannelsView.name, NamesView.name, VotesView.name)
@@ -52,8 +50,7 @@ async def publish(
     check_content(content, request.recps)
     if is_already:
         return Published(already=True, content=content)
-    used, limit = social.post_size(content, peer.log.received(peer.id) + 1)
-    check_excess(used - limit)
+    check_size(peer, content)
     peer.key_guard.check([content])
     if request.dry_run:
         return Published(content=content)

@@ -5,7 +5,7 @@
 ``ChannelsView``  the posts that name or tag each channel, and its subscribers
 ``VotesView``     the latest vote of each author on each target
 
-Threads, vote targets and authors are stored as marks (``store/log/marks.py``).
+Threads, vote targets and authors are stored as marks (``feed/marks.py``).
 
 All folds are commutative and idempotent: a row is only added, or replaced or removed by a later
 message in the same feed.
@@ -22,11 +22,11 @@ import apsw
 from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_place, parse_vote
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER
+from lichen.feed.marks import message_mark
 from lichen.feed.message import MsgId
 from lichen.feed.revisions import DELETION
 from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
 from lichen.sdk import FoldRow, feed_mark
-from lichen.store.log import message_mark
 from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX
 from lichen.text.references import channel_meant
 from lichen.words import N_

@@ -20,9 +20,9 @@ import orjson
 
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.marks import feed_mark
 from lichen.node.errors import ApiError
 from lichen.node.runtime.context import Context
-from lichen.store.log import feed_mark
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow
 from lichen.words import N_

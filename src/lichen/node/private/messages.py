@@ -12,6 +12,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.opener import Unsealed
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import TYPE as POST
 from lichen.feed.refs import is_feed_id, msg_id_from_bytes
@@ -25,7 +26,7 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
-from lichen.store.log import Stored, feed_mark, message_mark
+from lichen.store.log import Stored
 from lichen.store.views.private import (
     PRIVATE_FILE,
     PrivateReadersView,

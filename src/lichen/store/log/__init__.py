@@ -5,7 +5,7 @@ Two validly signed messages with the same sequence are stored separately as proo
 ends the feed. ``Log`` reads, from any thread; ``LogWriter`` belongs to the writer thread.
 """
 
-from lichen.store.log.marks import feed_mark, link_mark, message_mark
+from lichen.feed.marks import feed_mark, link_mark
 from lichen.store.log.reader import Log, Stored, StoredFork
 from lichen.store.log.writer import LOG_SCHEMA, LogWriter
 
@@ -17,5 +17,4 @@ __all__ = [
     "StoredFork",
     "feed_mark",
     "link_mark",
-    "message_mark",
 ]

@@ -14,10 +14,11 @@ import apsw
 import msgspec
 import orjson
 
+from lichen.feed.canonical import encode_string
+from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.store.ingest.values import Unaudited
-from lichen.store.log.marks import feed_mark, message_mark, type_pattern
 from lichen.store.log.stretches import Stretches, count, possible, with_stretches
 from lichen.store.log.times import Ahead, last_no_at, parse_ahead, received_ms
 from lichen.store.schema import OnError, Readers
@@ -487,3 +488,12 @@ class Log:
                 yield Stored(no, msg_id_from_bytes(key), feed, sequence, at_ms, data, name)
         except (KeyError, TypeError) as error:
             raise apsw.CorruptError from error  # the row's feed number is unknown
+
+
+def type_pattern(kind: str) -> str:
+    """Return a GLOB pattern for canonical texts that have this type somewhere.
+
+    It begins at a rare letter, to which SQLite skips: four times as fast as ``instr``.
+    """
+    value = "".join(f"[{sign}]" if sign in "*?[" else sign for sign in encode_string(kind))
+    return f'*ype":{value}*'

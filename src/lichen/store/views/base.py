@@ -8,9 +8,9 @@ import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
+from lichen.feed.marks import feed_mark, link_mark
 from lichen.feed.refs import is_link
 from lichen.feed.revisions import DELETION, EDIT
-from lichen.store.log import feed_mark, link_mark
 from lichen.store.views.rows import FoldRow, Values, View, delete_rows
 from lichen.words import N_
 
@@ -32,7 +32,7 @@ class IndexView:
     about a message is read from the log by its number.
 
     A link is a string that is exactly the id of a feed, message or blob, and is stored as its mark
-    (``store/log/marks.py``). ``rel`` is the path of keys to it, without list indexes: ``root``,
+    (``feed/marks.py``). ``rel`` is the path of keys to it, without list indexes: ``root``,
     ``branch``, ``vote.link``.
     """
 

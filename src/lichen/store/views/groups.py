@@ -13,9 +13,9 @@ import orjson
 from lichen.feed.boxes.answers import DECLINE, JOIN
 from lichen.feed.boxes.groups import AddMember, ExcludeMember, parse_group_content
 from lichen.feed.boxes.tangles import find_tips, parse_tangle
+from lichen.feed.marks import feed_mark, link_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.store.log import feed_mark, link_mark
 from lichen.store.views.queries import SqlValue, Views
 from lichen.store.views.rows import FoldRow, delete_rows
 from lichen.words import N_

@@ -14,9 +14,10 @@ import msgspec
 import orjson
 
 from lichen.feed.content import Contact
+from lichen.feed.marks import link_mark
 from lichen.feed.message import FeedId
 from lichen.store.errors import ForeignTable, StoreReadFailed
-from lichen.store.log import Log, Stored, link_mark
+from lichen.store.log import Log, Stored
 from lichen.store.views.base import BLOCK, PATHS, kept_path, numbers_in
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine, SetAside

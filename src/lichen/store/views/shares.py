@@ -6,7 +6,7 @@ from typing import Final
 import apsw
 
 from lichen.feed.boxes.texts import read_recps
-from lichen.store.log import feed_mark
+from lichen.feed.marks import feed_mark
 from lichen.store.views.rows import FoldRow, delete_rows
 from lichen.words import N_
 

@@ -55,11 +55,9 @@ before_option = click.option(
 @click.option(
     "--mark-read", "is_marking", is_flag=True, help=_("Then mark all as read, or all of --kind.")
 )
-@click.option("--follow-thread", FOLLOWED, metavar="ID", help=_("List new replies in this thread."))
-@click.option("--mute-thread", MUTED, metavar="ID", help=_("Hide this thread, also on Home."))
-@click.option(
-    "--reset-thread", DEFAULT, metavar="ID", help=_("Neither follow nor mute this thread.")
-)
+@click.option("--follow-thread", metavar="ID", help=_("List new replies in this thread."))
+@click.option("--mute-thread", metavar="ID", help=_("Hide this thread, also on Home."))
+@click.option("--reset-thread", metavar="ID", help=_("Neither follow nor mute this thread."))
 @click.option(
     "--threads", "lists_threads", is_flag=True, help=_("List followed and muted threads.")
 )
@@ -73,7 +71,9 @@ async def activity_command(
     before: int | None,
     is_marking: bool,
     lists_threads: bool,
-    **states: str | None,
+    follow_thread: str | None,
+    mute_thread: str | None,
+    reset_thread: str | None,
 ) -> None:
     """List what concerns you, newest first: mentions, replies, reactions, follows and names.
 
@@ -81,6 +81,7 @@ async def activity_command(
     are left out. Updates, such as new questions and reminders, come from private circles too. With
     --json there is a line for each item.
     """
+    states = {FOLLOWED: follow_thread, MUTED: mute_thread, DEFAULT: reset_thread}
     chosen = [(state, text) for state, text in states.items() if text is not None]
     is_listing = bool(is_marking or kind or unread or before)
     if len(chosen) + lists_threads + (is_listing or since.ms is not None) > 1:

@@ -37,7 +37,7 @@ async def notify_command(
     request = Hook(test=is_test)
     if arguments or is_off:
         request.command = [_program(arguments[0]), *arguments[1:]] if arguments else []
-    answer = await request.call(session)
+    answer = await session.ask(request)
     line, failure = safe_block(shlex.join(answer.command)), answer.failure
     session.out.value(answer, line or _("No notification command is set."))
     session.out.flush()

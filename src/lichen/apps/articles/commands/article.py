@@ -1,11 +1,11 @@
 """``article list``, ``show`` and ``publish``."""
 
-from typing import Any
+from pathlib import Path
 
 import click
 
+from lichen.appkit.commands.texts import TypedText, publish_text
 from lichen.apps.articles.api import Article, GetArticle, ListArticles, PublishArticle
-from lichen.cli.mentions import TypedText, publish_text
 from lichen.sdk import ApiError
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -92,11 +92,25 @@ async def show_command(session: Session, message: str) -> None:
 @encoding_option
 @dry_run_option
 async def publish_command(
-    session: Session, title: str, summary: str | None, encoding: str | None, **options: Any
+    session: Session,
+    title: str,
+    summary: str | None,
+    mentions: tuple[str, ...],
+    files: tuple[Path, ...],
+    descriptions: tuple[str, ...],
+    encoding: str | None,
+    is_dry_run: bool,
 ) -> None:
     """Publish the Markdown on standard input as an article, for everybody."""
-    typed = TypedText(read_stdin(encoding), is_piped=True, **options)
-    check_files(typed.files, typed.descriptions)
+    typed = TypedText(
+        read_stdin(encoding),
+        is_piped=True,
+        is_dry_run=is_dry_run,
+        mentions=mentions,
+        files=files,
+        descriptions=descriptions,
+    )
+    check_files(files, descriptions)
     async with session.client() as client:
         request = PublishArticle(title, typed.text, summary or "")
         answer = await publish_text(session, client, request, typed)

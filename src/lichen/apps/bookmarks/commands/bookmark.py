@@ -48,9 +48,7 @@ async def remove_command(session: Session, message: str) -> None:
 
 
 async def _set(session: Session, message: str, done: str, *, removes: bool) -> None:
-    async with session.client() as client:
-        key = await resolve_id(client, message, MESSAGE)
-        answer = await api.SetBookmark(key, removes).call(client)
+    answer = await session.ask(api.SetBookmark(message, removes), id=MESSAGE)
     same = _("Nothing to change; nothing was published.")
     session.out.value(answer, same if answer.already else done)
 
@@ -120,9 +118,7 @@ async def remove_tag_command(session: Session, message: str, tag: str) -> None:
 
 
 async def _set_tag(session: Session, message: str, tag: str, *, removes: bool) -> None:
-    async with session.client() as client:
-        key = await resolve_id(client, message, MESSAGE)
-        answer = await api.SetTag(key, tag, removes).call(client)
+    answer = await session.ask(api.SetTag(message, tag, removes), id=MESSAGE)
     report_published(session.out, answer, "")
 
 

@@ -1,16 +1,19 @@
 """The ``group`` command and its subcommands."""
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
-import msgspec
 
+from lichen.appkit.commands.chat import post_text, render_post, text_preview
+from lichen.appkit.commands.groups import group_label, match_group, resolve_group, warn_if_exposed
+from lichen.appkit.commands.texts import read_text
+from lichen.appkit.private_requests import GroupSummary, ListGroups
 from lichen.apps.groups import api
-from lichen.cli.mentions import read_text
-from lichen.cli.private_groups import find_group, find_invitation, group_label, warn_if_exposed
-from lichen.cli.rendering import post_text, render_post, text_preview
 from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import ApiError
 from lichen.sdk.cli import (
     DATA_EXITS,
     FEED,
@@ -92,7 +95,7 @@ async def invite_command(session: Session, group: str, people: tuple[str, ...], 
     --json there is a line for each member, as groups.members gives it.
     """
     async with session.client() as client:
-        found, names = await _find(client, group), Names(client)
+        found, names = await resolve_group(client, group), Names(client)
         members = await api.InviteToGroup(found.id, await _feeds(client, people), text).call(client)
         await names.learn(each.id for each in members)
         for each in members:
@@ -142,7 +145,7 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
     --json the group is given as groups.list does.
     """
     async with session.client() as client:
-        ref = (await _find(client, group)).id
+        ref = (await resolve_group(client, group)).id
         unsettled = await api.ListUnsettled(ref).call(client)
         # The peer's refusal names the first one.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
@@ -156,33 +159,32 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
     session.out.info(_("You have left this group."))
 
 
-async def _find(client: "Client", text: str) -> api.GroupSummary:
-    return msgspec.convert(await find_group(client, text), api.GroupSummary)
-
-
 async def _find_invited(client: "Client", text: str) -> str:
-    return msgspec.convert(await find_invitation(client, text), api.GroupInvitation).id
-
-
-def _title(group: api.GroupSummary, names: Names) -> str:
-    return group_label(msgspec.to_builtins(group), names)
+    """Return the id of the group whose invitation has this name or id prefix. Raises ApiError."""
+    invitations = await api.ListInvitations(declined=True).call(client)
+    named = [(each, each.text.partition("\n")[0]) for each in invitations]
+    hint = _("Open invitations: lichen group list")
+    with suppress(ApiError):  # prefer an open invitation to a declined one of the same name
+        still_open = [(each, name) for each, name in named if not each.declined]
+        return match_group(still_open, text, hint).id
+    return match_group(named, text, hint).id
 
 
 async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
     return [FeedId(await resolve_id(client, who, FEED)) for who in people]
 
 
-async def _print_members(session: Session, client: "Client", group: api.GroupSummary) -> None:
+async def _print_members(session: Session, client: "Client", group: GroupSummary) -> None:
     names = Names(client)
     await names.learn(group.members)
-    session.out.info(_title(group, names))
+    session.out.info(group_label(group, names))
     people = ", ".join(map(names.name, group.members))
     session.out.info(_("Members: {people}").format(people=people))
     if group.may_have_more:
         session.out.info(
             _("There may be more: you do not get the messages of everybody who can invite people.")
         )
-    warn_if_exposed(session.out, msgspec.to_builtins(group))
+    warn_if_exposed(session.out, group)
 
 
 @command("list", examples=("lichen group list", "lichen group list --json | jq -r .name"))
@@ -195,7 +197,7 @@ async def list_command(session: Session, declined: bool) -> None:
     """
     async with session.client() as client:
         invitations = await api.ListInvitations(declined).call(client)
-        groups, names = await api.ListGroups().call(client), Names(client)
+        groups, names = await ListGroups().call(client), Names(client)
         people = [each.invited_by for each in invitations]
         await names.learn(people + [feed for group in groups for feed in group.members[:3]])
         for each in invitations:
@@ -220,9 +222,9 @@ def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
     return "\n".join([head, *(indented(line) for line in lines if line), ""])
 
 
-def _summary(group: api.GroupSummary, names: Names) -> str:
+def _summary(group: GroupSummary, names: Names) -> str:
     """Format a group: time, name and unread count, then the start of its last message."""
-    head, last = _title(group, names), group.last
+    head, last = group_label(group, names), group.last
     if last is not None:
         head = f"{local_time(last.timestamp)}  {head}"
     if group.left:
@@ -259,7 +261,7 @@ async def show_command(
     Code 4: there is no such group, or nothing is written there.
     """
     async with session.client() as client:
-        found, names = await _find(client, group), Names(client)
+        found, names = await resolve_group(client, group), Names(client)
         if thread is None:
             await _show_members(session, client, found, names)
             request = api.ListThreads(found.id, limit)
@@ -277,17 +279,17 @@ async def show_command(
 
 
 async def _show_members(
-    session: Session, client: "Client", group: api.GroupSummary, names: Names
+    session: Session, client: "Client", group: GroupSummary, names: Names
 ) -> None:
     members = await api.ListMembers(group.id).call(client)
     await names.learn(feed for each in members for feed in (each.id, each.invited_by) if feed)
-    session.out.info(_title(group, names))
+    session.out.info(group_label(group, names))
     for each in members:
         line = names.name(each.id)
         if each.invited_by:
             line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
         session.out.info(indented(line))
-    warn_if_exposed(session.out, msgspec.to_builtins(group))
+    warn_if_exposed(session.out, group)
     session.out.info("")
 
 
@@ -330,7 +332,17 @@ async def _show_threads(
 @describe_option
 @encoding_option
 @dry_run_option
-async def write_command(session: Session, group: str, root: str | None, **options: Any) -> None:
+async def write_command(
+    session: Session,
+    group: str,
+    text: str,
+    root: str | None,
+    mentions: tuple[str, ...],
+    files: tuple[Path, ...],
+    descriptions: tuple[str, ...],
+    encoding: str | None,
+    is_dry_run: bool,
+) -> None:
     """Write to a private group.
 
     The text is in Markdown; - reads it from standard input. All members can read it, also those who
@@ -342,9 +354,9 @@ async def write_command(session: Session, group: str, root: str | None, **option
     With --attach, the text ends with the files, encrypted like it. Pictures are made small, and
     location and camera data are removed; other files stay as they are, up to 5 MB.
     """
-    from lichen.cli.private_posts import write_to_group  # noqa: PLC0415 (only needed here)
+    from lichen.appkit.commands.private_posts import write_to_group  # noqa: PLC0415 (only needed here)
 
-    typed = read_text(**options)
+    typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
     words = [group, *(["--root", root] if root is not None else [])]
     with typed.offer_retry(session, "group", "write", *words):
         await write_to_group(session, group, typed, root=root)

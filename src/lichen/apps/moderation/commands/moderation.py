@@ -53,7 +53,7 @@ async def mute_command(
 
     The messages are still fetched and passed on. The mute is an encrypted message to yourself.
     """
-    await _mute(session, what, api.Mute(word=word, reason=reason or "", until=until or ""))
+    await _mute(session, api.Mute(what, word, reason=reason or "", until=until or ""))
 
 
 @command("unmute", examples=("lichen unmute @anna", "lichen unmute --word finale"), exits=EXITS)
@@ -61,16 +61,14 @@ async def mute_command(
 @word_option
 async def unmute_command(session: Session, what: str | None, word: str | None) -> None:
     """End the mute of a person, a thread or a word."""
-    await _mute(session, what, api.Unmute(word=word))
+    await _mute(session, api.Unmute(what, word))
 
 
 @command("unblock", examples=("lichen unblock @anna",), exits=EXITS)
 @click.argument("who", metavar="ID")
 async def unblock_command(session: Session, who: str) -> None:
     """End a block. A private one ends privately, and an earlier follow returns."""
-    async with session.client() as client:
-        answer = await api.Unblock(await resolve_id(client, who, FEED)).call(client)
-    _report_choice(session, answer)
+    _report_choice(session, await session.ask(api.Unblock(who), id=FEED))
 
 
 def _report_choice(session: Session, answer: api.Changed) -> None:
@@ -78,13 +76,10 @@ def _report_choice(session: Session, answer: api.Changed) -> None:
     session.out.value(answer, _("Your choice is saved.") if answer.changed else same)
 
 
-async def _mute(session: Session, what: str | None, request: api.MuteRequest) -> None:
-    if (what is None) == (request.word is None):
+async def _mute(session: Session, request: api.MuteRequest) -> None:
+    if (request.id is None) == (request.word is None):
         raise usage_error(_("Give either an id or --word."))
-    async with session.client() as client:
-        request.id = None if what is None else await resolve_id(client, what, ANY)
-        answer = await request.call(client)
-    _report_choice(session, answer)
+    _report_choice(session, await session.ask(request, id=ANY))
 
 
 @command(
@@ -117,13 +112,13 @@ async def hidden_command(
     """
     if (always_show if who is None else threshold) is not None:
         raise usage_error(_("Give an id with --always-show, and none with --threshold."))
-    async with session.client() as client:
-        feed = None if who is None else await resolve_id(client, who, FEED)
-        if feed and always_show is not None:
-            _report_choice(session, await api.SetShown(feed, always_show).call(client))
-        elif threshold is not None:
-            _report_choice(session, await api.SetThreshold(threshold).call(client))
-        else:
+    if who is not None and always_show is not None:
+        _report_choice(session, await session.ask(api.SetShown(who, always_show), id=FEED))
+    elif threshold is not None:
+        _report_choice(session, await session.ask(api.SetThreshold(threshold)))
+    else:
+        async with session.client() as client:
+            feed = None if who is None else await resolve_id(client, who, FEED)
             await _show_hidden(session, client, feed)
 
 
@@ -141,11 +136,11 @@ async def blocklist_command(session: Session, who: str, subscribe: bool | None) 
 
     A subscription is private, and hides nobody you follow.
     """
+    if subscribe is not None:
+        _report_choice(session, await session.ask(api.SetList(who, subscribe), id=FEED))
+        return
     async with session.client() as client:
         feed, names = await resolve_id(client, who, FEED), Names(client)
-        if subscribe is not None:
-            _report_choice(session, await api.SetList(feed, subscribe).call(client))
-            return
         listed = [each async for each in api.PreviewList(feed).stream(client)]
         await names.learn(each.feed for each in listed)
     effects = {
@@ -177,7 +172,7 @@ async def _show_hidden(session: Session, client: "Client", feed: str | None) -> 
 
 
 def _person_lines(person: api.Person, names: Names) -> Iterator[str]:
-    named = ", ".join(map(names.name, [*person.reasons][:NAMED_MAX]))
+    named = ", ".join(map(names.name, list(person.reasons)[:NAMED_MAX]))
     cause = person.cause.sentence(WORDS).format(people=named)
     if person.cause.kind == BLOCK and person.is_private:
         cause = _("Blocked by you, privately.")

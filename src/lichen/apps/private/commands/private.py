@@ -4,11 +4,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.appkit.private_requests import LIMIT_DEFAULT, LIMIT_MAX, DecryptedPost
+from lichen.appkit.commands.chat import post_text, render_post, text_preview
+from lichen.appkit.private_requests import LIMIT_DEFAULT, LIMIT_MAX
 from lichen.apps.private import api
-from lichen.cli.rendering import post_text, render_post, text_preview
 from lichen.feed.message import FeedId
-from lichen.sdk import believable_ms
+from lichen.sdk import DecryptedPost, believable_ms
 from lichen.sdk.cli import (
     DATA_EXITS,
     FEED,

@@ -8,8 +8,8 @@ from msgspec.structs import asdict, replace
 
 from lichen.appkit.chat import Chat, Form, FormDraft, Window, saved_drafts, version_of
 from lichen.appkit.private_posts import Prepared
-from lichen.appkit.private_requests import PrivatePostRequest
-from lichen.apps.private import api, queries
+from lichen.appkit.private_requests import PrivatePostRequest, WritePrivately
+from lichen.apps.private import queries
 from lichen.apps.private.pages.paths import path_of, people_at
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.service import prepare
@@ -99,7 +99,7 @@ async def write(visit: Visit) -> Answer:
 
     def prepare_here(request: PrivatePostRequest) -> Awaitable[Prepared]:
         placed = asdict(replace(request, root=request.quote))
-        return prepare(visit.peer, api.WritePrivately([*people_at(visit)], **placed))
+        return prepare(visit.peer, WritePrivately([*people_at(visit)], **placed))
 
     chat = await _chat(visit)
     done = await chat.submit(prepare_here)

@@ -3,14 +3,14 @@
 from collections.abc import Iterable
 
 import orjson
+from msgspec.structs import replace
 
 from lichen.appkit.private_posts import own_page_of, shown_types
 from lichen.apps.private.queries import read_conversation, read_message
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
 from lichen.sdk import Opened, Peer, Tie
-from lichen.sdk.forms import parse_part
-from lichen.sdk.web import Visit, feed_of, segment_of
+from lichen.sdk.web import Visit, feed_at, segment_of
 from lichen.words import N_
 
 SEPARATOR = "."
@@ -38,14 +38,11 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     return f"{path_of(others)}{page}#m-{segment_of(key)}"
 
 
-def people_in(segment: str) -> frozenset[FeedId]:
-    """Return the people in the path segment of a conversation. Raises ValueError."""
-    return frozenset(map(feed_of, segment.split(SEPARATOR)))
-
-
 def people_at(visit: Visit) -> tuple[FeedId, ...]:
     """Return the other people of the conversation in the path. Raises ApiError."""
-    return others_of(parse_part(visit, "people", people_in), *visit.peer.private.own_ids)
+    segments = visit.path["people"].split(SEPARATOR)
+    people = {feed_at(replace(visit, path={"feed": each})) for each in segments}
+    return others_of(people, *visit.peer.private.own_ids)
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:

@@ -5,8 +5,6 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.apps.social import api
-from lichen.cli.ids import CANDIDATES_SHOWN_MAX
-from lichen.cli.output import AmbiguousId
 from lichen.feed.canonical import encode_compact
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id
@@ -15,6 +13,7 @@ from lichen.sdk.cli import (
     ANY,
     DATA_EXITS,
     WORDS,
+    AmbiguousId,
     Exit,
     Names,
     Session,
@@ -30,6 +29,9 @@ from lichen.sdk.cli import (
 
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
+
+THINGS_SHOWN_MAX = 10
+"""The most messages and files that are listed for an ambiguous name."""
 
 
 @command(
@@ -128,7 +130,7 @@ async def _subject(client: "Client", text: str) -> str:
         if error.slug != Exit.NOT_FOUND.slug:
             raise
         things = await api.ThingsByName(typed).call(client)
-        ids = [each.id for each in things[:CANDIDATES_SHOWN_MAX]]
+        ids = [each.id for each in things[:THINGS_SHOWN_MAX]]
         if not ids:
             raise
     if len(ids) > 1:

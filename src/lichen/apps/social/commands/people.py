@@ -91,8 +91,7 @@ async def block_command(
 async def _warn_of_circles(session: Session, who: str, *, asks: bool) -> None:
     """Warn if somebody is a fellow member of a circle. Raises ApiError if the user declines."""
     try:
-        async with session.client() as client:
-            circles = await api.ListSharedCircles(await resolve_id(client, who, FEED)).call(client)
+        circles = await session.ask(api.ListSharedCircles(who), id=FEED)
     except ApiError:
         return  # the block itself reports it, with the command to try again
     if not circles:
@@ -112,9 +111,7 @@ async def _relate(
     session: Session, request: type[api.ContactRequest], who: str, is_dry_run: bool, next_step: str
 ) -> None:
     with offer_retry(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
-        async with session.client() as client:
-            feed = await resolve_id(client, who, FEED)
-            answer = await request(feed, dry_run=is_dry_run).call(client)
+        answer = await session.ask(request(who, dry_run=is_dry_run), id=FEED)
     report_published(session.out, answer, next_step)
     if answer.block == "kept":
         session.out.info(_("Your private block stays. To end it: lichen unblock ID"))

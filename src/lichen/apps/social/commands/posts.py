@@ -1,12 +1,11 @@
 """``post``, ``edit``, ``delete``, ``react`` and ``history``."""
 
-from typing import Any
+from pathlib import Path
 
 import click
 
+from lichen.appkit.commands.texts import publish_text, read_text
 from lichen.apps.social.api import Delete, Edit, History, Post, Vote
-from lichen.cli.members import member
-from lichen.cli.mentions import publish_text, read_text
 from lichen.sdk.cli import (
     DATA_EXITS,
     MESSAGE,
@@ -85,6 +84,7 @@ REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 @dry_run_option
 async def post_command(
     session: Session,
+    text: str,
     root: str | None,
     is_fork: bool,
     warning: str | None,
@@ -92,7 +92,11 @@ async def post_command(
     is_as_written: bool,
     people: tuple[str, ...],
     group: str | None,
-    **options: Any,
+    mentions: tuple[str, ...],
+    files: tuple[Path, ...],
+    descriptions: tuple[str, ...],
+    encoding: str | None,
+    is_dry_run: bool,
 ) -> None:
     """Publish a text in Markdown, for everybody; - reads it from standard input.
 
@@ -114,7 +118,7 @@ async def post_command(
     With --attach, the text ends with the files. Pictures are made small, and location and camera
     data are removed; other files stay as they are, up to 5 MB.
     """
-    typed = read_text(**options)
+    typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
     if (people or group is not None) and channel is not None:
         raise usage_error(_("A private message has no --channel."))
     if group is not None and people:
@@ -130,19 +134,29 @@ async def post_command(
         *(word for each in people for word in ("--to", each)),
         *(["--group", group] if group is not None else []),
     ]
-    members: dict[str, Any] = {"content_warning": warning or "", "as_written": is_as_written}
     with typed.offer_retry(session, "post", *words):
         if people or group is not None:
-            from lichen.cli import private_posts  # noqa: PLC0415 (a public post does not need it)
+            from lichen.appkit.commands import private_posts  # noqa: PLC0415 (a public post does not need it)
 
             if group is None:
-                await private_posts.write_to_people(session, people, typed, root, **members)
+                await private_posts.write_to_people(
+                    session, people, typed, root, warning=warning or "", is_as_written=is_as_written
+                )
             else:
-                await private_posts.write_to_group(session, group, typed, root, **members)
+                await private_posts.write_to_group(
+                    session, group, typed, root, warning=warning or "", is_as_written=is_as_written
+                )
             return
         async with session.client() as client:
             key = None if root is None else await resolve_id(client, root, MESSAGE)
-            request = Post(typed.text, key, fork=is_fork, channel=channel, **members)
+            request = Post(
+                typed.text,
+                key,
+                fork=is_fork,
+                channel=channel,
+                content_warning=warning or "",
+                as_written=is_as_written,
+            )
             answer = await publish_text(session, client, request, typed)
         report_published(session.out, answer, _("Next: lichen log --follow"))
 
@@ -157,13 +171,20 @@ async def post_command(
 @mention_option
 @encoding_option
 @dry_run_option
-async def edit_command(session: Session, message: str, **options: Any) -> None:
+async def edit_command(
+    session: Session,
+    message: str,
+    text: str,
+    mentions: tuple[str, ...],
+    encoding: str | None,
+    is_dry_run: bool,
+) -> None:
     """Replace the text of one of your posts; - reads it from standard input.
 
     Everybody can read the earlier texts of a public post with lichen history. The edit of a private
     post is encrypted to its readers.
     """
-    typed = read_text(**options)
+    typed = read_text(text, encoding, mentions, is_dry_run=is_dry_run)
     async with session.client() as client:
         request = Edit(await resolve_id(client, message, MESSAGE), typed.text)
         answer = await publish_text(session, client, request, typed)
@@ -180,10 +201,9 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     cannot be verified without it. For a private post, the request is encrypted to its readers.
     Other apps keep showing the text.
     """
-    async with session.client() as client:
-        key = await resolve_id(client, message, MESSAGE)
-        answer = await Delete(key, dry_run=is_dry_run).call(client)
-    is_private = isinstance(member(answer.message, "value", "content"), str)
+    answer = await session.ask(Delete(message, dry_run=is_dry_run), id=MESSAGE)
+    value = answer.message and answer.message["value"]
+    is_private = isinstance(value, dict) and isinstance(value.get("content"), str)
     words = (
         _("Other apps keep showing the text.") if is_private else _("Other apps may still show it.")
     )
@@ -206,10 +226,8 @@ async def react_command(
 
     A reaction to a private message is encrypted to its readers. Any other is public.
     """
-    async with session.client() as client:
-        key = await resolve_id(client, message, MESSAGE)
-        request = Vote(key, int(not is_undo), expression, allow_private=True, dry_run=is_dry_run)
-        answer = await request.call(client)
+    request = Vote(message, int(not is_undo), expression, allow_private=True, dry_run=is_dry_run)
+    answer = await session.ask(request, id=MESSAGE)
     report_published(session.out, answer, "")
 
 

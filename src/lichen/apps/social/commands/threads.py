@@ -4,9 +4,8 @@ import click
 import msgspec
 
 from lichen.apps.social.api import ALL, FILTERS, Home, HomeThread, ListChannels, Subscribe, Thread
-from lichen.cli.members import member, text_member
 from lichen.cli.rendering import INDENT, show_messages, written_ms
-from lichen.sdk import Cause
+from lichen.sdk import Cause, Json
 from lichen.sdk.cli import (
     DATA_EXITS,
     MESSAGE,
@@ -33,6 +32,22 @@ before_option = click.option(
 )
 
 
+class _Identity(msgspec.Struct, frozen=True):
+    """The result of ``whoami``."""
+
+    id: str
+
+
+class _ThreadItem(msgspec.Struct, frozen=True, rename="camel"):
+    """An item of ``social.thread``: a message, or the place of a missing or hidden one."""
+
+    key: str
+    value: dict[str, Json] = msgspec.field(default_factory=dict)
+    is_missing: bool = False
+    hidden: Cause | None = None
+    title: str = ""
+
+
 @command(
     "home",
     examples=("lichen home", "lichen home --show nearby", "lichen home --json | jq -r .thread"),
@@ -54,7 +69,7 @@ async def home_command(
     out, request = session.out, Home(show or ALL, hidden, limit, before, since.ms)
     async with session.client() as client:
         page, names = await request.call(client), Names(client)
-        own = text_member(await client.call("whoami"), "id")
+        own = msgspec.convert(await client.call("whoami"), _Identity).id
         for each in page.threads:
             out.value(each, out.style(await _reason_line(each, names, own), "dim"))
             if not out.is_json and each.root:
@@ -77,11 +92,11 @@ async def channels_command(
     """List your channels, then the others by their newest post. Subscriptions are public."""
     if subscribe is not None and unsubscribe is not None:
         raise usage_error(_("Give either --subscribe or --unsubscribe."))
+    if subscribe is not None or unsubscribe is not None:
+        request = Subscribe(subscribe or unsubscribe or "", bool(subscribe))
+        report_published(session.out, await session.ask(request), "")
+        return
     async with session.client() as client:
-        if subscribe is not None or unsubscribe is not None:
-            request = Subscribe(subscribe or unsubscribe or "", bool(subscribe))
-            report_published(session.out, await request.call(client), "")
-            return
         page = await ListChannels(before).call(client)
         found = [*page.subscribed, *page.others]
         for each in found:
@@ -111,17 +126,18 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
         async for item in Thread(key, hidden).stream(client):
             if not since.includes(written_ms(item)):
                 continue
-            if member(item, "isMissing"):
-                gap = _("··· {id} is missing").format(id=short_id(text_member(item, "key")))
+            parsed = msgspec.convert(item, _ThreadItem)
+            if parsed.is_missing:
+                gap = _("··· {id} is missing").format(id=short_id(parsed.key))
                 session.out.value(item, INDENT + gap + "\n")
-            elif why := member(item, "hidden"):
-                cause = await _cause_line(msgspec.convert(why, Cause), names)
+            elif parsed.hidden:
+                cause = await _cause_line(parsed.hidden, names)
                 gap = _("··· hidden; --hidden shows it.") + " " + cause
                 session.out.value(item, INDENT + gap + "\n")
             else:
-                content = member(item, "value", "content")
-                if member(item, "title") and isinstance(content, dict) and not session.out.is_json:
-                    content["title"] = member(item, "title")
+                content = parsed.value.get("content")
+                if parsed.title and isinstance(content, dict) and not session.out.is_json:
+                    item["value"] = {**parsed.value, "content": {**content, "title": parsed.title}}
                 await show_messages(session.out, names, [item])
         await warn_if_incomplete(session.out, client)
 

@@ -1,14 +1,14 @@
 """The menu of a message, and the pages to edit it, to read its history, and to delete it."""
 
 import asyncio
+from collections.abc import Mapping
 
 from lichen.apps.social.api import Delete, Edit
 from lichen.apps.social.pages.undo import path_of_post
 from lichen.apps.social.revisions import check_revisable, delete, edit, versions_of
 from lichen.feed.revisions import DELETION, EDIT
 from lichen.feed.uris import to_uri
-from lichen.sdk import FactsView
-from lichen.sdk.mentions import Options
+from lichen.sdk import FactsView, JsonValue
 from lichen.sdk.web import (
     Answer,
     Entry,
@@ -49,7 +49,7 @@ async def send_edit(visit: Visit) -> Answer:
     """Preview, publish or discard an edit."""
     entry, form = await _open(visit)
 
-    async def publish(options: Options) -> str:
+    async def publish(options: Mapping[str, JsonValue]) -> str:
         await edit(visit.peer, Edit.parse([{**options, "id": entry.key}]))
         return path_of_post(entry.key)
 

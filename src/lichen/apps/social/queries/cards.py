@@ -22,14 +22,14 @@ from lichen.apps.social.queries.entries import (
 from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import message_mark
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.threads import ThreadMessage, message_links
 from lichen.people.mutes import NAMED_MAX
 from lichen.people.network import as_hex
 from lichen.people.records import Records
 from lichen.sdk import Cause, Peer, SocialNetwork, Stored, link_of
-from lichen.sdk.entries import order_of
 from lichen.sdk.web import Entry, read_entry
-from lichen.store.log import message_mark
 
 CARDS_MAX = 100
 """The most cards on one page."""
@@ -253,7 +253,11 @@ def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
     """Read the replies that are shown: the last in reading order."""
     if len(candidates) < 2:
         return tuple(map(read_entry, candidates.values()))
-    in_order = sort_thread(map(order_of, candidates.values()))
+    # As ``Entry.message``, but without decoding the replies that are not shown.
+    in_order = sort_thread(
+        ThreadMessage(each.key, message_links(each.signed.data), each.received_ms, 0.0)
+        for each in candidates.values()
+    )
     return tuple(read_entry(candidates[each.key]) for each in in_order[-REPLIES_SHOWN:])
 
 

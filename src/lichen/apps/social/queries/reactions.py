@@ -4,12 +4,12 @@ from collections.abc import Collection, Mapping, Sequence
 
 import msgspec
 
+from lichen.feed.marks import message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.faces import nearest
 from lichen.people.network import as_hex
 from lichen.people.records import Records
 from lichen.sdk import SocialNetwork, feed_mark, network_of
-from lichen.store.log import message_mark
 from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, plain_expression
 
 VOTES_MAX = 20_000

@@ -17,6 +17,7 @@ from lichen.apps.social.queries.entries import (
 )
 from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import ANSWERS, BEGINS
+from lichen.feed.marks import message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.threads import ThreadPosition
 from lichen.people.network import as_hex
@@ -24,7 +25,6 @@ from lichen.people.records import Records
 from lichen.sdk import Cause, SocialNetwork, Stored, as_marks, feed_mark, network_of
 from lichen.sdk.web import Entry, read_entry
 from lichen.sdk.web import title_of as title_of  # noqa: PLC0414 (released here)
-from lichen.store.log import message_mark
 
 THREAD_MESSAGES_MAX = 5000
 """The most replies that are sorted, newest first: about a second's work."""

@@ -18,6 +18,7 @@ from lichen.apps.social.api import ALL, CHANNELS, FOLLOWING, NEARBY, Reason
 from lichen.apps.social.queries.bumps import BumpSources, bumped_threads, started_threads
 from lichen.apps.social.queries.cards import Sketch, Timeline, is_mentioned, make_page, muted_among
 from lichen.apps.social.queries.channels import subscriptions_of
+from lichen.feed.marks import message_mark
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
 from lichen.people.network import feeds_in, introducers_of
@@ -34,7 +35,6 @@ from lichen.sdk import (
     feed_mark,
     network_of,
 )
-from lichen.store.log import message_mark
 
 REPLIERS_NAMED = 3
 """The most feeds named in the line above a card."""

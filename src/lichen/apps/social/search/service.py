@@ -24,7 +24,6 @@ from lichen.apps.social.search.results import (
 )
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.message import FeedId
-from lichen.node.values import phrase_json
 from lichen.people.records import Records
 from lichen.people.view import NamesView
 from lichen.sdk import (
@@ -36,6 +35,7 @@ from lichen.sdk import (
     message_json,
     method_table,
     network_of,
+    to_json,
 )
 from lichen.words import N_, N_many, Phrase, moment_at
 
@@ -125,7 +125,7 @@ async def _search(peer: Peer, request: Search) -> SearchPage:
         page.total,
         dict(result.people),
         result.has_private,
-        [*map(phrase_json, result.notes)],
+        [to_json(note.to_json()) for note in result.notes],
     )
 
 

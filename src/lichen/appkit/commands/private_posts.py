@@ -2,42 +2,63 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
 
-from lichen.appkit.private_requests import PublishedPrivately
-from lichen.apps.groups.api import WriteToGroup
-from lichen.apps.private.api import WritePrivately
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
-from lichen.cli.members import list_member, number_member, text_member
-from lichen.cli.mentions import TypedText, publish_text
-from lichen.cli.output import Output
-from lichen.cli.private_groups import find_group, group_label, warn_if_exposed
-from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _
+import msgspec
+
+from lichen.appkit.commands.groups import group_label, resolve_group, warn_if_exposed
+from lichen.appkit.commands.texts import TypedText, publish_text
+from lichen.appkit.private_requests import PublishedPrivately, WritePrivately, WriteToGroup
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
+from lichen.sdk.cli import (
+    FEED,
+    MESSAGE,
+    WORDS,
+    Names,
+    Output,
+    Session,
+    _,
+    resolve_id,
+)
+
+
+class _Value(msgspec.Struct, frozen=True):
+    sequence: int
+
+
+class _Message(msgspec.Struct, frozen=True):
+    """The members of a published message that are printed."""
+
+    key: str
+    value: _Value
 
 
 async def write_to_people(
-    session: Session, people: Sequence[str], typed: TypedText, root: str | None, **members: Any
+    session: Session,
+    people: Sequence[str],
+    typed: TypedText,
+    root: str | None,
+    *,
+    warning: str = "",
+    is_as_written: bool = False,
 ) -> None:
     """Publish a text for the people named by the user, and print who can read it.
 
-    ``members`` are more members of the request. Raises ApiError.
+    ``warning`` is a content warning. Raises ApiError.
     """
     out = session.out
     async with session.client() as client:
         key = None if root is None else await resolve_id(client, root, MESSAGE)
         names = Names(client)
         feeds = [FeedId(await resolve_id(client, who, FEED)) for who in people]
-        sent = await publish_text(
-            session, client, WritePrivately(feeds, root=key, **members), typed
-        )
+        request = WritePrivately(feeds, root=key, content_warning=warning, as_written=is_as_written)
+        sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
     with _reported(out, sent, names):
         if sent.message:
             words = _("Encrypted and published as message {sequence} of your feed.")
-            out.info(words.format(sequence=int(number_member(sent.message, "value", "sequence"))))
+            message = msgspec.convert(sent.message, _Message)
+            out.info(words.format(sequence=message.value.sequence))
         if readers := ", ".join(map(names.name, sent.people)):
             out.info(_("Readable by you and: {people}").format(people=readers))
         else:
@@ -45,14 +66,22 @@ async def write_to_people(
 
 
 async def write_to_group(
-    session: Session, group: str, typed: TypedText, root: str | None, **members: Any
+    session: Session,
+    group: str,
+    typed: TypedText,
+    root: str | None,
+    *,
+    warning: str = "",
+    is_as_written: bool = False,
 ) -> None:
     """Do the same as ``write_to_people`` for a group."""
     async with session.client() as client:
-        found, names = await find_group(client, group), Names(client)
+        found, names = await resolve_group(client, group), Names(client)
         key = None if root is None else await resolve_id(client, root, MESSAGE)
         warn_if_exposed(session.out, found)
-        request = WriteToGroup(text_member(found, "id"), root=key, **members)
+        request = WriteToGroup(
+            found.id, root=key, content_warning=warning, as_written=is_as_written
+        )
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
     count = len(sent.people) + 1  # with the owner
@@ -61,7 +90,7 @@ async def write_to_group(
         if sent.may_have_more
         else WORDS.ngettext("{n} person", "{n} people", count)
     ).format(n=WORDS.number(count))
-    with _reported(session.out, sent, names, len(list_member(found, "former"))):
+    with _reported(session.out, sent, names, len(found.former)):
         words = _("To everyone in {group}, {people}")
         session.out.info(words.format(group=group_label(found, names), people=people))
 
@@ -71,7 +100,10 @@ def _reported(
     out: Output, sent: PublishedPrivately, names: Names, former_count: int = 0
 ) -> Iterator[None]:
     """Print the id of a post or, after a dry run, its content. The block prints its readers."""
-    out.value(sent, text_member(sent.message, "key") or encode_compact(sent.content))
+    if sent.message:
+        out.value(sent, msgspec.convert(sent.message, _Message).key)
+    else:
+        out.value(sent, encode_compact(sent.content))
     yield
     unreachable = sent.unreachable or {}
     # A group's members are not known to have joined until they write.

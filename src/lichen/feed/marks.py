@@ -13,7 +13,6 @@ from binascii import a2b_base64
 from functools import lru_cache
 from hashlib import blake2b
 
-from lichen.feed.canonical import encode_string
 from lichen.feed.message import FeedId
 
 MESSAGE_MARK_BYTES = 16
@@ -30,15 +29,6 @@ def message_mark(key: str) -> bytes:
 def feed_mark(feed: FeedId) -> int:
     """Return a feed's mark: the start of its key as an integer, which is smaller than the id."""
     return int.from_bytes(a2b_base64(feed[1:45])[:NUMBER_BYTES], signed=True)
-
-
-def type_pattern(kind: str) -> str:
-    """Return a GLOB pattern for canonical texts that have this type somewhere.
-
-    It begins at a rare letter, to which SQLite skips: four times as fast as ``instr``.
-    """
-    value = "".join(f"[{sign}]" if sign in "*?[" else sign for sign in encode_string(kind))
-    return f'*ype":{value}*'
 
 
 def link_mark(target: str) -> int:

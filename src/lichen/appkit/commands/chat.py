@@ -1,0 +1,80 @@
+"""The posts of conversations and groups, for a terminal."""
+
+from lichen.sdk import DecryptedPost, Delivery, believable_ms
+from lichen.sdk.cli import (
+    WORDS,
+    Names,
+    Output,
+    _,
+    indented,
+    local_time,
+    safe_block,
+    safe_line,
+    short_id,
+)
+from lichen.text.chat import chat_text
+
+PREVIEW_CELLS = 60
+
+
+async def render_post(post: DecryptedPost, names: Names, out: Output) -> str:
+    """Return a post of a conversation or group: time, author and short id, text, and reactions."""
+    reactions = post.reactions or {}
+    reached = post.delivery.reached if post.delivery else ()
+    await names.learn(
+        [post.author, *reached, *(feed for feeds in reactions.values() for feed in feeds)]
+    )
+    lines = [_header(post, names, out)]
+    if not post.deleted:
+        text = post_text(post) if post.label else chat_text(post.text, with_targets=True)
+        lines.append(indented(safe_block(text).strip("\n")))
+    # Indented less than the text, which therefore cannot imitate them.
+    lines += [
+        f"  [{safe_line(expression) or _('Like')}] {', '.join(map(names.name, feeds))}"
+        for expression, feeds in reactions.items()
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def _header(post: DecryptedPost, names: Names, out: Output) -> str:
+    before = [local_time(believable_ms(post.timestamp, post.received))]
+    if post.edited:
+        before.append(_("edited"))
+    if post.deleted:
+        before.append(_("deleted by its author"))
+    after = [short_id(post.key)]
+    if post.is_request:
+        after.append(_("request"))
+    if post.earlier == "from":
+        after.append(_("from your old identity"))
+    elif post.earlier == "to":
+        after.append(_("to your old identity"))
+    if post.delivery:
+        after.append(_describe_delivery(post.delivery, names))
+    parts = [out.style(each, "dim") for each in before]
+    parts.append(out.style(names.name(post.author), "bold"))
+    parts += [out.style(each, "dim") for each in after]
+    return "  ".join(parts)
+
+
+def _describe_delivery(delivery: Delivery, names: Names) -> str:
+    if delivery.reached and delivery.pending:
+        return _("delivered to {some} of {all}: {people}").format(
+            some=WORDS.number(len(delivery.reached)),
+            all=WORDS.number(len(delivery.reached) + len(delivery.pending)),
+            people=", ".join(map(names.name, delivery.reached)),
+        )
+    states = {"waiting": _("waiting"), "on-its-way": _("on its way"), "delivered": _("delivered")}
+    return states[delivery.state]
+
+
+def post_text(post: DecryptedPost) -> str:
+    """Return the text of a private post, or the label and title of another app's message."""
+    if post.deleted:
+        return _("deleted by its author")
+    return ": ".join(filter(None, (post.label and _(post.label), post.text)))
+
+
+def text_preview(text: str) -> str:
+    """Return the start of a chat message on one line, without markup."""
+    return safe_line(chat_text(text), PREVIEW_CELLS)

@@ -1,0 +1,70 @@
+"""Private groups in commands: look one up, and label it."""
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Protocol, TypeVar
+
+from lichen.appkit.private_requests import GroupSummary, ListGroups
+from lichen.sdk import ApiError
+from lichen.sdk.cli import AmbiguousId, Exit, Names, Output, _, safe_line, short_id
+
+if TYPE_CHECKING:
+    from lichen.sdk.cli import Client
+
+NAME_CELLS = 40
+
+
+class _GroupIds(Protocol):
+    @property
+    def id(self) -> str: ...
+
+    @property
+    def root(self) -> str: ...
+
+
+Found = TypeVar("Found", bound=_GroupIds)
+
+
+async def resolve_group(client: "Client", text: str) -> GroupSummary:
+    """Return the owner's group with this name or id prefix. Raises ApiError."""
+    named = [(each, each.name) for each in await ListGroups().call(client)]
+    return match_group(named, text, _("Your groups: lichen group list"))
+
+
+def match_group(named: Iterable[tuple[Found, str]], text: str, hint: str) -> Found:
+    """Return the one group or invitation with this name or id prefix.
+
+    Raises ApiError with ``hint`` if there is none, and AmbiguousId if there are several.
+    """
+    typed = safe_line(text).removesuffix("…")
+    is_prefix = len(typed) > 1 and typed.startswith("%")
+    found = {
+        each.id: (each, name)
+        for each, name in named
+        if safe_line(name).casefold() == typed.casefold()
+        or (is_prefix and (each.id.startswith(typed) or each.root.startswith(typed)))
+    }
+    if len(found) == 1:
+        ((group, _name),) = found.values()
+        return group
+    if not found:
+        words = _("No group found for {text}.").format(text=safe_line(text, NAME_CELLS))
+        raise ApiError(Exit.NOT_FOUND.slug, words, hint)
+    lines = [f"{ref}  {safe_line(name, NAME_CELLS)}" for ref, (_group, name) in found.items()]
+    raise AmbiguousId(safe_line(text, NAME_CELLS), list(found), lines)
+
+
+def warn_if_exposed(out: Output, group: GroupSummary) -> None:
+    """Warn if an earlier identity has the key of a group that the owner is in."""
+    if group.is_exposed and not group.left:
+        out.warning(
+            _("Whoever has your old key can read this group. If it was stolen, start a new group.")
+        )
+
+
+def group_label(group: GroupSummary, names: Names) -> str:
+    """Return a group's name and short id, or its short id and first members if it has no name."""
+    if group.name:
+        name = safe_line(group.name, NAME_CELLS)
+        return f"{name} ({short_id(group.id)})" if name else short_id(group.id)
+    people = ", ".join(map(names.name, group.members[:3]))
+    return f"{short_id(group.id)} ({people})"

@@ -1,0 +1,190 @@
+"""Publish the text of a command, with its attachments and ``@Name`` mentions.
+
+If a name is ambiguous, the user is asked on a terminal. Without one, nothing is published, and the
+error lists the possible ``--mention`` options.
+"""
+
+import sys
+from collections.abc import Sequence
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+import click
+import msgspec
+from msgspec.structs import replace
+
+from lichen.sdk import Published, Request
+from lichen.sdk.cli import (
+    AmbiguousId,
+    Names,
+    Output,
+    Session,
+    _,
+    attach_files,
+    check_files,
+    offer_retry,
+    parse_mentions,
+    read_stdin,
+    safe_line,
+    usage_error,
+)
+from lichen.system import shell
+
+if TYPE_CHECKING:
+    from lichen.appkit.private_requests import PublishedPrivately
+    from lichen.sdk.cli import Client
+
+Result = TypeVar("Result", bound="Published | PublishedPrivately")
+
+_KNOWN = {
+    "named": _("you gave them this name"),
+    "followed": _("you follow them"),
+    "thread": _("wrote in this thread"),
+}
+
+
+class _Candidate(msgspec.Struct, frozen=True):
+    """Somebody whom a name may mean, and how the owner knows them."""
+
+    id: str
+    known: str
+    by: list[str]
+
+
+class _WrittenName(msgspec.Struct, frozen=True, rename="camel"):
+    """A name in a text, as a dry run describes it in ``Published.people``."""
+
+    name: str
+    is_open: bool
+    candidates: list[_Candidate]
+
+
+class TypedText(NamedTuple):
+    """The text of a command that publishes, and the values of its options."""
+
+    text: str
+    is_piped: bool
+    is_dry_run: bool
+    mentions: Sequence[str]
+    files: Sequence[Path] = ()
+    descriptions: Sequence[str] = ()
+
+    def offer_retry(self, session: Session, *words: str) -> AbstractContextManager[None]:
+        """Return ``offer_retry`` for a command that starts with ``words`` and ends with this."""
+        text = self.text
+        return offer_retry(
+            session,
+            *words,
+            *(word for each in self.mentions for word in ("--mention", each)),
+            *(word for each in self.files for word in ("--attach", str(each))),
+            *(word for each in self.descriptions for word in ("--describe", each)),
+            *(["-"] if self.is_piped else ["--", text] if text.startswith("-") else [text]),
+            piped=text if self.is_piped else None,
+            is_dry_run=self.is_dry_run,
+        )
+
+
+def read_text(
+    text: str,
+    encoding: str | None,
+    mentions: Sequence[str],
+    files: Sequence[Path] = (),
+    descriptions: Sequence[str] = (),
+    *,
+    is_dry_run: bool,
+) -> TypedText:
+    """Return a post's text, from standard input for ``-``, with its options. Raises ApiError."""
+    is_piped = text == "-"
+    if is_piped:
+        text = read_stdin(encoding).strip()
+    if not text.strip() and not files:
+        raise usage_error(_("There is no text to publish."))
+    check_files(files, descriptions)
+    return TypedText(text, is_piped, is_dry_run, mentions, files, descriptions)
+
+
+async def publish_text(
+    session: Session, client: "Client", request: Request[Result], typed: TypedText
+) -> Result:
+    """Send a request with a text, its attachments and its mentions filled in.
+
+    Asks the user who is meant by each ambiguous ``@Name``. Raises AmbiguousId if it cannot ask:
+    without a terminal, with ``--json``, or if the text was piped.
+    """
+    out, is_private = session.out, request.IS_PRIVATE
+    # In a private request and its result, "people" are the readers.
+    choices = "mentions" if is_private else "people"
+    chosen = await parse_mentions(client, typed.mentions)
+    text = await attach_files(
+        out,
+        client,
+        typed.text,
+        typed.files,
+        typed.descriptions,
+        is_private=is_private,
+        is_dry_run=typed.is_dry_run,
+    )
+    request = replace(request, **{"text": text, "dry_run": typed.is_dry_run, choices: chosen})
+    if "@" not in text or getattr(request, "as_written", False):
+        return await request.call(client)
+    preview = await replace(request, dry_run=True).call(client)
+    if asked := _open_names(preview):
+        names = Names(client)
+        candidates = [one for each in asked for one in each.candidates]
+        await names.learn(ref for one in candidates for ref in (one.id, *one.by))
+        if out.is_json:
+            out.line_of_json(preview)
+        if out.is_json or typed.is_piped or not _has_terminal(out):
+            raise _ambiguous_mentions(asked, names)
+        chosen |= {each.name: _ask(each, names) for each in asked}
+    answer = await replace(request, **{choices: chosen}).call(client)
+    if unknown := [f"@{safe_line(name, 40)}" for name in preview.unknown or ()]:
+        words = _("You know nobody called {names}: this stays plain text.")
+        out.info(words.format(names=", ".join(unknown)))
+    return answer
+
+
+def _open_names(preview: "Published | PublishedPrivately") -> list[_WrittenName]:
+    """Return the names for which the result of a dry run has several candidates and no choice."""
+    named = preview.people if isinstance(preview, Published) else preview.named
+    return [each for each in msgspec.convert(named or [], list[_WrittenName]) if each.is_open]
+
+
+def _ambiguous_mentions(asked: Sequence[_WrittenName], names: Names) -> AmbiguousId:
+    """Return an error that lists each candidate with the option that selects them."""
+    lines, refs = [], []
+    for each in asked:
+        name = safe_line(each.name)
+        for one in each.candidates:
+            refs.append(one.id)
+            lines.append(f"--mention {shell.quote(f'{name}={one.id}')}  {_known(one, names)}")
+        lines.append(f"--mention {shell.quote(f'{name}=')}  {_('nobody')}")
+    called = ", ".join(f"@{safe_line(each.name)}" for each in asked)
+    error = AmbiguousId(called, refs, lines)
+    error.hint = _("Nothing was published. Add the --mention option for the person you mean.")
+    return error
+
+
+def _ask(asked: _WrittenName, names: Names) -> str | None:
+    """Ask on the terminal who is meant by a name; None for nobody."""
+    candidates = asked.candidates
+    click.echo(_("Who is @{name}?").format(name=safe_line(asked.name)), err=True)
+    for number, one in enumerate(candidates, start=1):
+        line = f"{names.name(one.id)}  {_known(one, names)}"
+        click.echo(f"  {number}  {line}", err=True)
+    click.echo(f"  0  {_('nobody')}", err=True)
+    number = click.prompt(_("Number"), type=click.IntRange(0, len(candidates)), err=True)
+    return candidates[number - 1].id if number else None
+
+
+def _known(one: _Candidate, names: Names) -> str:
+    """Describe how the owner knows a candidate."""
+    if one.known in _KNOWN:
+        return _KNOWN[one.known]
+    by = ", ".join(map(names.name, one.by))
+    return _("followed by {names}").format(names=by)
+
+
+def _has_terminal(out: Output) -> bool:
+    return sys.stdin.isatty() and out.is_error_tty

@@ -1,0 +1,42 @@
+"""A private post as methods return it. Commands import it without loading the peer."""
+
+from typing import Literal
+
+import msgspec
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.interface.delivery_state import Delivery
+
+Earlier = Literal["from", "to"]
+
+
+class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
+    """A decrypted post of a conversation or group, or another app's message that is shown there."""
+
+    key: MsgId
+    author: FeedId
+    timestamp: float
+    """The time that its author claims, in milliseconds; in a group, only if it is plausible."""
+    received: float
+    text: str
+    root: MsgId | None
+    """The first message of its thread; null if it is that message."""
+    type: str = "post"
+    """Absent for a post. Of another type, ``text`` is the title."""
+    label: str = ""
+    """With ``type``: what such a message is called, in English."""
+    quote: MsgId | None = None
+    """The message that it quotes; absent if none."""
+    edited: bool = False
+    """Its author has edited it; ``text`` is the last version."""
+    deleted: bool = False
+    """Its author has deleted it; ``text`` is empty."""
+    reactions: dict[str, list[FeedId]] | None = None
+    """Who reacted, by expression; an empty one is a plain like. Absent in previews."""
+    delivery: Delivery | None = None
+    """Only for the owner's messages to others. Absent in previews."""
+    is_request: bool = msgspec.field(default=False, name="isRequest")
+    """Its author is unknown, and the owner has not written in its conversation."""
+    earlier: Earlier | None = None
+    """Whether it is ``from`` or ``to`` an identity from which the owner has moved; else absent."""
