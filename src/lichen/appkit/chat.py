@@ -14,6 +14,7 @@ import asyncio
 import secrets
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import islice
 from urllib.parse import urlencode
 
 import msgspec
@@ -235,7 +236,7 @@ class Chat(msgspec.Struct, frozen=True):
             "new_word": secrets.token_urlsafe(12),
             "begun": [each for each in self._drafts() if each.word != form.draft.word],
             "faces": await peer.faces(
-                {*people, *moved, *[*self.readers][:PAGE_SIZE]}, unpictured=unpictured
+                {*people, *moved, *islice(self.readers, PAGE_SIZE)}, unpictured=unpictured
             ),
         }
         return Shown("web/chat.html", data, 400 if form.fault else 200)

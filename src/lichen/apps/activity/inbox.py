@@ -128,7 +128,7 @@ class _OwnFeed:
         return found
 
     def _note_record(self, row: FoldRow, open_types: Sequence[str]) -> list[MsgId]:
-        """Note records and follows; return the message that this one deletes."""
+        """Update ``records`` and ``follows`` from a message, and return the ids that it deletes."""
         if rules.is_record(row.content, open_types):
             self.records.add(row.key)
         if isinstance(row.content, str):
@@ -240,7 +240,7 @@ class _Collector:
         self._index.add(filter(None, (self._judged(peer, each) for each in found if each)))
 
     def _judged(self, peer: Peer, event: Event) -> Event | None:
-        """Mark a request. Return None for what announces a gathering instead of changing it."""
+        """Return an event with ``is_request`` set; None if it only announces a new gathering."""
         concern = event.concern
         if concern.kind == GATHERING:
             first = announcement_of(peer, concern.subject)

@@ -6,6 +6,7 @@ from itertools import islice
 
 import msgspec
 
+from lichen.appkit.forms import form_page
 from lichen.appkit.mutes import terms_of
 from lichen.apps.activity import hook, queries, request_pages, requests, sentences, threads
 from lichen.apps.activity.inbox import Cursor, inbox_of
@@ -133,10 +134,7 @@ async def choose(visit: Visit) -> Answer:
     """Follow, mute or reset a thread."""
     thread = message_at(visit)
     fields = (visit.form.get(name, "") for name in ("state", "reason", "until"))
-    try:
-        await threads.choose(visit.peer, thread, *fields)
-    except ApiError as error:
-        return await show_choice(visit, error)
+    await threads.choose(visit.peer, thread, *fields)
     return Moved(f"/activity/thread/{segment_of(thread)}?saved")
 
 
@@ -195,8 +193,7 @@ PAGES = everyday(
     Page("/activity/read", mark_read, "POST"),
     Page("/activity/settings", show_settings),
     Page("/activity/news", send_news),
-    Page("/activity/thread/{message}", show_choice),
-    Page("/activity/thread/{message}", choose, "POST"),
+    *form_page("/activity/thread/{message}", show_choice, choose),
     Page("/requests", request_pages.show_rows),
     Page("/requests", request_pages.dismiss, "POST"),
     Page("/requests/{feed}", request_pages.show_person),

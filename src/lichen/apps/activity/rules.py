@@ -14,17 +14,27 @@ from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.text.excerpts import first_words
 from lichen.text.lines import clean_line
 
-MENTION, REPLY, REACTION, FOLLOW, NAME = "mention", "reply", "reaction", "follow", "name"
+MENTION = "mention"
+REPLY = "reply"
+REACTION = "reaction"
+FOLLOW = "follow"
+NAME = "name"
 GATHERING = "gathering"
 UPDATE = "update"
 """The kind of the items that other apps add."""
 KINDS = (MENTION, REPLY, REACTION, FOLLOW, NAME, GATHERING, UPDATE)
-PRIVATE, INVITATION = "private", "invitation"
+PRIVATE = "private"
+INVITATION = "invitation"
 REQUEST_KINDS = (PRIVATE, INVITATION, *KINDS)
 """What a row under Requests counts. The first two come from other apps."""
-TIME, PLACE, TIME_AND_PLACE, TEXT = "time", "place", "time and place", "text"
+TIME = "time"
+PLACE = "place"
+TIME_AND_PLACE = "time and place"
+TEXT = "text"
 """What changed in a gathering."""
-FOLLOWED, MUTED, DEFAULT = "followed", "muted", "default"
+FOLLOWED = "followed"
+MUTED = "muted"
+DEFAULT = "default"
 STATES = (FOLLOWED, MUTED, DEFAULT)
 """What the owner can choose for a thread."""
 

@@ -117,7 +117,7 @@ async def _ask_apps(peer: Peer) -> dict[str, list[ActivityItem]]:
 
 
 def _listed(items: Sequence[ActivityItem], hidden: Container[FeedId]) -> list[ActivityItem]:
-    """Return the newest updates of an app, and as many requests that are no private messages."""
+    """Return an app's newest updates and requests, without requests that are private messages."""
     requests = [e for e in items if e.is_request and e.kind != PRIVATE and e.author not in hidden]
     return [each for each in items if not each.is_request][-LISTED_MAX:] + requests[-LISTED_MAX:]
 

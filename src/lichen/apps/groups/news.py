@@ -9,7 +9,10 @@ from lichen.words import N_
 
 
 async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
-    """Return the requests. Any message can be the first of a group, which an invitation needs."""
+    """Return the invitations from unknown people, as activity items.
+
+    The cache depends on the whole log: an invitation needs the first message of its group.
+    """
     await peer.groups.folded()
     basis = peer.private.views.changes("groups"), peer.log.last_no
     return await asyncio.to_thread(cached, peer, _items, basis)

@@ -100,7 +100,7 @@ class Threads(msgspec.Struct, frozen=True):
 
 
 def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
-    """Return groups with their names. That of a blocked creator counts if there is no other."""
+    """Return groups with their names. A name given by a blocked creator is the last resort."""
     known = {group_mark(info.id): info for info in infos}
     blocks = frozenset(map(feed_mark, blocked(peer)))
     claims: dict[bytes, list[Claim]] = {mark: [] for mark in known}

@@ -1,33 +1,23 @@
 """The moderation pages: hidden items, one person, a block list, and disk usage."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
-from typing import Protocol
 
+from lichen.appkit.forms import Show, by_act, form_page, read_form, shown_form
 from lichen.appkit.mutes import terms_of
 from lichen.apps.moderation import api, queries, service
 from lichen.people.mutes import threshold
-from lichen.sdk import ApiError, Peer, finish
+from lichen.sdk import ApiError, finish
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, everyday, feed_at, query_number
-from lichen.words import N_
 
 PAGE_PEOPLE = 40
 NAMED_MAX = 8
 """The most people listed to identify a nameless conversation or account."""
 MEGABYTE = 1_000_000
-EVERYDAY_ACTS = frozenset({"mute", "unmute", "block", "unblock", "list", "shown", "threshold"})
-"""What a paired device may do. Every form takes every act, so closing a path is not enough."""
 
 
-class Show(Protocol):
-    """A function that shows a page."""
-
-    async def __call__(self, visit: Visit, error: ApiError | None = None) -> Answer:
-        """Show it, perhaps with the error of its form."""
-
-
-async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:
+async def show_all(visit: Visit, error: ApiError | None) -> Answer:
     """Show who and what is hidden, and whose blocks apply."""
     peer, part = visit.peer, _part(visit)
     network = await queries.own_network(peer)
@@ -45,7 +35,7 @@ async def show_all(visit: Visit, error: ApiError | None = None) -> Answer:
     return _shown(visit, "moderation/all.html", data, error)
 
 
-async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
+async def show_person(visit: Visit, error: ApiError | None) -> Answer:
     """Show by whom and why somebody is hidden, and the forms to mute or block them."""
     peer, feed = visit.peer, feed_at(visit)
     network = await queries.own_network(peer)
@@ -64,18 +54,18 @@ async def show_person(visit: Visit, error: ApiError | None = None) -> Answer:
     return _shown(visit, "moderation/person.html", data, error)
 
 
-async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
+async def show_list(visit: Visit, error: ApiError | None) -> Answer:
     """Show whom somebody's block list would hide, and the form to subscribe to it."""
     peer, feed, part = visit.peer, feed_at(visit), _part(visit)
     network = await queries.own_network(peer)
     if feed == peer.id:
         return Moved("/moderation")
     effects = await asyncio.to_thread(queries.effects_of, peer, network, feed)
-    listed = await asyncio.to_thread(queries.with_reasons, peer, feed, [*effects.items()][part])
+    listed = await asyncio.to_thread(queries.with_reasons, peer, feed, list(effects.items())[part])
     data = {
         "feed": feed,
         "listed": listed,
-        "count": [*effects.values()].count(queries.NEW),
+        "count": list(effects.values()).count(queries.NEW),
         "next_first": part.stop if part.stop < len(effects) else None,
         "is_subscribed": feed in network.choices.lists,
         "is_blocked": feed in network.blocks,
@@ -85,7 +75,7 @@ async def show_list(visit: Visit, error: ApiError | None = None) -> Answer:
     return _shown(visit, "moderation/list.html", data, error)
 
 
-async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
+async def show_removal(visit: Visit, error: ApiError | None) -> Answer:
     """Show what removing a feed would delete, and the forms to block and remove it."""
     peer, feed = visit.peer, feed_at(visit)
     await queries.own_network(peer)  # refuses a public token
@@ -103,7 +93,7 @@ async def show_removal(visit: Visit, error: ApiError | None = None) -> Answer:
     return _shown(visit, "moderation/remove.html", data, error)
 
 
-async def show_storage(visit: Visit, error: ApiError | None = None) -> Answer:
+async def show_storage(visit: Visit, error: ApiError | None) -> Answer:
     """Show the largest feeds, the limit per feed, and the disk space that can be reclaimed."""
     peer, part = visit.peer, _part(visit)
     await queries.own_network(peer)  # refuses a public token
@@ -119,49 +109,81 @@ async def show_storage(visit: Visit, error: ApiError | None = None) -> Answer:
     return _shown(visit, "moderation/storage.html", data, error)
 
 
-async def decide(path: str, show: Show, visit: Visit) -> Answer:
-    """Perform the action of a form; on failure, show the page again with the input."""
-    act = visit.form.get("act", "")
-    feed = feed_at(visit) if "feed" in visit.path else visit.form.get("id", "")
-    action = _actions(visit.peer, feed, visit.form).get(act)
-    if action is None:
-        raise ApiError("usage", N_("This form could not be read."))
+def _subject(visit: Visit) -> str:
+    """Return the id that a form is about: the person in the path, or else its field ``id``."""
+    return feed_at(visit) if "feed" in visit.path else visit.form.get("id", "")
+
+
+async def _mute(visit: Visit) -> None:
+    request = read_form(visit, api.Mute, "word", "reason", "until", id=_subject(visit))
+    await service.mute(visit.peer, request)
+
+
+async def _unmute(visit: Visit) -> None:
+    await service.unmute(visit.peer, read_form(visit, api.Unmute, "word", id=_subject(visit)))
+
+
+async def _block(visit: Visit) -> None:
+    request = read_form(visit, api.Block, "reason", "private", id=_subject(visit))
+    await service.block(visit.peer, request)
+
+
+async def _unblock(visit: Visit) -> None:
+    await service.unblock(visit.peer, api.Unblock(_subject(visit)))
+
+
+async def _remove(visit: Visit) -> None:
+    request = read_form(visit, service.Remove, "reason", "private", id=_subject(visit))
+    await service.remove(visit.peer, request)
+
+
+async def _set_list(visit: Visit) -> None:
+    await service.set_list(visit.peer, read_form(visit, api.SetList, "on", id=_subject(visit)))
+
+
+async def _set_shown(visit: Visit) -> None:
+    await service.set_shown(visit.peer, read_form(visit, api.SetShown, "on", id=_subject(visit)))
+
+
+async def _set_threshold(visit: Visit) -> None:
+    await service.set_threshold(visit.peer, read_form(visit, api.SetThreshold, "on"))
+
+
+async def _set_limit(visit: Visit) -> None:
+    size = visit.form.get("megabytes", "").strip()
+    limit = int(size) * MEGABYTE if size.isdecimal() and len(size) < 10 else None
+    await visit.peer.storage.limit.change(limit)
+
+
+async def _compact(visit: Visit) -> None:
+    await finish(visit.peer.storage.compact())
+
+
+EVERYDAY_ACTS = {
+    "mute": _mute,
+    "unmute": _unmute,
+    "block": _block,
+    "unblock": _unblock,
+    "list": _set_list,
+    "shown": _set_shown,
+    "threshold": _set_threshold,
+}
+"""What a paired device may do. Every form takes every act, so closing a path is not enough."""
+ACTS = {**EVERYDAY_ACTS, "remove": _remove, "limit": _set_limit, "compact": _compact}
+
+
+async def _perform(path: str, act: str, visit: Visit) -> Answer:
+    """Perform one of ``ACTS``, and return to the page of the form. Raises ApiError."""
     if visit.device and act not in EVERYDAY_ACTS:
         return Shown("web/devices/closed.html", status=403)
-    try:
-        await action()
-    except ApiError as error:
-        return await show(visit, error)
+    await ACTS[act](visit)
     return Moved(f"{path.format_map(visit.path)}?saved")
-
-
-def _actions(
-    peer: Peer, feed: str, form: Mapping[str, str]
-) -> dict[str, Callable[[], Awaitable[object]]]:
-    """Return the action for each value of a form's ``act``."""
-    word, reason, until = form.get("word"), form.get("reason", ""), form.get("until", "")
-    is_on, is_private = bool(form.get("on", True)), bool(form.get("private"))
-    size = form.get("megabytes", "").strip()
-    limit = int(size) * MEGABYTE if size.isdecimal() and len(size) < 10 else None
-    return {
-        "mute": lambda: service.mute(peer, api.Mute(feed, word, reason, until)),
-        "unmute": lambda: service.unmute(peer, api.Unmute(feed, word)),
-        "block": lambda: service.block(peer, api.Block(feed, reason, is_private)),
-        "unblock": lambda: service.unblock(peer, api.Unblock(feed)),
-        "remove": lambda: service.remove(peer, service.Remove(feed, reason, is_private)),
-        "list": lambda: service.set_list(peer, api.SetList(feed, is_on)),
-        "shown": lambda: service.set_shown(peer, api.SetShown(feed, is_on)),
-        "threshold": lambda: service.set_threshold(peer, api.SetThreshold(is_on)),
-        "limit": lambda: peer.storage.limit.change(limit),
-        "compact": lambda: finish(peer.storage.compact()),
-    }
 
 
 def _shown(
     visit: Visit, template: str, data: Mapping[str, object], error: ApiError | None
 ) -> Shown:
-    state = {"fault": error, "typed": visit.form, "is_saved": "saved" in visit.query}
-    return Shown(template, {**data, **state}, 400 if error else 200)
+    return shown_form(visit, template, {**data, "is_saved": "saved" in visit.query}, error)
 
 
 def _part(visit: Visit) -> slice:
@@ -169,8 +191,8 @@ def _part(visit: Visit) -> slice:
     return slice(first, first + PAGE_PEOPLE)
 
 
-def _with_form(path: str, show: Show) -> tuple[Page, Page]:
-    return Page(path, show), Page(path, partial(decide, path, show), "POST")
+def _with_form(path: str, show: Show[Visit]) -> tuple[Page, Page]:
+    return form_page(path, show, by_act({act: partial(_perform, path, act) for act in ACTS}))
 
 
 PAGES = (

@@ -17,7 +17,9 @@ TITLE_CHARACTERS_MAX = 100
 """The length of the title shown for a muted thread."""
 ORDER = (MUTE, BLOCK, NETWORK, LIST)
 """The owner's decisions are listed first, because a block list may hide thousands."""
-NEW, HIDDEN, SPARED = "new", "hidden", "spared"
+NEW = "new"
+HIDDEN = "hidden"
+SPARED = "spared"
 """The effects of a block list on a person; see ``Listed.effect``."""
 
 

@@ -27,7 +27,7 @@ _WROTE = N_("{name} wrote to you privately", name="{name}")
 
 
 async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
-    """Return the requests."""
+    """Return the conversations that unknown people have started, as activity items."""
     await peer.private.folded(ConversationsView.name)
     return await asyncio.to_thread(cached, peer, _items, basis_of(peer))
 
@@ -44,8 +44,13 @@ def _items(peer: Peer) -> list[ActivityItem]:
         people, count = rows[stored.received_no]
         path = path_of(others_of(orjson.loads(people), *own))
         kept[stored.received_no] = ActivityItem(
-            *(f"request {stored.key}", stored.key, stored.author, _WROTE, "", path),
-            stored.received_ms,
+            id=f"request {stored.key}",
+            message=stored.key,
+            author=stored.author,
+            sentence=_WROTE,
+            text="",
+            path=path,
+            at_ms=stored.received_ms,
             is_private=True,
             is_request=True,
             kind="private",

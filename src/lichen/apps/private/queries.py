@@ -212,9 +212,13 @@ def _unread(
         (
             orjson.dumps([(id_, read_to) for id_, (_others, read_to) in marks.items()]).decode(),
             as_marks({*own, *blocked(peer)}),
-            *(with_requests, as_marks(peer.known()), as_marks(own)),
+            with_requests,
+            as_marks(peer.known()),
+            as_marks(own),
             shown_types(peer),
-            *(old_ms, NETWORK_BEGAN_MS, old_no),
+            old_ms,
+            NETWORK_BEGAN_MS,
+            old_no,
         ),
     )
     found: Counter[tuple[FeedId, ...]] = Counter()

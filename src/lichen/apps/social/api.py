@@ -12,7 +12,10 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Cause, Json, Published, Request, StreamRequest, Succession
 from lichen.words import Words
 
-ALL, FOLLOWING, NEARBY, CHANNELS = "all", "following", "nearby", "channels"
+ALL = "all"
+FOLLOWING = "following"
+NEARBY = "nearby"
+CHANNELS = "channels"
 FILTERS = (ALL, FOLLOWING, NEARBY, CHANNELS)
 """The filters of Home. ``all`` combines the other three; ``nearby`` means friends of friends."""
 PeopleKind = Literal[
@@ -38,7 +41,7 @@ class PublishRequest(Request[Published], kw_only=True):
     """Refused, even as an empty list: the message would not be encrypted."""
 
 
-class Post(PublishRequest):
+class PublishPost(PublishRequest):
     """Publish a post or a reply.
 
     ``@Name`` becomes a mention of the one person whom the owner knows by that name. If several
@@ -92,7 +95,7 @@ class Delete(PublishRequest):
     id: str
 
 
-class Vote(PublishRequest):
+class React(PublishRequest):
     """Like a message, or withdraw the like."""
 
     METHOD = "social.vote"
@@ -429,7 +432,7 @@ class Thread(StreamRequest[dict[str, Json]]):
     """Include hidden and blocked messages in full."""
 
 
-class Timeline(StreamRequest[dict[str, Json]]):
+class ReadTimeline(StreamRequest[dict[str, Json]]):
     """Stream the posts that start a thread, newest first, except those of hidden feeds."""
 
     METHOD = "social.timeline"

@@ -102,7 +102,7 @@ def _contents(peer: Peer, old: FeedId, new: FeedId, answer: str) -> list[Content
 
 
 def _accepting(peer: Peer, network: SocialNetwork, old: FeedId, new: FeedId) -> dict[str, Content]:
-    """Return the contents that accept a claim, by the names under which they are undone."""
+    """Return the contents that accept a claim, each under the name that undoing looks up."""
     ties, names, facts = _ties(peer, old, new), peer.private_names(), peer.private.facts
     is_old_private = old in ties and ties[old].is_private
     is_private = is_old_private or (new in network.follows and ties[new].is_private)
@@ -144,7 +144,7 @@ def _undoing(
 
 
 def _ties(peer: Peer, *feeds: FeedId) -> dict[FeedId, ContactMessage]:
-    """Return the owner's latest contact message about each feed; a block only if that is all."""
+    """Return the owner's latest follow or unfollow of each feed, or else the latest block."""
     contacts = sorted(own_contacts(peer, feeds), key=lambda each: each.value != BLOCKS)
     return {each.target: each for each in contacts}
 
@@ -175,7 +175,9 @@ def _items(peer: Peer) -> list[ActivityItem]:
             is_new = claim.new != peer.id and claim.new not in items
             if is_due and is_new and claim.key and (stored := peer.log.get(claim.key)):
                 items[claim.new] = ActivityItem(
-                    *(f"move {each.old} {claim.new}", stored.key, claim.new),
+                    id=f"move {each.old} {claim.new}",
+                    message=stored.key,
+                    author=claim.new,
                     sentence=_OWN_SIGNED if is_alarm else _SENTENCES[each.tie],
                     text=names_of(peer, peer.id, [each.old], is_public=True).get(each.old, ""),
                     path=f"/people/{segment_of(claim.new)}#moves",

@@ -32,7 +32,7 @@ async def _list_people(peer: Peer, request: ListPeople) -> PeoplePage:
 
 
 def _whose(kind: PeopleKind, of: str | None) -> FeedId | None:
-    """Return whose list is requested; None for the owner's. Raises ApiError."""
+    """Return the feed whose list is requested; None for the owner. Raises ApiError."""
     if of is None:
         if kind in {"mutual", "introducers"}:
             raise ApiError("usage", N_("The list {kind} needs a person: use --of.", kind=kind))

@@ -7,7 +7,7 @@ import msgspec
 
 from lichen.appkit.checks import parse_warning
 from lichen.apps.social import content as social
-from lichen.apps.social.api import Post
+from lichen.apps.social.api import PublishPost
 from lichen.apps.social.publish import folded, publish
 from lichen.apps.social.queries import threads
 from lichen.feed.canonical import JsonValue
@@ -34,7 +34,7 @@ WRITERS_MAX = 500
 """The most authors of a thread who can be mentioned because they wrote in it."""
 
 
-async def post(peer: Peer, request: Post) -> Published:
+async def post(peer: Peer, request: PublishPost) -> Published:
     """Publish a post or a reply. Raises ApiError."""
     if not request.text.strip():
         raise ApiError("usage", N_("A post needs text."))
@@ -100,7 +100,7 @@ def post_content(
     return content
 
 
-async def _resolved(peer: Peer, request: Post, place: ThreadPosition) -> Resolved:
+async def _resolved(peer: Peer, request: PublishPost, place: ThreadPosition) -> Resolved:
     text, choices = request.text, parse_choices({**request.people})
     if request.as_written or "@" not in text:
         resolved = Resolved(text)
@@ -112,7 +112,7 @@ async def _resolved(peer: Peer, request: Post, place: ThreadPosition) -> Resolve
     return resolved
 
 
-async def _place(peer: Peer, request: Post) -> ThreadPosition:
+async def _place(peer: Peer, request: PublishPost) -> ThreadPosition:
     root = request.root
     if root is None:
         if request.fork or request.branch or request.answers:
@@ -147,7 +147,7 @@ def _refuse_public_reply(peer: Peer, key: MsgId) -> None:
     )
 
 
-def _reply_place(store: Records, root: MsgId, request: Post) -> ThreadPosition:
+def _reply_place(store: Records, root: MsgId, request: PublishPost) -> ThreadPosition:
     """Return the place of a reply, given ``branch``, ``answers`` and ``fork``."""
     chosen = request.branch if isinstance(request.branch, list) else [request.branch]
     if len(chosen) > threads.BRANCH_MAX or not all(is_msg_id(key) for key in chosen):

@@ -68,7 +68,7 @@ def _with_members(data: bytes, members: Mapping[str, JsonValue]) -> Encoded:
     return Encoded(data[:-1] + "".join(added).encode() + b"}")
 
 
-async def _timeline(peer: Peer, request: api.Timeline) -> AsyncIterator[Encoded]:
+async def _timeline(peer: Peer, request: api.ReadTimeline) -> AsyncIterator[Encoded]:
     check_limit(request.limit, TIMELINE_MAX, least=0)
     await folded(peer)
     last_no = peer.log.last_no
@@ -80,7 +80,7 @@ async def _timeline(peer: Peer, request: api.Timeline) -> AsyncIterator[Encoded]
         yield Encoded(encode_for_program(peer.log, stored))
 
 
-async def vote(peer: Peer, request: api.Vote) -> Published:
+async def vote(peer: Peer, request: api.React) -> Published:
     """Like a message, or withdraw the like."""
     key = check_message_id(request.id)
     value, expression = request.value, request.expression

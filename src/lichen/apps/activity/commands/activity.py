@@ -7,9 +7,8 @@ from msgspec.structs import replace
 
 from lichen.apps.activity import api, sentences
 from lichen.apps.activity.rules import DEFAULT, FOLLOWED, KINDS, MUTED
+from lichen.sdk import cli
 from lichen.sdk.cli import (
-    DATA_EXITS,
-    MESSAGE,
     WORDS,
     Exit,
     Names,
@@ -18,15 +17,6 @@ from lichen.sdk.cli import (
     Since,
     _,
     command,
-    indented,
-    limit_option,
-    local_time,
-    resolve_id,
-    safe_line,
-    short_id,
-    since_option,
-    usage_error,
-    warn_if_incomplete,
 )
 
 if TYPE_CHECKING:
@@ -46,11 +36,11 @@ before_option = click.option(
         "lichen activity --kind mention --json | jq -r .text",
         "lichen activity --mute-thread %Zk3p",
     ),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.option("--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("Only this kind."))
 @click.option("--unread", is_flag=True, help=_("Only what is unread."))
-@limit_option(LIMIT_DEFAULT)
+@cli.limit_option(LIMIT_DEFAULT)
 @before_option
 @click.option(
     "--mark-read", "is_marking", is_flag=True, help=_("Then mark all as read, or all of --kind.")
@@ -61,7 +51,7 @@ before_option = click.option(
 @click.option(
     "--threads", "lists_threads", is_flag=True, help=_("List followed and muted threads.")
 )
-@since_option
+@cli.since_option
 async def activity_command(
     session: Session,
     since: Since,
@@ -85,11 +75,11 @@ async def activity_command(
     chosen = [(state, text) for state, text in states.items() if text is not None]
     is_listing = bool(is_marking or kind or unread or before)
     if len(chosen) + lists_threads + (is_listing or since.ms is not None) > 1:
-        raise usage_error(_("Use an option for threads on its own."))
+        raise cli.usage_error(_("Use an option for threads on its own."))
     async with session.client() as client:
         if chosen:
             ((state, text),) = chosen
-            key = await resolve_id(client, text, MESSAGE)
+            key = await cli.resolve_id(client, text, cli.MESSAGE)
             answer = await api.SetThread(key, state).call(client)
             session.out.value(answer, _thread_line(answer))
         elif lists_threads:
@@ -109,7 +99,7 @@ async def _show_page(
     elif any(page.unread.values()):
         out.info(_("Unread: {summary}").format(summary=sentences.summary(WORDS, page.unread)))
         out.info(_("Next: lichen activity --mark-read"))
-    await warn_if_incomplete(out, client)
+    await cli.warn_if_incomplete(out, client)
 
 
 async def show_items(out: Output, names: Names, items: list[api.Item], limit: int) -> None:
@@ -151,12 +141,12 @@ async def _show_threads(out: Output, client: "Client") -> None:
 
 
 def _item_lines(item: api.Item, names: Names, out: Output) -> str:
-    detail = safe_line(item.detail)
+    detail = cli.safe_line(item.detail)
     name = out.style(names.name(item.author), "bold")
     head = [
-        out.style(local_time(item.shown_ms), "dim"),
+        out.style(cli.local_time(item.shown_ms), "dim"),
         sentences.sentence(WORDS, item).format(name=name, detail=detail),
-        out.style(short_id(item.subject or item.key), "dim"),
+        out.style(cli.short_id(item.subject or item.key), "dim"),
     ]
     if item.is_private:
         head.append(_("private"))
@@ -170,9 +160,9 @@ def _item_lines(item: api.Item, names: Names, out: Output) -> str:
 
 
 def _thread_line(thread: api.ChosenThread | api.ThreadState) -> str:
-    return f"{short_id(thread.thread)}  {sentences.state_words(WORDS, thread.state)}"
+    return f"{cli.short_id(thread.thread)}  {sentences.state_words(WORDS, thread.state)}"
 
 
 def _with_text(head: str, text: str) -> str:
-    text = safe_line(text)
-    return f"{head}\n{indented(text)}" if text else head
+    text = cli.safe_line(text)
+    return f"{head}\n{cli.indented(text)}" if text else head

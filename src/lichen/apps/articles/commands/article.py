@@ -6,32 +6,15 @@ import click
 
 from lichen.appkit.commands.texts import TypedText, publish_text
 from lichen.apps.articles.api import Article, GetArticle, ListArticles, PublishArticle
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, cli
 from lichen.sdk.cli import (
-    DATA_EXITS,
-    MESSAGE,
     Exit,
     Names,
     Session,
     Since,
     _,
-    attach_option,
-    check_files,
     command,
     command_group,
-    describe_option,
-    dry_run_option,
-    encoding_option,
-    local_time,
-    mention_option,
-    read_stdin,
-    report_published,
-    resolve_id,
-    safe_block,
-    safe_line,
-    short_id,
-    since_option,
-    warn_if_incomplete,
 )
 
 _ERRORS = {
@@ -42,8 +25,10 @@ _ERRORS = {
 }
 
 
-@command("list", examples=("lichen article list", "lichen article list --json"), exits=DATA_EXITS)
-@since_option
+@command(
+    "list", examples=("lichen article list", "lichen article list --json"), exits=cli.DATA_EXITS
+)
+@cli.since_option
 async def list_command(session: Session, since: Since) -> None:
     """List articles, last received first."""
     async with session.client() as client:
@@ -52,7 +37,7 @@ async def list_command(session: Session, since: Since) -> None:
         ]
         names = Names(client)
         await names.learn(each.author for each in found)
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     for article in found:
         session.out.value(article, _head(article, names))
     if not found:
@@ -62,13 +47,13 @@ async def list_command(session: Session, since: Since) -> None:
 @command(
     "show",
     examples=("lichen article show %Kwa6Ey", "lichen article show %Kwa6Ey | less"),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE, Exit.INVALID, Exit.LIMIT),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE, Exit.INVALID, Exit.LIMIT),
 )
 @click.argument("message", metavar="ID")
 async def show_command(session: Session, message: str) -> None:
     """Print the Markdown of an article. A running peer asks others for a missing text."""
     async with session.client() as client:
-        found = await GetArticle(await resolve_id(client, message, MESSAGE)).call(client)
+        found = await GetArticle(await cli.resolve_id(client, message, cli.MESSAGE)).call(client)
         article, names = found.article, Names(client)
         await names.learn([article.author])
     if error := _ERRORS.get(found.state):
@@ -76,21 +61,21 @@ async def show_command(session: Session, message: str) -> None:
         hint = _("To get its file: lichen blob get '{id}'").format(id=blob) if blob else ""
         raise ApiError(error[0].slug, error[1], hint)
     session.out.info(_head(article, names))
-    session.out.value(found, safe_block(found.text).rstrip("\n"))
+    session.out.value(found, cli.safe_block(found.text).rstrip("\n"))
 
 
 @command(
     "publish",
     examples=('lichen article publish "A clay oven" < oven.md',),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.LIMIT),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.LIMIT),
 )
 @click.argument("title")
 @click.option("--summary", metavar="TEXT", help=_("Shown in lists; by default the first words."))
-@mention_option
-@attach_option
-@describe_option
-@encoding_option
-@dry_run_option
+@cli.mention_option
+@cli.attach_option
+@cli.describe_option
+@cli.encoding_option
+@cli.dry_run_option
 async def publish_command(
     session: Session,
     title: str,
@@ -103,23 +88,25 @@ async def publish_command(
 ) -> None:
     """Publish the Markdown on standard input as an article, for everybody."""
     typed = TypedText(
-        read_stdin(encoding),
+        cli.read_stdin(encoding),
         is_piped=True,
         is_dry_run=is_dry_run,
         mentions=mentions,
         files=files,
         descriptions=descriptions,
     )
-    check_files(files, descriptions)
+    cli.check_files(files, descriptions)
     async with session.client() as client:
         request = PublishArticle(title, typed.text, summary or "")
         answer = await publish_text(session, client, request, typed)
-    report_published(session.out, answer, _("Manyverse may not show articles."))
+    cli.report_published(session.out, answer, _("Manyverse may not show articles."))
 
 
 def _head(article: Article, names: Names) -> str:
-    time, title = local_time(article.timestamp), article.content_warning or article.title
-    return f"{time}  {names.name(article.author)}  {safe_line(title)}  {short_id(article.id)}"
+    time, title = cli.local_time(article.timestamp), article.content_warning or article.title
+    return (
+        f"{time}  {names.name(article.author)}  {cli.safe_line(title)}  {cli.short_id(article.id)}"
+    )
 
 
 article_command = command_group(

@@ -13,33 +13,16 @@ from lichen.appkit.commands.texts import read_text
 from lichen.appkit.private_requests import GroupSummary, ListGroups
 from lichen.apps.groups import api
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, cli
 from lichen.sdk.cli import (
-    DATA_EXITS,
-    FEED,
-    MESSAGE,
     WORDS,
     Exit,
     Names,
     Session,
     Since,
     _,
-    attach_option,
     command,
     command_group,
-    describe_option,
-    dry_run_option,
-    encoding_option,
-    indented,
-    limit_option,
-    local_time,
-    mention_option,
-    resolve_id,
-    safe_line,
-    short_id,
-    since_option,
-    usage_error,
-    warn_if_incomplete,
 )
 from lichen.words import parse_phrase
 
@@ -47,7 +30,7 @@ if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
 LIMIT_DEFAULT = 10
-CHANGES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+CHANGES = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
 
 text_option = click.option(
     "--text", metavar="TEXT", default="", help=_("A few words for those whom you invite.")
@@ -129,7 +112,7 @@ async def decline_command(session: Session, group: str) -> None:
     async with session.client() as client:
         ref = await _find_invited(client, group)
         session.out.value(await api.DeclineInvitation(ref).call(client), ref)
-    session.out.info(_("To join later: lichen group accept {id}").format(id=short_id(ref)))
+    session.out.info(_("To join later: lichen group accept {id}").format(id=cli.short_id(ref)))
 
 
 @command("leave", examples=("lichen group leave family --for-good",), exits=CHANGES)
@@ -149,9 +132,9 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
         unsettled = await api.ListUnsettled(ref).call(client)
         # The peer's refusal names the first one.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
-            session.out.info(safe_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
+            session.out.info(cli.safe_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
         if not is_sure:
-            raise usage_error(
+            raise cli.usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),
                 _("If you are sure, add: --for-good"),
             )
@@ -171,7 +154,7 @@ async def _find_invited(client: "Client", text: str) -> str:
 
 
 async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
-    return [FeedId(await resolve_id(client, who, FEED)) for who in people]
+    return [FeedId(await cli.resolve_id(client, who, cli.FEED)) for who in people]
 
 
 async def _print_members(session: Session, client: "Client", group: GroupSummary) -> None:
@@ -207,31 +190,31 @@ async def list_command(session: Session, declined: bool) -> None:
         if not groups and not invitations:
             session.out.info(_("You are in no group yet."))
             session.out.info(_("Next: lichen group new NAME"))
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
 
 
 def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
     """Format an invitation: its sender, the start of its text, and how to accept it."""
-    ref, name = short_id(invitation.id), names.name(invitation.invited_by)
+    ref, name = cli.short_id(invitation.id), names.name(invitation.invited_by)
     head = _("{name} invites you to the group {id}").format(name=name, id=ref)
     if invitation.declined:
         head += "  " + _("declined")
     elif invitation.is_request:
         head += "  " + _("request")
     lines = [text_preview(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
-    return "\n".join([head, *(indented(line) for line in lines if line), ""])
+    return "\n".join([head, *(cli.indented(line) for line in lines if line), ""])
 
 
 def _summary(group: GroupSummary, names: Names) -> str:
     """Format a group: time, name and unread count, then the start of its last message."""
     head, last = group_label(group, names), group.last
     if last is not None:
-        head = f"{local_time(last.timestamp)}  {head}"
+        head = f"{cli.local_time(last.timestamp)}  {head}"
     if group.left:
         head += "  " + (_("from your old identity") if group.is_earlier else _("left"))
     elif group.unread:
         head += "  " + _("{count} new").format(count=WORDS.number(group.unread))
-    return f"{head}\n{indented(text_preview(post_text(last) if last else ''))}\n"
+    return f"{head}\n{cli.indented(text_preview(post_text(last) if last else ''))}\n"
 
 
 @command(
@@ -241,12 +224,12 @@ def _summary(group: GroupSummary, names: Names) -> str:
         "lichen group show family %Kwa6Ey       # one thread",
         "lichen group show family --json | jq -r .messages[0].text",
     ),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("group", metavar="GROUP")
 @click.argument("thread", metavar="[ID]", required=False)
-@limit_option(LIMIT_DEFAULT)
-@since_option
+@cli.limit_option(LIMIT_DEFAULT)
+@cli.since_option
 async def show_command(
     session: Session, since: Since, group: str, thread: str | None, limit: int
 ) -> int:
@@ -267,14 +250,14 @@ async def show_command(
             request = api.ListThreads(found.id, limit)
             is_empty = await _show_threads(session, client, request, names, since)
         else:
-            root, is_empty = MsgId(await resolve_id(client, thread, MESSAGE)), True
+            root, is_empty = MsgId(await cli.resolve_id(client, thread, cli.MESSAGE)), True
             async for message in api.ReadGroupThread(found.id, root, limit).stream(client):
                 is_empty = False
                 if since.includes(message.timestamp):
                     session.out.value(message, await render_post(message, names, session.out))
         if is_empty:
             session.out.info(_("Nothing is written there yet."))
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     return Exit.NOT_FOUND if is_empty else Exit.DONE
 
 
@@ -288,7 +271,7 @@ async def _show_members(
         line = names.name(each.id)
         if each.invited_by:
             line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
-        session.out.info(indented(line))
+        session.out.info(cli.indented(line))
     warn_if_exposed(session.out, group)
     session.out.info("")
 
@@ -307,10 +290,10 @@ async def _show_threads(
         parts = [await render_post(each, names, session.out) for each in messages]
         if left_out > 0:
             words = WORDS.ngettext("{n} more message", "{n} more messages", left_out)
-            ref = short_id(thread.root)
+            ref = cli.short_id(thread.root)
             parts.insert(1, f"{words.format(n=WORDS.number(left_out))}  {ref}\n")
         first, *others = parts or [""]
-        session.out.value(thread, "\n".join([first, *map(indented, others)]))
+        session.out.value(thread, "\n".join([first, *map(cli.indented, others)]))
     return is_empty
 
 
@@ -322,16 +305,16 @@ async def _show_threads(
         'lichen group write family --root %Kwa6Ey "I will be late"   # reply',
         'lichen group write family --attach oven.jpg --describe "A clay oven"',
     ),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
 )
 @click.argument("group", metavar="GROUP")
 @click.argument("text", default="")
 @click.option("--root", metavar="ID", help=_("Reply in the thread of this message."))
-@mention_option
-@attach_option
-@describe_option
-@encoding_option
-@dry_run_option
+@cli.mention_option
+@cli.attach_option
+@cli.describe_option
+@cli.encoding_option
+@cli.dry_run_option
 async def write_command(
     session: Session,
     group: str,

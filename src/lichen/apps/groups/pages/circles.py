@@ -25,7 +25,7 @@ async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
 
 
 async def _groups(peer: Peer) -> Shown:
-    """List the groups without a joined circle, and all else that the number in the menu counts."""
+    """List invitations, groups without a joined circle, and other groups with unread messages."""
     await peer.circles.folded()
     joined = {each.group for each in await asyncio.to_thread(peer.circles.joined)}
     found = await asyncio.to_thread(queries.summaries, peer)

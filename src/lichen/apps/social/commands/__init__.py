@@ -27,8 +27,16 @@ COMMANDS = Commands(
     },
     lines=dict.fromkeys(
         (
-            *("post", "contact", "about", "vote", "channel", "radio"),
-            *("edit", "drop-content-request", "identity-move", "identity-move-answer"),
+            "post",
+            "contact",
+            "about",
+            "vote",
+            "channel",
+            "radio",
+            "edit",
+            "drop-content-request",
+            "identity-move",
+            "identity-move-answer",
         ),
         "lines",
     ),

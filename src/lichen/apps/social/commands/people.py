@@ -5,8 +5,7 @@ import click
 from lichen.apps.social import api
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
 from lichen.cli.removal import block_and_remove
-from lichen.feed.canonical import JsonValue
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, Published, Request
 from lichen.sdk.cli import (
     DATA_EXITS,
     FEED,
@@ -26,6 +25,16 @@ from lichen.sdk.cli import (
 
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 LIMIT_DEFAULT = 50
+
+
+class _ModerationBlock(Request[Published]):
+    """A block that is private or has a reason. The moderation app answers it."""
+
+    METHOD = "moderation.block"
+    id: str
+    reason: str = ""
+    private: bool = False
+    dry_run: bool = False
 
 
 @command("follow", examples=("lichen follow @8UlX9W", "lichen follow @anna"), exits=EXITS)
@@ -69,7 +78,13 @@ async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None
 )
 @click.option("--yes", is_flag=True, help=_("Do not ask for confirmation."))
 async def block_command(
-    session: Session, who: str, is_dry_run: bool, remove: bool, yes: bool, **more: JsonValue
+    session: Session,
+    who: str,
+    is_dry_run: bool,
+    remove: bool,
+    yes: bool,
+    private: bool,
+    reason: str | None,
 ) -> None:
     """Block a feed: you do not connect to its peer, and do not fetch or pass on its messages.
 
@@ -78,12 +93,18 @@ async def block_command(
     """
     await _warn_of_circles(session, who, asks=not (yes or remove or is_dry_run))
     if remove:
-        await block_and_remove(session, who, more, is_sure=yes, is_dry_run=is_dry_run)
+        await block_and_remove(
+            session,
+            who,
+            reason=reason or "",
+            is_private=private,
+            is_sure=yes,
+            is_dry_run=is_dry_run,
+        )
         return
-    if any(more.values()):
-        async with session.client() as client:
-            asked = {**more, "id": await resolve_id(client, who, FEED), "dryRun": is_dry_run}
-            report_published(session.out, await client.call("moderation.block", {**asked}), "")
+    if private or reason:
+        request = _ModerationBlock(who, reason or "", private, is_dry_run)
+        report_published(session.out, await session.ask(request, id=FEED), "")
         return
     await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unblock ID"))
 

@@ -5,32 +5,17 @@ from pathlib import Path
 import click
 
 from lichen.appkit.commands.texts import publish_text, read_text
-from lichen.apps.social.api import Delete, Edit, History, Post, Vote
+from lichen.apps.social.api import Delete, Edit, History, PublishPost, React
+from lichen.sdk import cli
 from lichen.sdk.cli import (
-    DATA_EXITS,
-    MESSAGE,
     Exit,
     Session,
     Since,
     _,
-    attach_option,
     command,
-    describe_option,
-    dry_run_option,
-    encoding_option,
-    indented,
-    local_time,
-    mention_option,
-    report_published,
-    resolve_id,
-    safe_block,
-    short_id,
-    since_option,
-    usage_error,
-    warn_if_incomplete,
 )
 
-REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
+REVISES = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 
 
 @command(
@@ -46,7 +31,7 @@ REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
         'lichen post --group family "Supper at eight"',
         'lichen post --attach oven.jpg --describe "A clay oven" "It is dry"',
     ),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
 )
 @click.argument("text", default="")
 @click.option("--root", metavar="ID", help=_("Reply in the thread of this message."))
@@ -59,7 +44,7 @@ REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
     help=_("A content warning: readers see it before they open the text."),
 )
 @click.option("--channel", metavar="NAME", help=_("Publish in this channel."))
-@mention_option
+@cli.mention_option
 @click.option(
     "--as-written",
     "is_as_written",
@@ -78,10 +63,10 @@ REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
     metavar="GROUP",
     help=_("Write to a private group: only its members can read it."),
 )
-@attach_option
-@describe_option
-@encoding_option
-@dry_run_option
+@cli.attach_option
+@cli.describe_option
+@cli.encoding_option
+@cli.dry_run_option
 async def post_command(
     session: Session,
     text: str,
@@ -120,11 +105,11 @@ async def post_command(
     """
     typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
     if (people or group is not None) and channel is not None:
-        raise usage_error(_("A private message has no --channel."))
+        raise cli.usage_error(_("A private message has no --channel."))
     if group is not None and people:
-        raise usage_error(_("--group and --to cannot be combined."))
+        raise cli.usage_error(_("--group and --to cannot be combined."))
     if is_fork and (root is None or people or group is not None):
-        raise usage_error(_("--fork needs --root, and works for public replies only."))
+        raise cli.usage_error(_("--fork needs --root, and works for public replies only."))
     words = [
         *(["--root", root] if root is not None else []),
         *(["--fork"] if is_fork else []),
@@ -148,8 +133,8 @@ async def post_command(
                 )
             return
         async with session.client() as client:
-            key = None if root is None else await resolve_id(client, root, MESSAGE)
-            request = Post(
+            key = None if root is None else await cli.resolve_id(client, root, cli.MESSAGE)
+            request = PublishPost(
                 typed.text,
                 key,
                 fork=is_fork,
@@ -158,7 +143,7 @@ async def post_command(
                 as_written=is_as_written,
             )
             answer = await publish_text(session, client, request, typed)
-        report_published(session.out, answer, _("Next: lichen log --follow"))
+        cli.report_published(session.out, answer, _("Next: lichen log --follow"))
 
 
 @command(
@@ -168,9 +153,9 @@ async def post_command(
 )
 @click.argument("message", metavar="ID")
 @click.argument("text")
-@mention_option
-@encoding_option
-@dry_run_option
+@cli.mention_option
+@cli.encoding_option
+@cli.dry_run_option
 async def edit_command(
     session: Session,
     message: str,
@@ -186,14 +171,14 @@ async def edit_command(
     """
     typed = read_text(text, encoding, mentions, is_dry_run=is_dry_run)
     async with session.client() as client:
-        request = Edit(await resolve_id(client, message, MESSAGE), typed.text)
+        request = Edit(await cli.resolve_id(client, message, cli.MESSAGE), typed.text)
         answer = await publish_text(session, client, request, typed)
-    report_published(session.out, answer, _("Other apps may still show the original."))
+    cli.report_published(session.out, answer, _("Other apps may still show the original."))
 
 
 @command("delete", examples=("lichen delete %Kwa6Ey",), exits=REVISES)
 @click.argument("message", metavar="ID")
-@dry_run_option
+@cli.dry_run_option
 async def delete_command(session: Session, message: str, is_dry_run: bool) -> None:
     """Publish a request to delete one of your posts or articles. This cannot be undone.
 
@@ -201,13 +186,13 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     cannot be verified without it. For a private post, the request is encrypted to its readers.
     Other apps keep showing the text.
     """
-    answer = await session.ask(Delete(message, dry_run=is_dry_run), id=MESSAGE)
+    answer = await session.ask(Delete(message, dry_run=is_dry_run), id=cli.MESSAGE)
     value = answer.message and answer.message["value"]
     is_private = isinstance(value, dict) and isinstance(value.get("content"), str)
     words = (
         _("Other apps keep showing the text.") if is_private else _("Other apps may still show it.")
     )
-    report_published(session.out, answer, words)
+    cli.report_published(session.out, answer, words)
 
 
 @command(
@@ -218,7 +203,7 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
 @click.argument("message", metavar="ID")
 @click.argument("expression", metavar="[EMOJI]", default="")
 @click.option("--undo", "is_undo", is_flag=True, help=_("Take back your reaction."))
-@dry_run_option
+@cli.dry_run_option
 async def react_command(
     session: Session, message: str, expression: str, is_undo: bool, is_dry_run: bool
 ) -> None:
@@ -226,25 +211,25 @@ async def react_command(
 
     A reaction to a private message is encrypted to its readers. Any other is public.
     """
-    request = Vote(message, int(not is_undo), expression, allow_private=True, dry_run=is_dry_run)
-    answer = await session.ask(request, id=MESSAGE)
-    report_published(session.out, answer, "")
+    request = React(message, int(not is_undo), expression, allow_private=True, dry_run=is_dry_run)
+    answer = await session.ask(request, id=cli.MESSAGE)
+    cli.report_published(session.out, answer, "")
 
 
-@command("history", examples=("lichen history %Kwa6Ey",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@command("history", examples=("lichen history %Kwa6Ey",), exits=(*cli.DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("message", metavar="ID")
-@since_option
+@cli.since_option
 async def history_command(session: Session, since: Since, message: str) -> None:
     """Show the texts that a post has had, newest first."""
     async with session.client() as client:
-        key, version = await resolve_id(client, message, MESSAGE), None
+        key, version = await cli.resolve_id(client, message, cli.MESSAGE), None
         async for version in History(key).stream(client):
             if not since.includes(version.timestamp):
                 continue
-            time, by = local_time(version.timestamp), version.key
-            head = f"{time}  {_('original') if by == key else _('edited')}  {short_id(by)}"
-            text = indented(safe_block(version.text))
+            time, by = cli.local_time(version.timestamp), version.key
+            head = f"{time}  {_('original') if by == key else _('edited')}  {cli.short_id(by)}"
+            text = cli.indented(cli.safe_block(version.text))
             session.out.value(version, f"{head}\n{text}\n")
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     if version is None:
         session.out.info(_("There is no history: the message is deleted, or not a public post."))

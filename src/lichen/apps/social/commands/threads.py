@@ -5,10 +5,8 @@ import msgspec
 
 from lichen.apps.social.api import ALL, FILTERS, Home, HomeThread, ListChannels, Subscribe, Thread
 from lichen.cli.rendering import INDENT, show_messages, written_ms
-from lichen.sdk import Cause, Json
+from lichen.sdk import Cause, Json, cli
 from lichen.sdk.cli import (
-    DATA_EXITS,
-    MESSAGE,
     WORDS,
     Exit,
     Names,
@@ -17,14 +15,6 @@ from lichen.sdk.cli import (
     Since,
     _,
     command,
-    limit_option,
-    report_published,
-    resolve_id,
-    safe_line,
-    short_id,
-    since_option,
-    usage_error,
-    warn_if_incomplete,
 )
 
 before_option = click.option(
@@ -51,7 +41,7 @@ class _ThreadItem(msgspec.Struct, frozen=True, rename="camel"):
 @command(
     "home",
     examples=("lichen home", "lichen home --show nearby", "lichen home --json | jq -r .thread"),
-    exits=DATA_EXITS,
+    exits=cli.DATA_EXITS,
 )
 @click.option(
     "--show",
@@ -59,9 +49,9 @@ class _ThreadItem(msgspec.Struct, frozen=True, rename="camel"):
     help=_("Whose threads; nearby means friends of friends."),
 )
 @click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
-@limit_option(12)
+@cli.limit_option(12)
 @before_option
-@since_option
+@cli.since_option
 async def home_command(
     session: Session, since: Since, show: str | None, hidden: bool, limit: int, before: int | None
 ) -> None:
@@ -75,13 +65,13 @@ async def home_command(
             if not out.is_json and each.root:
                 await show_messages(out, names, [each.root])
         _end(out, page.older_before, is_empty=not page.threads)
-        await warn_if_incomplete(out, client)
+        await cli.warn_if_incomplete(out, client)
 
 
 @command(
     "channels",
     examples=("lichen channels", "lichen channels --subscribe bread"),
-    exits=(*DATA_EXITS, Exit.UNREACHABLE),
+    exits=(*cli.DATA_EXITS, Exit.UNREACHABLE),
 )
 @click.option("--subscribe", metavar="NAME", help=_("Show this channel on Home."))
 @click.option("--unsubscribe", metavar="NAME", help=_("End the subscription."))
@@ -91,10 +81,10 @@ async def channels_command(
 ) -> None:
     """List your channels, then the others by their newest post. Subscriptions are public."""
     if subscribe is not None and unsubscribe is not None:
-        raise usage_error(_("Give either --subscribe or --unsubscribe."))
+        raise cli.usage_error(_("Give either --subscribe or --unsubscribe."))
     if subscribe is not None or unsubscribe is not None:
         request = Subscribe(subscribe or unsubscribe or "", bool(subscribe))
-        report_published(session.out, await session.ask(request), "")
+        cli.report_published(session.out, await session.ask(request), "")
         return
     async with session.client() as client:
         page = await ListChannels(before).call(client)
@@ -102,33 +92,33 @@ async def channels_command(
         for each in found:
             posts = "99+" if each.posts > 99 else each.posts
             state = "  " + _("subscribed") if each.is_subscribed else ""
-            session.out.value(each, f"{posts:>4}  #{safe_line(each.name)}{state}")
+            session.out.value(each, f"{posts:>4}  #{cli.safe_line(each.name)}{state}")
         _end(session.out, page.older_before, is_empty=not found)
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
 
 
 @command(
     "thread",
     examples=("lichen thread %Kwa6Ey", "lichen thread %Kwa6Ey --json | jq -r .key"),
-    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("message", metavar="ID")
 @click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
-@since_option
+@cli.since_option
 async def thread_command(session: Session, since: Since, message: str, hidden: bool) -> None:
     """Show the thread a message belongs to: each message after those it replies to.
 
     Missing messages that others refer to are shown as gaps.
     """
     async with session.client() as client:
-        key = await resolve_id(client, message, MESSAGE)
+        key = await cli.resolve_id(client, message, cli.MESSAGE)
         names = Names(client)
         async for item in Thread(key, hidden).stream(client):
             if not since.includes(written_ms(item)):
                 continue
             parsed = msgspec.convert(item, _ThreadItem)
             if parsed.is_missing:
-                gap = _("··· {id} is missing").format(id=short_id(parsed.key))
+                gap = _("··· {id} is missing").format(id=cli.short_id(parsed.key))
                 session.out.value(item, INDENT + gap + "\n")
             elif parsed.hidden:
                 cause = await _cause_line(parsed.hidden, names)
@@ -139,7 +129,7 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
                 if parsed.title and isinstance(content, dict) and not session.out.is_json:
                     item["value"] = {**parsed.value, "content": {**content, "title": parsed.title}}
                 await show_messages(session.out, names, [item])
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
 
 
 async def _cause_line(cause: Cause, names: Names) -> str:
@@ -160,8 +150,8 @@ async def _reason_line(thread: HomeThread, names: Names, own: str) -> str:
     if thread.hidden:
         parts.append(await _cause_line(thread.hidden, names))
     if not thread.root:
-        parts.append(_("··· {id} is missing").format(id=short_id(thread.thread)))
-    return safe_line(" · ".join(parts))
+        parts.append(_("··· {id} is missing").format(id=cli.short_id(thread.thread)))
+    return cli.safe_line(" · ".join(parts))
 
 
 def _end(out: Output, before: int | None, *, is_empty: bool) -> None:

@@ -1,5 +1,6 @@
 """The pages of the social app."""
 
+from lichen.appkit.forms import form_action, form_page
 from lichen.apps.social.pages import (
     composer,
     moves,
@@ -18,8 +19,7 @@ from lichen.sdk.web import Page, Watch, everyday
 _EVERYDAY_PAGES = everyday(
     Page("/", threads.show_home),
     Page("/thread/{message}", threads.show_thread),
-    Page("/channels", threads.show_channels),
-    Page("/channels", threads.choose_channel, "POST"),
+    *form_page("/channels", threads.show_channels, threads.choose_channel),
     Page("/channel/{channel:path}", threads.show_channel),
     Page("/message/{message}", threads.show_message),
     Page("/message/{message}/react", reactions.react, "POST"),
@@ -42,7 +42,7 @@ _EVERYDAY_PAGES = everyday(
     Page("/search", search.search_typed, "POST"),
     Page("/welcome", welcome.show_welcome, retry_invite=welcome.show_retry),
     Page("/welcome", welcome.leave_welcome, "POST"),
-    Page("/welcome/name", welcome.save_own_name, "POST"),
+    form_action("/welcome/name", welcome.show_welcome, welcome.save_own_name),
 )
 PAGES = (
     *_EVERYDAY_PAGES,

@@ -10,7 +10,7 @@ from contextlib import suppress
 import msgspec
 
 from lichen.apps.social import content as social
-from lichen.apps.social.api import Post
+from lichen.apps.social.api import PublishPost
 from lichen.apps.social.holds import wait_of
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.drafts import find_held, find_published
@@ -261,7 +261,7 @@ async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
     """
     peer = visit.peer
     is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.status().is_guarded
-    request = Post(
+    request = PublishPost(
         composer.text,
         root=composer.root,
         # If the root is itself a reply, this is its side thread.

@@ -87,7 +87,7 @@ def new_place(purpose: str) -> str:
 
 
 def place_in(visit: Visit, purpose: str) -> str:
-    """Return the place that a form names if it has this purpose, else the one without a token.
+    """Return the key of a form's draft; ``purpose`` itself if the form has no valid key for it.
 
     If another form has changed that draft since the page was rendered, the form gets a new place,
     and keeps it from then on.

@@ -3,7 +3,7 @@
 import asyncio
 import re
 
-from lichen.apps.social.api import Vote
+from lichen.apps.social.api import React
 from lichen.apps.social.queries.cards import Timeline
 from lichen.apps.social.queries.reactions import Reaction, reactions
 from lichen.apps.social.service import vote
@@ -61,7 +61,7 @@ async def react(visit: Visit) -> Answer:
     """Like a message, with an expression if one is given, or withdraw the like."""
     key, is_like = message_at(visit), visit.form.get("value") == "1"
     expression = visit.form.get("expression", "").strip() if is_like else ""
-    request = Vote(key, int(is_like), expression, allow_private=True)
+    request = React(key, int(is_like), expression, allow_private=True)
     try:
         async with visit.peer.lock(request.LOCK):
             await vote(visit.peer, request)

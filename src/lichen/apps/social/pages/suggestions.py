@@ -84,7 +84,7 @@ def _present(visit: Visit) -> Iterator[FeedId]:
 
 
 def _public_name(visit: Visit, feed: FeedId) -> str:
-    """Return their own name, else the one that the viewer published, else a part of the id.
+    """Return the name that a feed gave itself, else the viewer's public one, else a short id.
 
     The name that pages show cannot be used, because it may be private.
     """

@@ -244,10 +244,7 @@ async def choose_channel(visit: Visit) -> Answer:
     """Subscribe to a channel, or unsubscribe."""
     form = {**visit.query, **visit.form}
     request = Subscribe(form.get("channel", ""), bool(form.get("subscribed", True)))
-    try:
-        await subscribe(visit.peer, request)
-    except ApiError as error:
-        return await show_channels(visit, error)
+    await subscribe(visit.peer, request)
     name = quote(channel_meant(request.channel) or "", safe="")
     return Moved(f"/channel/{name}" if "stay" in visit.query else "/channels")
 

@@ -129,11 +129,8 @@ async def save_own_name(visit: Visit) -> Answer:
     name, own = visit.form.get("name", ""), visit.peer.id
     with suppress(StoreError):
         drafts.save(visit, own, {"name": name})
-    try:
-        async with visit.peer.lock(SetName.LOCK):
-            await set_name(visit.peer, SetName(own, name))
-    except ApiError as error:
-        return await show_welcome(visit, error)
+    async with visit.peer.lock(SetName.LOCK):
+        await set_name(visit.peer, SetName(own, name))
     with suppress(StoreError):
         drafts.drop(visit, own)
     return Moved("/welcome")

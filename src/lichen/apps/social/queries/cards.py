@@ -82,7 +82,7 @@ class Card(msgspec.Struct, frozen=True):
         return {*self.reason.feeds, *self.reason.by, *named_by(self.causes), *named}
 
     def among(self, by_message: Mapping[MsgId, object]) -> list[object]:
-        """Return the values for the messages that it shows."""
+        """Look up each of the card's messages in a mapping."""
         return [by_message.get(entry.key) for entry in self.entries]
 
 
@@ -203,7 +203,7 @@ def _sketches(store: Records, network: SocialNetwork, found: Sequence[Found]) ->
 
 
 def _root_named(store: Records, mark: bytes, number: int) -> MsgId | None:
-    """Return the thread id that a message names for a mark; None if the message was removed."""
+    """Return a message's ``root`` or ``fork`` that has this mark; None if the message is gone."""
     places = [read_entry(stored).place for stored in store.log.at_numbers([number])]
     named = (thread for place in places for thread in (place.root, place.fork))
     return next((each for each in named if each and message_mark(each) == mark), None)

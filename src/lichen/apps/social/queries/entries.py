@@ -69,7 +69,7 @@ def named_by(causes: Iterable[Cause]) -> set[FeedId]:
 
 
 def person_in(entry: Entry) -> FeedId | None:
-    """Return whom a follow, block, name or move is about."""
+    """Return the feed that a follow, block, name or move refers to."""
     member = _PERSON_MEMBERS.get(entry.type)
     subject = member and link_of(entry.content.get(member))
     return subject if is_feed_id(subject) else None

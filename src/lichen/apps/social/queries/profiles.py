@@ -164,7 +164,10 @@ def _own_fields(
 
 
 def _description_by_others(store: Records, network: SocialNetwork, feed: FeedId) -> str | None:
-    """Return the description that most others gave; for the viewer or a follow, most follows."""
+    """Return the most frequent description by others.
+
+    For the viewer and followed feeds, only descriptions by followed people count.
+    """
     rows = store.views.read(
         "SELECT author, value FROM abouts WHERE subject = ? AND field = 'description' LIMIT ?",
         (feed, PROFILE_CLAIMS_MAX),
@@ -234,7 +237,7 @@ def followed_in_between(
 def introduced_since(
     store: Records, network: SocialNetwork, among: Collection[FeedId], first_no: int = 0
 ) -> frozenset[FeedId]:
-    """Return those ``among`` whom one of the viewer's follows followed, from ``first_no`` on."""
+    """Return the feeds in ``among`` that a followed person has followed since ``first_no``."""
     rows = store.views.read(
         "SELECT a.value FROM json_each(?) a WHERE EXISTS ("
         " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = a.value"

@@ -92,7 +92,7 @@ def _subjects(claims: Iterable[tuple[str, str]], term: Term) -> list[FeedId]:
 def _answering(
     store: Records, network: SocialNetwork, subjects: Sequence[FeedId], term: Term
 ) -> dict[FeedId, str]:
-    """Return the displayed names of those people who answer to a matching name now."""
+    """Return the displayed name of each subject that has a current name matching the term."""
     return {
         FeedId(subject): names[0].text
         for subject, names in ranked_names(store, network, subjects).items()
