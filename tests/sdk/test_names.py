@@ -15,7 +15,7 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 SAVED = Path(__file__).with_name("public.txt").read_text("utf-8")
 LAZY_MODULES = ("lichen.sdk", "lichen.sdk.web", "lichen.sdk.cli")
-EXCEPTIONS_MAX = 95
+EXCEPTIONS_MAX = 20
 """Imports of built-in apps that bypass the SDK. Lower it when you remove one; never raise it."""
 
 
@@ -76,8 +76,9 @@ def test_the_wheel_has_the_stubs(tmp_path: Path) -> None:
     assert "lichen/py.typed" in files
 
 
-def test_the_exceptions_of_the_import_contract_do_not_grow() -> None:
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
+def test_the_exceptions_of_the_import_contract_are_few_exact_and_explained() -> None:
+    text = (ROOT / "pyproject.toml").read_text("utf-8")
+    project = tomllib.loads(text)
     (ignored,) = (
         contract["ignore_imports"]
         for contract in project["tool"]["importlinter"]["contracts"]
@@ -90,6 +91,6 @@ def test_the_exceptions_of_the_import_contract_do_not_grow() -> None:
     }
     exceptions = set(ignored) - allowed
     assert len(exceptions) <= EXCEPTIONS_MAX
-    assert [
-        line for line in exceptions if not re.fullmatch(r"lichen\.apps\.\w.* -> [\w.]+", line)
-    ] == []
+    for line in exceptions:
+        assert re.fullmatch(r"lichen\.apps\.\w\S* -> [\w.]+", line), "name one app and one module"
+        assert re.search(rf'\n +# \S.*\n +"{re.escape(line)}"', text), f"no reason above {line}"
