@@ -18,7 +18,7 @@ import orjson
 from msgspec.structs import replace
 
 from lichen.apps.circles import content
-from lichen.apps.circles.content import PLEDGE, POLL, Question, Report, Vote
+from lichen.apps.circles.content import PLEDGE, POLL, Poll, Report, Vote
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, Tally, pledgers, tally
 from lichen.feed.circles import CIRCLE, Circle, encode_request, read_circle
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
@@ -169,13 +169,13 @@ class Person:
             self._seek(feeds)
         return True
 
-    def question_in(self, key: MsgId) -> Tally | None:
+    def poll_in(self, key: MsgId) -> Tally | None:
         """Return the state of the only question of a circle."""
         statements = self.read()
         asked = (each for each in statements if each.type == POLL)
         first = next((each for each in asked if each.content["circle"] == key), None)
-        poll = content.read_poll(first.key, statements) if first else None
-        return tally(poll, read_circle(key, statements)) if poll else None
+        messages = content.read_poll_messages(first.key, statements) if first else None
+        return tally(messages, read_circle(key, statements)) if messages else None
 
     def imitate(self) -> None:
         """Act if enough of the people whose feeds are here have acted."""
@@ -189,13 +189,13 @@ class Person:
 
     def pledge(self) -> None:
         """Answer the question of the own circle, and act once it is met."""
-        own = self.question_in(next(iter(self.joined)))
+        own = self.poll_in(next(iter(self.joined)))
         if own is None:
             return
-        question, needed = own.question, self.threshold * self.village.setting.people
-        steps = [step for step, number in enumerate(question.numbers) if number >= needed]
+        poll, needed = own.poll, self.threshold * self.village.setting.people
+        steps = [step for step, number in enumerate(poll.numbers) if number >= needed]
         if steps and not self.has_answered:
-            self.publish(content.encode_answer(question, Vote((steps[0],))))
+            self.publish(content.encode_answer(poll, Vote((steps[0],))))
             self.has_answered = True
             self.pledge()  # a pledge that is met can still be joined
         elif own.verdict is not None and own.verdict.name == MET:
@@ -205,34 +205,34 @@ class Person:
     def delegate(self) -> None:
         """Ask, pass down, close, report and bring back the result, whichever is due."""
         child, parent = self.joined
-        top, own = self.question_in(parent), self.question_in(child)
+        top, own = self.poll_in(parent), self.poll_in(child)
         now_ms, day_ms = START_MS + 1000 * self.peer.world.now, 1000 * DAY_S
         if top is None:
             if self is self.joined[parent][0]:
                 self._ask(parent, round(now_ms) + DEADLINE_DAYS * day_ms)
             return
         if own is None:
-            deadline_ms = (top.question.deadline_ms or 0) - EARLIER_DAYS * day_ms
-            copy = replace(top.question, circle=child, origin=top.question.key, counts_people=False)
+            deadline_ms = (top.poll.deadline_ms or 0) - EARLIER_DAYS * day_ms
+            copy = replace(top.poll, circle=child, origin=top.poll.key, counts_people=False)
             if now_ms < deadline_ms:
-                self.publish(content.encode_question(replace(copy, deadline_ms=deadline_ms)))
-        elif own.close and not any(each.author == self.id for each in top.poll.answers):
+                self.publish(content.encode_poll(replace(copy, deadline_ms=deadline_ms)))
+        elif own.close and not any(each.author == self.id for each in top.messages.answers):
             report = Report(child, own.close.statement.key, own.count.totals)
-            self.publish(content.encode_answer(top.question, Vote(report=report)))
+            self.publish(content.encode_answer(top.poll, Vote(report=report)))
         elif top.state == CHECKED and top.close and top.verdict and own.outcome is None:
             result = {"verdict": top.verdict.name, "totals": top.count.totals}
-            outcome = content.encode_outcome(own.question, top.verdict.choices, "")
+            outcome = content.encode_outcome(own.poll, top.verdict.choices, "")
             self.publish({**outcome, "result": {**result, "close": top.close.statement.key}})
         for each in filter(None, (own, top)):
-            is_due = now_ms >= (each.question.deadline_ms or 0) + day_ms
+            is_due = now_ms >= (each.poll.deadline_ms or 0) + day_ms
             if is_due and each.state == OPEN and each.closer == self.id and each.circle:
                 counted = each.count.answers, each.count.totals
-                self.publish(content.encode_close(each.question, each.circle.last, *counted))
+                self.publish(content.encode_close(each.poll, each.circle.last, *counted))
 
     def _ask(self, circle: MsgId, deadline_ms: int) -> None:
         size = self.village.setting.people
         steps = tuple(size * step // STEPS for step in range(1, STEPS + 1))
-        question = Question(
+        poll = Poll(
             statement=self.read()[0],
             kind=PLEDGE,
             title="Clear the stream",
@@ -242,7 +242,7 @@ class Person:
             circle=circle,
             counts_people=True,
         )
-        self.publish(content.encode_question(question))
+        self.publish(content.encode_poll(poll))
 
     def stored_kb(self, authors: Iterable[FeedId] | None = None) -> float:
         feeds = self.peer.log.feeds
@@ -286,7 +286,7 @@ def run(setting: Setting) -> Result:
             acting.append(fmean(each.is_acting for each in people))
             imitating.append(len(village.acts) / len(people))
     members = [each for each in people if len(each.joined) == 1]
-    top = village.delegates[0].question_in(village.parent)
+    top = village.delegates[0].poll_in(village.parent)
     met = top.verdict.choices if top and top.verdict else ()
     return Result(
         setting,

@@ -20,7 +20,7 @@ from lichen_peer import LichenPeer
 from visitor import Visitor
 
 from lichen.apps.circles import content
-from lichen.apps.circles.content import PLEDGE, PROPOSAL, Question, Vote
+from lichen.apps.circles.content import PLEDGE, PROPOSAL, Poll, Vote
 from lichen.feed.boxes.curves import KEY_BYTES, curve_keys
 from lichen.feed.boxes.envelope import unbox2
 from lichen.feed.boxes.groups import AddMember, Group, Tips, encode_for_group, parse_group_content
@@ -95,12 +95,12 @@ class Place:
         self._waiting.clear()
         self.peer.load(file)
 
-    def ask(self, kind: str, title: str) -> Question:
+    def ask(self, kind: str, title: str) -> Poll:
         """Ask a question that every member answers, some with a reason."""
         steps = tuple(range(20, 201, 20)) if kind == PLEDGE else ()
 
-        def question(key: MsgId) -> Question:
-            return Question(
+        def question(key: MsgId) -> Poll:
+            return Poll(
                 statement=Statement(key, self.members[0].id, 0, {}),
                 kind=kind,
                 title=title,
@@ -110,13 +110,13 @@ class Place:
                 circle=self.key,
             )
 
-        asked = question(self.write(self.members[0], content.encode_question(question(self.key))))
+        asked = question(self.write(self.members[0], content.encode_poll(question(self.key))))
         self.publish(content.encode_answer(asked, Vote((0,))))
         for number in range(len(self.members)):
             self.answer(asked, number, "" if number % 4 else f"I have *{number}* reasons.")
         return asked
 
-    def answer(self, question: Question, number: int, reason: str) -> None:
+    def answer(self, question: Poll, number: int, reason: str) -> None:
         vote = Vote((number % len(question.options),))
         member = self.members[number % len(self.members)]
         self.write(member, content.encode_answer(question, vote, reason=reason))
@@ -160,7 +160,7 @@ def question_rows(place: Place, timer: Timer, readers: str) -> Iterator[Row]:
         subject, path = f"question, {readers} {kind}", f"/questions/{segment_of(asked.key)}"
         yield timer.page(subject, path, asked.title)
 
-        def answer(number: int, asked: Question = asked) -> None:
+        def answer(number: int, asked: Poll = asked) -> None:
             place.answer(asked, number + 1, f"On second thought, {number}.")
 
         yield timer.page(f"{subject}, after an answer", path, asked.title, answer)

@@ -1,6 +1,6 @@
-"""The rules of circles and questions, on valid messages in which any member is any JSON value.
+"""The rules of circles and polls, on valid messages in which any member is any JSON value.
 
-``LICHEN_FUZZ_EXAMPLES`` says how many inputs each kind of question gets.
+``LICHEN_FUZZ_EXAMPLES`` says how many inputs each kind of poll gets.
 """
 
 import copy
@@ -45,14 +45,14 @@ def valid_messages(kind: str) -> list[Statement]:
     log.write(DEE, request | {"seat": STREET, "name": "b"})
     details = {"needed": [1, 2], "unit": "EUR", "zone": "UTC"}
     more = {"details": details, "body": "c", "count": "people", "origin": None, **rule}
-    question = log.ask(kind, circle, OPTIONS.get(kind, ()), **more)
+    poll = log.ask(kind, circle, OPTIONS.get(kind, ()), **more)
     vote = content.Vote((0,), (1,), 5, (ANA,))
-    log.write(BEN, content.encode_answer(question, vote, reason="d", guest="e", is_done=True))
-    log.answer(question, ANA, 1)
-    log.report(question, CY, STREET, (1,) * question.width)
-    close = log.close(question)
+    log.write(BEN, content.encode_answer(poll, vote, reason="d", guest="e", is_done=True))
+    log.answer(poll, ANA, 1)
+    log.report(poll, CY, STREET, (1,) * poll.width)
+    close = log.close(poll)
     result = {"verdict": "met", "totals": close.content["totals"], "close": close.key}
-    log.write(ANA, content.encode_outcome(question, [0], "f") | {"result": result})
+    log.write(ANA, content.encode_outcome(poll, [0], "f") | {"result": result})
     return log.statements
 
 
@@ -73,11 +73,11 @@ def read_all(statements: list[Statement]) -> None:
     assert circle.steward in circle.members
     assert {*circle.seats, *circle.leavers()} <= {*circle.members} <= {*circle.feeds}
     assert {*circle.applicants()} <= {*circle.requests}
-    if poll := content.read_poll(statements[4].key, statements):
-        tally, options = rules.tally(poll, circle), range(len(poll.question.options))
-        assert len(tally.count.totals) == len(tally.latest.totals) == poll.question.width
+    if messages := content.read_poll_messages(statements[4].key, statements):
+        tally, options = rules.tally(messages, circle), range(len(messages.poll.options))
+        assert len(tally.count.totals) == len(tally.latest.totals) == messages.poll.width
         assert tally.verdict is None or {*tally.verdict.choices} <= {*options}
-        if poll.question.kind == content.TASK:
+        if messages.poll.kind == content.TASK:
             assert 0 <= board.task_of(tally, START_MS).weight <= 3
 
 

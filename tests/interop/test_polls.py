@@ -13,7 +13,7 @@ from statement_log import ANA, DATES, DEADLINE_MS, START_MS, StatementLog, crowd
 
 import install
 from lichen.apps.circles import content
-from lichen.apps.circles.content import Question, Vote
+from lichen.apps.circles.content import Poll, Vote
 from lichen.node.interface.paths import segment_of
 
 pytestmark = pytest.mark.needs("js-programs")
@@ -79,13 +79,13 @@ def test_polls_go_both_ways(make_peer: MakePeer, modules: Path) -> None:
     assert [text for text in ("Theirs", *TREES, "Alder it is") if text not in page.text] == []
 
 
-def make_poll(rng: Random) -> tuple[StatementLog, Question]:
+def make_poll(rng: Random) -> tuple[StatementLog, Poll]:
     """Return a choice or a date poll with changed, late and malformed answers."""
     log, kind, people = StatementLog(), rng.choice(["choice", "date"]), crowd(5)
     draft = StatementLog().ask(
         kind, None, (TREES if kind == "choice" else DATES)[rng.randrange(2) :]
     )
-    question = content.parse_question(log.write(ANA, content.encode_question(draft)))
+    question = content.parse_poll(log.write(ANA, content.encode_poll(draft)))
     last = {}
     for _ in range(rng.randrange(12)):
         author, indexes = rng.choice(people), rng.sample(range(3), 3)

@@ -50,7 +50,7 @@ def ask(peer: RunningPeer, circle: str | None, kind: str, *options: str, **more:
 
 def answer(peer: RunningPeer, key: str, *choices: int | str, **more: Any) -> api.Done:
     """Answer a question."""
-    return peer.call(api.Answer(key, [*choices], **more))
+    return peer.call(api.AnswerPoll(key, [*choices], **more))
 
 
 def poll(peer: RunningPeer, key: str) -> api.PollDetails:

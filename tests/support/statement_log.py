@@ -1,4 +1,4 @@
-"""Messages about circles and questions in a list, for tests of the pure rules."""
+"""Messages about circles and polls in a list, for tests of the pure rules."""
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
@@ -6,7 +6,7 @@ from hashlib import sha256
 from typing import Any
 
 from lichen.apps.circles import content, rules
-from lichen.apps.circles.content import Question, Report, Vote
+from lichen.apps.circles.content import Poll, Report, Vote
 from lichen.feed.circles import Circle, read_circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
@@ -36,11 +36,11 @@ ANA, BEN, CY, DEE, EVE = map(person, ("Ana", "Ben", "Cy", "Dee", "Eve"))
 
 
 def tally_of(key: str, statements: Sequence[Statement]) -> rules.Tally:
-    """Return the state of a question for a reader who has these statements."""
-    poll = content.read_poll(key, statements)
-    assert poll is not None
-    circle = poll.question.circle
-    return rules.tally(poll, read_circle(circle, statements) if circle else None)
+    """Return the state of a poll for a reader who has these statements."""
+    messages = content.read_poll_messages(key, statements)
+    assert messages is not None
+    circle = messages.poll.circle
+    return rules.tally(messages, read_circle(circle, statements) if circle else None)
 
 
 class StatementLog:
@@ -99,50 +99,50 @@ class StatementLog:
         asker: FeedId = ANA,
         details: Mapping[str, Any] | None = None,
         **members: Any,
-    ) -> Question:
+    ) -> Poll:
         given = {"type": content.DETAILS_TYPES[kind], "choices": [*choices], **(details or {})}
-        poll = {"type": "poll", "version": "v1", "title": "Well?", "details": given}
-        poll |= {"closesAt": content.encode_time(DEADLINE_MS), "circle": circle}
-        question = content.parse_question(self.write(asker, poll | members))
-        assert question is not None
-        return question
+        asked = {"type": "poll", "version": "v1", "title": "Well?", "details": given}
+        asked |= {"closesAt": content.encode_time(DEADLINE_MS), "circle": circle}
+        poll = content.parse_poll(self.write(asker, asked | members))
+        assert poll is not None
+        return poll
 
     def answer(
         self,
-        question: Question,
+        poll: Poll,
         author: FeedId,
         *choices: int,
         at_ms: float = START_MS,
         guest: str = "",
         **members: Any,
     ) -> Statement:
-        answer = content.encode_answer(question, Vote(choices, **members), guest=guest)
+        answer = content.encode_answer(poll, Vote(choices, **members), guest=guest)
         return self.write(author, answer, at_ms)
 
-    def withdraw(self, question: Question, author: FeedId, at_ms: float = START_MS) -> Statement:
-        return self.write(author, content.encode_answer(question, None), at_ms)
+    def withdraw(self, poll: Poll, author: FeedId, at_ms: float = START_MS) -> Statement:
+        return self.write(author, content.encode_answer(poll, None), at_ms)
 
     def report(
-        self, question: Question, author: FeedId, child: MsgId, totals: tuple[int, ...] | None
+        self, poll: Poll, author: FeedId, child: MsgId, totals: tuple[int, ...] | None
     ) -> Statement:
         """Report the totals of a child circle; None contests its report."""
-        return self.answer(question, author, report=Report(child, None, totals))
+        return self.answer(poll, author, report=Report(child, None, totals))
 
     def close(
         self,
-        question: Question,
+        poll: Poll,
         author: FeedId | None = None,
         listed: Sequence[Statement] | None = None,
         **changes: Any,
     ) -> Statement:
-        """Close a question as its closer would, unless the arguments say otherwise."""
-        tally = self.tally(question)
+        """Close a poll as its closer would, unless the arguments say otherwise."""
+        tally = self.tally(poll)
         after = tally.circle.last if tally.circle else None
-        close = content.encode_close(question, after, tally.count.answers, tally.count.totals)
+        close = content.encode_close(poll, after, tally.count.answers, tally.count.totals)
         if listed is not None:
             close["counted"] = "".join(content.mark_of(each.key) for each in listed)
-        return self.write(author or tally.closer or question.asker, close | changes)
+        return self.write(author or tally.closer or poll.asker, close | changes)
 
-    def tally(self, question: Question, without: Collection[FeedId] = ()) -> rules.Tally:
-        """Return the state of a question for a reader who lacks some feeds."""
-        return tally_of(question.key, [s for s in self.statements if s.author not in without])
+    def tally(self, poll: Poll, without: Collection[FeedId] = ()) -> rules.Tally:
+        """Return the state of a poll for a reader who lacks some feeds."""
+        return tally_of(poll.key, [s for s in self.statements if s.author not in without])

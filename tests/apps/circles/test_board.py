@@ -16,15 +16,15 @@ class Chore:
     def __init__(self) -> None:
         self.log = StatementLog()
         self.circle = self.log.found(ANA, BEN, CY)
-        self.question = self.log.ask("task", self.circle)
+        self.poll = self.log.ask("task", self.circle)
 
     def press(self, author: FeedId, choice: int, day: float, received: float | None = None) -> None:
-        answer = encode_answer(self.question, Vote((choice,)))
+        answer = encode_answer(self.poll, Vote((choice,)))
         received_ms = None if received is None else START_MS + received * DAY_MS
         self.log.write(author, answer, START_MS + day * DAY_MS, received_ms=received_ms)
 
     def on(self, day: float) -> Task:
-        return task_of(self.log.tally(self.question), START_MS + day * DAY_MS)
+        return task_of(self.log.tally(self.poll), START_MS + day * DAY_MS)
 
 
 @pytest.fixture
@@ -77,7 +77,7 @@ def test_a_task_is_done_while_any_latest_answer_says_so(chore: Chore) -> None:
 
 def test_withdrawing_gives_up_a_claim(chore: Chore) -> None:
     chore.press(BEN, TAKEN, 0)
-    chore.log.withdraw(chore.question, BEN)
+    chore.log.withdraw(chore.poll, BEN)
     assert (chore.on(0).status, chore.on(0).people) == ("needed", 1)
 
 

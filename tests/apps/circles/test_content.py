@@ -1,4 +1,4 @@
-"""The messages of a question: what is written, what is refused, and what hostile ones cost."""
+"""The messages of a poll: what is written, what is refused, and what hostile ones cost."""
 
 import sys
 from collections.abc import Callable
@@ -21,7 +21,7 @@ from statement_log import (
 
 from lichen.apps.circles import content
 from lichen.apps.circles.board import task_of
-from lichen.apps.circles.content import NUMBER_MAX, Question, Report, Vote
+from lichen.apps.circles.content import NUMBER_MAX, Poll, Report, Vote
 from lichen.feed.circles import MEMBERS_MAX
 
 CIRCLE, CLOSE = message_id("circle"), message_id("close")
@@ -40,15 +40,15 @@ def log() -> StatementLog:
     return StatementLog()
 
 
-def ask(log: StatementLog, kind: str, **changes: Any) -> Question:
+def ask(log: StatementLog, kind: str, **changes: Any) -> Poll:
     return log.ask(kind, CIRCLE, **QUESTIONS[kind] | changes)
 
 
 @pytest.mark.parametrize("kind", content.KINDS)
-def test_a_question_is_read_as_it_was_written(log: StatementLog, kind: str) -> None:
-    question = ask(log, kind)
-    again = content.parse_question(log.write(ANA, content.encode_question(question)))
-    assert replace(again, statement=question.statement) == question
+def test_a_poll_is_read_as_it_was_written(log: StatementLog, kind: str) -> None:
+    poll = ask(log, kind)
+    again = content.parse_poll(log.write(ANA, content.encode_poll(poll)))
+    assert replace(again, statement=poll.statement) == poll
     assert (again.kind, again.deadline_ms) == (kind, None if kind == "task" else DEADLINE_MS)
 
 
@@ -66,17 +66,17 @@ def test_a_question_is_read_as_it_was_written(log: StatementLog, kind: str) -> N
     ],
 )
 def test_an_answer_is_read_as_it_was_written(log: StatementLog, kind: str, vote: Any) -> None:
-    question = ask(log, kind)
-    written = log.write(ANA, content.encode_answer(question, vote, reason="Because"))
-    assert content.parse_answer(question, written) == content.Answer(written, vote, "", "Because")
+    poll = ask(log, kind)
+    written = log.write(ANA, content.encode_answer(poll, vote, reason="Because"))
+    assert content.parse_answer(poll, written) == content.SignedAnswer(written, vote, "", "Because")
 
 
 def test_a_close_lists_20_characters_of_each_answer(log: StatementLog) -> None:
-    question = log.ask("proposal")
-    keys = [log.answer(question, author, 0).key for author in sorted([ANA, BEN])]
-    assert log.close(question).content == {
+    poll = log.ask("proposal")
+    keys = [log.answer(poll, author, 0).key for author in sorted([ANA, BEN])]
+    assert log.close(poll).content == {
         "type": "poll-close",
-        "root": question.key,
+        "root": poll.key,
         "counted": keys[0][1:21] + keys[1][1:21],
         "totals": [2, 0, 0, 0],
     }
@@ -103,9 +103,9 @@ def test_a_close_lists_20_characters_of_each_answer(log: StatementLog) -> None:
         {"type": "signUp", "choices": ["a"]},
     ],
 )
-def test_a_question_with_malformed_options_is_not_read(log: StatementLog, details: Any) -> None:
+def test_a_poll_with_malformed_options_is_not_read(log: StatementLog, details: Any) -> None:
     key = log.write(ANA, {"type": "poll", "title": "Well?", "details": details}).key
-    assert content.read_poll(key, log.statements) is None
+    assert content.read_poll_messages(key, log.statements) is None
 
 
 @pytest.mark.parametrize(
@@ -122,17 +122,17 @@ def test_a_question_with_malformed_options_is_not_read(log: StatementLog, detail
     ids=str,
 )
 def test_an_answer_that_fits_no_option_is_malformed(kind: str, details: dict[str, Any]) -> None:
-    question = ask(log := StatementLog(), kind)
+    poll = ask(log := StatementLog(), kind)
     given = {"type": content.DETAILS_TYPES[kind], **details}
-    answer = log.write(BEN, {"type": "position", "root": question.key, "details": given})
-    poll = content.read_poll(question.key, log.statements)
-    assert (poll.answers, poll.malformed) == ((), {content.mark_of(answer.key)})
+    answer = log.write(BEN, {"type": "position", "root": poll.key, "details": given})
+    messages = content.read_poll_messages(poll.key, log.statements)
+    assert (messages.answers, messages.malformed) == ((), {content.mark_of(answer.key)})
 
 
 @pytest.mark.parametrize("totals", [(1,), (1, 2, 3), (1, -1), (1, NUMBER_MAX)], ids=str)
 def test_a_report_has_one_total_for_each_option(log: StatementLog, totals: Any) -> None:
-    question = ask(log, "choice")
-    assert content.parse_answer(question, log.report(question, ANA, CIRCLE, totals)) is None
+    poll = ask(log, "choice")
+    assert content.parse_answer(poll, log.report(poll, ANA, CIRCLE, totals)) is None
 
 
 def test_nobody_counts_twice_for_one_option(log: StatementLog) -> None:
@@ -146,9 +146,9 @@ def test_nobody_counts_twice_for_one_option(log: StatementLog) -> None:
 
 
 def test_a_unit_counts_even_if_this_python_cannot_print_it(log: StatementLog) -> None:
-    question = log.ask("pledge", None, [500], details={"unit": "\U000e0fff"})
-    log.answer(question, BEN, 0, amount=700)
-    assert log.tally(question).count.totals == (700,)
+    poll = log.ask("pledge", None, [500], details={"unit": "\U000e0fff"})
+    log.answer(poll, BEN, 0, amount=700)
+    assert log.tally(poll).count.totals == (700,)
 
 
 @pytest.mark.parametrize(
@@ -167,60 +167,62 @@ def test_a_deadline_does_not_depend_on_the_readers_zone(text: Any, expected: int
 
 def test_hostile_text_becomes_one_short_line(log: StatementLog) -> None:
     text = "a\u202e\x1b[2J\nb" + "c" * 1000
-    question = ask(log, "sign-up", title=text, choices=[text, {}])
-    guest = content.parse_answer(question, log.answer(question, BEN, 0, guest=text)).guest
+    poll = ask(log, "sign-up", title=text, choices=[text, {}])
+    guest = content.parse_answer(poll, log.answer(poll, BEN, 0, guest=text)).guest
     line = f"{'a[2J b':c<199}…"
-    assert (question.title, question.options, guest) == (line, (line, ""), line)
+    assert (poll.title, poll.options, guest) == (line, (line, ""), line)
 
 
 def test_no_repr_shows_private_text() -> None:
-    question = ask(log := StatementLog(GROUP), "sign-up", title="secret")
-    log.answer(question, BEN, 0, guest="secret")
-    tally = log.tally(question)
-    assert "secret" not in repr([question, tally, tally.poll, tally.poll.answers, log.statements])
+    poll = ask(log := StatementLog(GROUP), "sign-up", title="secret")
+    log.answer(poll, BEN, 0, guest="secret")
+    tally = log.tally(poll)
+    assert "secret" not in repr(
+        [poll, tally, tally.messages, tally.messages.answers, log.statements]
+    )
 
 
 # Cost
 
 
-def chain_of_companions(log: StatementLog, count: int) -> Question:
-    question, people = log.ask("pledge", None, range(1, 13)), crowd(count + 1)
+def chain_of_companions(log: StatementLog, count: int) -> Poll:
+    poll, people = log.ask("pledge", None, range(1, 13)), crowd(count + 1)
     for author, companion in pairwise(people):
-        log.answer(question, author, 0, companions=(companion,))
-    return question
+        log.answer(poll, author, 0, companions=(companion,))
+    return poll
 
 
-def long_minutes(log: StatementLog, count: int) -> Question:
+def long_minutes(log: StatementLog, count: int) -> Poll:
     circle = last = log.found(ANA)
-    question = log.ask("proposal", circle, origin=CLOSE)
+    poll = log.ask("proposal", circle, origin=CLOSE)
     for author in crowd(count):
         last = log.enter(circle, ANA, last, remove=[author], seats={author: None})
         log.write(
             author, {"type": "circle-member", "circle": circle, "joined": True, "after": last}
         )
-        log.enter(circle, author, last, type="poll-close", root=question.key)
-        log.write(author, content.encode_outcome(question, [], ""))
-    return question
+        log.enter(circle, author, last, type="poll-close", root=poll.key)
+        log.write(author, content.encode_outcome(poll, [], ""))
+    return poll
 
 
-def many_guests(log: StatementLog, count: int) -> Question:
-    question = log.ask("sign-up", log.found(ANA), "a", details={"needed": [1]})
+def many_guests(log: StatementLog, count: int) -> Poll:
+    poll = log.ask("sign-up", log.found(ANA), "a", details={"needed": [1]})
     for guest in range(count):
-        log.answer(question, ANA, 0, guest=str(guest))
-    return question
+        log.answer(poll, ANA, 0, guest=str(guest))
+    return poll
 
 
-def many_traces(log: StatementLog, count: int) -> Question:
-    question = log.ask("task")
+def many_traces(log: StatementLog, count: int) -> Poll:
+    poll = log.ask("task")
     for author in crowd(count):
-        log.answer(question, author, 1)
-    return question
+        log.answer(poll, author, 1)
+    return poll
 
 
-def lines_run(scene: Callable[[StatementLog, int], Question], count: int) -> int:
-    """Return how many lines of Python it takes to read a question."""
+def lines_run(scene: Callable[[StatementLog, int], Poll], count: int) -> int:
+    """Return how many lines of Python it takes to read a poll."""
     log, lines, previous = StatementLog(), 0, sys.gettrace()
-    question = scene(log, count)
+    poll = scene(log, count)
 
     def trace(*_arguments: object) -> Any:
         nonlocal lines
@@ -229,8 +231,8 @@ def lines_run(scene: Callable[[StatementLog, int], Question], count: int) -> int
 
     sys.settrace(trace)
     try:
-        tally = log.tally(question)
-        if question.kind == "task":
+        tally = log.tally(poll)
+        if poll.kind == "task":
             task_of(tally, START_MS)
     finally:
         sys.settrace(previous)
@@ -238,5 +240,5 @@ def lines_run(scene: Callable[[StatementLog, int], Question], count: int) -> int
 
 
 @pytest.mark.parametrize("scene", [chain_of_companions, long_minutes, many_guests, many_traces])
-def test_the_cost_grows_linearly(scene: Callable[[StatementLog, int], Question]) -> None:
+def test_the_cost_grows_linearly(scene: Callable[[StatementLog, int], Poll]) -> None:
     assert lines_run(scene, 2 * MEMBERS_MAX) < 4.2 * lines_run(scene, MEMBERS_MAX // 2)

@@ -23,7 +23,7 @@ from statement_log import (
 )
 
 from lichen.apps.circles import content, rules
-from lichen.apps.circles.content import Close, Poll, Question, Report, Vote
+from lichen.apps.circles.content import Close, Poll, PollMessages, Report, Vote
 from lichen.apps.circles.rules import CHECKED, INVALID, OPEN, REPORTED, Tally
 from lichen.feed.circles import (
     CIRCLE,
@@ -73,14 +73,14 @@ class Reader:
     def look(self) -> None:
         new, self._new, before = self._new, [], self.circle
         changed = {each.content.get("root", each.key): None for each in new}
-        polls = {key: content.read_poll(key, self.filed[key]) for key in changed}
+        polls = {key: content.read_poll_messages(key, self.filed[key]) for key in changed}
         if any(each.type in OF_CIRCLES for each in new):
             self.circle = read_circle(self._key, self.filed[self._key])
-            polls = {key: tally.poll for key, tally in self.tallies.items()} | polls
+            polls = {key: tally.messages for key, tally in self.tallies.items()} | polls
         if before is not None:
             assert self.circle.minutes[: len(before.minutes)] == before.minutes, "minutes changed"
-        for poll in filter(None, polls.values()):
-            key, tally = poll.question.key, rules.tally(poll, self.circle)
+        for messages in filter(None, polls.values()):
+            key, tally = messages.poll.key, rules.tally(messages, self.circle)
             if key in self.tallies:
                 self._compare(self.tallies[key], tally)
             self.tallies[key] = tally
@@ -94,7 +94,7 @@ class Reader:
 
 
 class History:
-    """Six people, a circle that the first of them founds, and up to three questions."""
+    """Six people, a circle that the first of them founds, and up to three polls."""
 
     def __init__(self, seed: int, seen: Counter[str], *, has_liars: bool) -> None:
         self.rng = rng = Random(seed)
@@ -106,7 +106,7 @@ class History:
         self.readers[0].receive([*self.log.statements])
         self.sides = dict.fromkeys(PEOPLE, 0)
         self.honest_closes: set[MsgId] = set()
-        self.questions: list[Question] = []
+        self.polls: list[Poll] = []
 
     def run(self) -> None:
         rng = self.rng
@@ -153,10 +153,10 @@ class History:
             0.4 if reader.circle.steward == reader.feed else 0.15 if is_liar else 0
         ):
             self.enter(reader)
-        elif len(self.questions) < 3 and rng.random() < 0.15:
+        elif len(self.polls) < 3 and rng.random() < 0.15:
             self.ask(reader)
         elif tally and rng.random() < 0.9:
-            self.answer(reader, tally.question)
+            self.answer(reader, tally.poll)
         else:
             place = (self.circle, PEOPLE[0], reader.circle.last)
             self.write(reader, encode_request(*place, is_joined=rng.random() < 0.7))
@@ -196,28 +196,26 @@ class History:
         kind = self.rng.choice([*OPTIONS, "proposal"])
         circle = self.circle if self.rng.random() < 0.9 else None
         more = {"pass": self.rng.choice(RULES), "count": self.rng.choice([None, "people"])}
-        self.questions.append(self.log.ask(kind, circle, OPTIONS[kind], asker=reader.feed, **more))
-        reader.receive([self.questions[-1].statement])
+        self.polls.append(self.log.ask(kind, circle, OPTIONS[kind], asker=reader.feed, **more))
+        reader.receive([self.polls[-1].statement])
 
-    def answer(self, reader: Reader, question: Question) -> None:
-        rng, options = self.rng, len(question.options)
+    def answer(self, reader: Reader, poll: Poll) -> None:
+        rng, options = self.rng, len(poll.options)
         choice = options if self.lies(reader, 0.15) else rng.choice([0, rng.randrange(options)])
         companions = (*rng.sample(PEOPLE, rng.choice([0, 0, 1])),)
         vote = Vote((choice,), (rng.randrange(options),), 1, companions)
         seat = rng.choice(SEATS) if self.lies(reader, 0.1) else None
-        if seat := seat or (question.counts_people and reader.circle.seats.get(reader.feed)):
-            totals = (*(rng.randrange(3) for _ in range(question.width)),)
+        if seat := seat or (poll.counts_people and reader.circle.seats.get(reader.feed)):
+            totals = (*(rng.randrange(3) for _ in range(poll.width)),)
             vote = Vote(report=Report(seat, None, totals if rng.random() < 0.8 else None))
-        self.write(reader, content.encode_answer(question, vote if rng.random() < 0.9 else None))
+        self.write(reader, content.encode_answer(poll, vote if rng.random() < 0.9 else None))
 
     def close(self, reader: Reader, tally: Tally) -> None:
-        rng, question, count = self.rng, tally.question, tally.count
-        after = self.after(reader) if question.circle else None
-        close = content.encode_close(question, after, count.answers, count.totals)
+        rng, poll, count = self.rng, tally.poll, tally.count
+        after = self.after(reader) if poll.circle else None
+        close = content.encode_close(poll, after, count.answers, count.totals)
         if self.lies(reader, 0.7):
-            given = [
-                each.key for each in reader.filed[question.key] if each.type == content.POSITION
-            ]
+            given = [each.key for each in reader.filed[poll.key] if each.type == content.POSITION]
             extra = content.mark_of(rng.choice([*given, message_id("unknown")]))
             rest = count.answers[1:]
             close |= rng.choice([
@@ -225,13 +223,13 @@ class History:
                 {"totals": None},
                 {"counted": close["counted"] + extra},
                 {"counted": "".join(map(content.mark_of, given[-3:]))},
-                content.encode_close(question, after, rest, rules.add_up(question, rest)),
+                content.encode_close(poll, after, rest, rules.add_up(poll, rest)),
             ])  # fmt: skip
         statement = self.write(reader, close)
         if reader.feed not in self.liars:
             self.honest_closes.add(statement.key)
             reader.look()
-            assert reader.tallies[question.key].state == CHECKED, "an honest close did not hold"
+            assert reader.tallies[poll.key].state == CHECKED, "an honest close did not hold"
 
     def check_the_end(self) -> None:
         first, *others = self.readers
@@ -250,7 +248,7 @@ class History:
             yield f"verdicts {tally.verdict.name}"
             if tally.latest.verdict != tally.verdict:
                 yield "verdicts that uncounted answers would change"
-            if len(tally.poll.closes) > 1:
+            if len(tally.messages.closes) > 1:
                 yield "verdicts with further closes"
             if any(each.vote.report for each in tally.count.answers):
                 yield "verdicts with reports"
@@ -286,24 +284,28 @@ def test_checked_verdicts_never_change_and_readers_agree(count: int) -> None:
 # Wrong rules, each in place of one function of the real ones
 
 
-def cut_off_by_timestamp(poll: Poll, electorate: Any, _close: Close) -> Any:
-    timely = rules.latest_answers(poll.answers, poll.question.deadline_ms)
-    return CHECKED, "", rules.count_of(poll.question, electorate, timely)
+def cut_off_by_timestamp(messages: PollMessages, electorate: Any, _close: Close) -> Any:
+    timely = rules.latest_answers(messages.answers, messages.poll.deadline_ms)
+    return CHECKED, "", rules.count_of(messages.poll, electorate, timely)
 
 
-def anybody_closes(poll: Poll, _circle: Circle | None) -> Close | None:
-    return min(poll.closes, key=lambda each: each.statement.claimed_ms, default=None)
+def anybody_closes(messages: PollMessages, _circle: Circle | None) -> Close | None:
+    return min(messages.closes, key=lambda each: each.statement.claimed_ms, default=None)
 
 
-def last_close_counts(poll: Poll, circle: Circle | None, real: Any = rules._first_close) -> Any:
-    if (first := real(poll, circle)) is None:
+def last_close_counts(
+    messages: PollMessages, circle: Circle | None, real: Any = rules._first_close
+) -> Any:
+    if (first := real(messages, circle)) is None:
         return None
-    return [each for each in poll.closes if each.statement.author == first.statement.author][-1]
+    return [each for each in messages.closes if each.statement.author == first.statement.author][-1]
 
 
-def todays_members_vote(poll: Poll, circle: Circle | None, real: Any = rules.tally) -> Tally:
+def todays_members_vote(
+    messages: PollMessages, circle: Circle | None, real: Any = rules.tally
+) -> Tally:
     minutes = circle and (*(replace(each, state=circle) for each in circle.minutes),)
-    return real(poll, circle and replace(circle, minutes=minutes))
+    return real(messages, circle and replace(circle, minutes=minutes))
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Questions and answers as people type them."""
+"""Polls and answers as people type them."""
 
 import datetime as dt
 from typing import Any
@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from lichen.apps.circles import api
-from lichen.apps.circles.content import Question
-from lichen.apps.circles.input import parse_amount, parse_choices, parse_question
+from lichen.apps.circles.content import Poll
+from lichen.apps.circles.input import parse_amount, parse_choices, parse_new_poll
 from lichen.sdk import ApiError
 
 
@@ -18,9 +18,9 @@ def ms(text: str) -> int:
 NOW_MS = ms("2031-05-14 10:00")  # a Wednesday; noon in Berlin
 
 
-def ask(kind: str, *options: str, **more: Any) -> Question:
+def ask(kind: str, *options: str, **more: Any) -> Poll:
     members = {"title": "Title", "zone": "Berlin", **more}
-    return parse_question(api.Ask(kind, options=[*options], **members), NOW_MS)
+    return parse_new_poll(api.Ask(kind, options=[*options], **members), NOW_MS)
 
 
 @pytest.mark.parametrize(
@@ -104,8 +104,8 @@ def test_steps_that_may_be_one_number_are_refused(text: str, unit: str) -> None:
     ],
 )
 def test_slots_are_read(text: str, label: str, needed: int) -> None:
-    question = ask("sign-up", text)
-    assert (question.options, question.numbers) == ((label,), (needed,))
+    poll = ask("sign-up", text)
+    assert (poll.options, poll.numbers) == ((label,), (needed,))
 
 
 @pytest.mark.parametrize(
@@ -123,9 +123,9 @@ def test_deadlines_are_read(text: str, utc: str) -> None:
 
 
 def test_a_date_poll_ends_before_its_first_date() -> None:
-    question = ask("date", "19 May 14:00", "2031-05-19")
-    assert question.numbers == (ms("2031-05-18 22:00"), ms("2031-05-19 12:00"))
-    assert question.deadline_ms == ms("2031-05-16 22:00")
+    poll = ask("date", "19 May 14:00", "2031-05-19")
+    assert poll.numbers == (ms("2031-05-18 22:00"), ms("2031-05-19 12:00"))
+    assert poll.deadline_ms == ms("2031-05-16 22:00")
     assert ask("date", "today").numbers == (ms("2031-05-13 22:00"),)
 
 
@@ -148,7 +148,7 @@ def test_a_date_poll_ends_before_its_first_date() -> None:
         (["vote"], {}, "Choose one of"),
     ],
 )
-def test_bad_questions_name_the_cause(words: list[str], more: dict[str, Any], cause: str) -> None:
+def test_bad_polls_name_the_cause(words: list[str], more: dict[str, Any], cause: str) -> None:
     with pytest.raises(ApiError, match=cause):
         ask(*words, **more)
 

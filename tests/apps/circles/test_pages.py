@@ -8,7 +8,7 @@ import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of
 
 from lichen.apps.circles import api
-from lichen.apps.circles.pages import question
+from lichen.apps.circles.pages import poll as poll_page
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import message_of, segment_of
 
@@ -116,7 +116,7 @@ def test_a_long_list_of_companions_is_behind_a_link(
     trio: Trio, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ana, ben, cy = trio
-    monkeypatch.setattr(question, "COMPANIONS_SHOWN_MAX", 1)
+    monkeypatch.setattr(poll_page, "COMPANIONS_SHOWN_MAX", 1)
     page = f"/questions/{segment_of(ask(ana, found_circle(ana, ben, cy), 'pledge', '3'))}"
     field = f"to-{segment_of(ben.id)}"
     assert (field in ana.get(page).text, f"{page}?with" in ana.get(page).text) == (False, True)

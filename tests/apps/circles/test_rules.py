@@ -26,7 +26,7 @@ from statement_log import (
     person,
 )
 
-from lichen.apps.circles.content import NUMBER_MAX, Question, Vote, encode_outcome, mark_of
+from lichen.apps.circles.content import NUMBER_MAX, Poll, Vote, encode_outcome, mark_of
 from lichen.apps.circles.rules import COUNTED_MAX, Tally, Verdict, pledgers
 from lichen.feed.message import FeedId, MsgId
 
@@ -39,17 +39,17 @@ def log() -> StatementLog:
     return StatementLog()
 
 
-def decide(log: StatementLog, question: Question) -> Tally:
-    log.close(question)
-    tally = log.tally(question)
+def decide(log: StatementLog, poll: Poll) -> Tally:
+    log.close(poll)
+    tally = log.tally(poll)
     assert tally.state == "checked"
     return tally
 
 
-def vote(log: StatementLog, question: Question, people: list[FeedId], *totals: int) -> None:
+def vote(log: StatementLog, poll: Poll, people: list[FeedId], *totals: int) -> None:
     choices = [choice for choice, total in enumerate(totals) for _ in range(total)]
     for author, choice in zip(people, choices, strict=False):
-        log.answer(question, author, choice)
+        log.answer(poll, author, choice)
 
 
 def acting(tally: Tally) -> set[FeedId]:
@@ -88,9 +88,9 @@ def test_proposals_follow_the_stricter_of_their_own_and_the_circles_rule(
 ) -> None:
     log, people, strict = StatementLog(), crowd(members), {"pass": rule, "quorum": quorum}
     circle = log.found(*people, **(strict if is_circles else {}))
-    question = log.ask("proposal", circle, asker=people[1], **({} if is_circles else strict))
-    vote(log, question, people, *totals)
-    tally = decide(log, question)
+    poll = log.ask("proposal", circle, asker=people[1], **({} if is_circles else strict))
+    vote(log, poll, people, *totals)
+    tally = decide(log, poll)
     assert (tally.count.totals, tally.verdict, tally.closer) == (totals, verdict, people[0])
 
 
@@ -98,15 +98,15 @@ def test_proposals_follow_the_stricter_of_their_own_and_the_circles_rule(
 def test_consent_and_two_thirds_both_apply(log: StatementLog, totals: tuple[int, ...]) -> None:
     people = crowd(5)
     circle = log.found(*people, **{"pass": "consent"})
-    question = log.ask("proposal", circle, **{"pass": "two-thirds"})
-    vote(log, question, people, *totals)
-    assert decide(log, question).verdict == REJECTED
+    poll = log.ask("proposal", circle, **{"pass": "two-thirds"})
+    vote(log, poll, people, *totals)
+    assert decide(log, poll).verdict == REJECTED
 
 
 def test_outside_circles_anybody_answers_and_the_asker_closes(log: StatementLog) -> None:
-    question = log.ask("proposal", quorum=100, asker=BEN)
-    log.answer(question, EVE, AGREE)
-    tally = decide(log, question)
+    poll = log.ask("proposal", quorum=100, asker=BEN)
+    log.answer(poll, EVE, AGREE)
+    tally = decide(log, poll)
     assert (tally.verdict, tally.closer) == (PASSED, BEN)
 
 
@@ -119,27 +119,27 @@ def test_outside_circles_anybody_answers_and_the_asker_closes(log: StatementLog)
     ],
 )
 def test_choices(log: StatementLog, totals: tuple[int, ...], verdict: Verdict) -> None:
-    question = log.ask("choice", None, "abc")
-    vote(log, question, crowd(5), *totals)
-    assert decide(log, question).verdict == verdict
+    poll = log.ask("choice", None, "abc")
+    vote(log, poll, crowd(5), *totals)
+    assert decide(log, poll).verdict == verdict
 
 
 def test_the_best_date_suits_most_people_and_then_has_most_yes(log: StatementLog) -> None:
-    question = log.ask("date", None, DATES)
-    log.answer(question, ANA, 0, 1, maybe=(2,))
-    log.answer(question, BEN, 0, 1, 2)
-    log.answer(question, CY, maybe=(1, 2))
-    tally = decide(log, question)
+    poll = log.ask("date", None, DATES)
+    log.answer(poll, ANA, 0, 1, maybe=(2,))
+    log.answer(poll, BEN, 0, 1, 2)
+    log.answer(poll, CY, maybe=(1, 2))
+    tally = decide(log, poll)
     assert (tally.count.totals, tally.verdict) == ((2, 2, 1, 0, 1, 2), Verdict("chosen", (1,)))
 
 
 def test_the_asker_writes_the_outcome_which_changes_no_verdict(log: StatementLog) -> None:
-    question = log.ask("choice", log.found(ANA, BEN), "ab", asker=BEN)
-    vote(log, question, [ANA, BEN], 1, 1)
-    log.close(question)
+    poll = log.ask("choice", log.found(ANA, BEN), "ab", asker=BEN)
+    vote(log, poll, [ANA, BEN], 1, 1)
+    log.close(poll)
     for author, body in ((BEN, "a"), (BEN, "b after all"), (ANA, "neither")):
-        log.write(author, encode_outcome(question, [1], body) | {"result": {"verdict": "chosen"}})
-    tally = log.tally(question)
+        log.write(author, encode_outcome(poll, [1], body) | {"result": {"verdict": "chosen"}})
+    tally = log.tally(poll)
     assert (tally.outcome.body, tally.verdict) == ("b after all", Verdict("tie", (0, 1)))
 
 
@@ -147,17 +147,17 @@ def test_the_asker_writes_the_outcome_which_changes_no_verdict(log: StatementLog
 
 
 def test_each_members_latest_answer_before_the_deadline_counts(log: StatementLog) -> None:
-    question = log.ask("proposal", log.found(ANA, BEN, CY, DEE))
-    log.answer(question, ANA, DISAGREE, at_ms=DEADLINE_MS)
-    log.answer(question, ANA, AGREE, at_ms=0)  # the order of the feed decides, not the date
-    log.answer(question, BEN, ABSTAIN, at_ms=DEADLINE_MS)
-    log.answer(question, BEN, BLOCK, at_ms=DEADLINE_MS + 1)
-    log.answer(question, CY, AGREE)
-    log.withdraw(question, CY)
-    log.answer(question, DEE, AGREE)
-    log.answer(question, DEE, 4)
-    log.answer(question, EVE, DISAGREE)
-    tally = log.tally(question)
+    poll = log.ask("proposal", log.found(ANA, BEN, CY, DEE))
+    log.answer(poll, ANA, DISAGREE, at_ms=DEADLINE_MS)
+    log.answer(poll, ANA, AGREE, at_ms=0)  # the order of the feed decides, not the date
+    log.answer(poll, BEN, ABSTAIN, at_ms=DEADLINE_MS)
+    log.answer(poll, BEN, BLOCK, at_ms=DEADLINE_MS + 1)
+    log.answer(poll, CY, AGREE)
+    log.withdraw(poll, CY)
+    log.answer(poll, DEE, AGREE)
+    log.answer(poll, DEE, 4)
+    log.answer(poll, EVE, DISAGREE)
+    tally = log.tally(poll)
     assert (tally.state, tally.verdict) == ("open", None)
     assert (tally.count.totals, tally.latest.totals) == ((2, 0, 1, 0), (2, 0, 0, 1))
 
@@ -169,72 +169,72 @@ def test_each_members_latest_answer_before_the_deadline_counts(log: StatementLog
 )
 def test_messages_with_other_readers_do_not_count(own: str, other: str) -> None:
     log = StatementLog(own)
-    question = log.ask("proposal")
+    poll = log.ask("proposal")
     log.readers = other
-    log.answer(question, BEN, AGREE)
-    log.close(question)
-    assert (log.tally(question).state, log.tally(question).poll.answers) == ("open", ())
+    log.answer(poll, BEN, AGREE)
+    log.close(poll)
+    assert (log.tally(poll).state, log.tally(poll).messages.answers) == ("open", ())
 
 
 @pytest.mark.parametrize("kind", ["proposal", "pledge"])
-def test_a_public_question_shows_nothing_of_the_private_circle_that_it_names(kind: str) -> None:
+def test_a_public_poll_shows_nothing_of_the_private_circle_that_it_names(kind: str) -> None:
     log = StatementLog(GROUP)
     circle = log.found(CY, ANA, BEN)
     log.readers = ""
-    question = log.ask(kind, circle, [1])
-    log.answer(question, BEN, 0)
-    assert log.tally(question) == log.tally(question, without=[CY])
-    log.close(question, after=log.circle(circle).last)
-    assert log.tally(question) == log.tally(question, without=[CY])
-    assert log.tally(question).circle is None
-    assert log.tally(question).state != "checked"
+    poll = log.ask(kind, circle, [1])
+    log.answer(poll, BEN, 0)
+    assert log.tally(poll) == log.tally(poll, without=[CY])
+    log.close(poll, after=log.circle(circle).last)
+    assert log.tally(poll) == log.tally(poll, without=[CY])
+    assert log.tally(poll).circle is None
+    assert log.tally(poll).state != "checked"
 
 
 def test_a_slot_shows_everybody_who_took_it_with_their_guests(log: StatementLog) -> None:
-    question = log.ask("sign-up", log.found(ANA, BEN), "ab", details={"needed": [3, 1]})
-    log.answer(question, ANA, 0)
-    log.answer(question, ANA, 1, guest="jo")
-    log.answer(question, ANA, 0, guest="Jo")
-    log.answer(question, BEN, 0, guest="Jo")
-    log.answer(question, BEN, 0, 1, at_ms=DEADLINE_MS + 1)
-    log.close(question)
-    tally = log.tally(question)
+    poll = log.ask("sign-up", log.found(ANA, BEN), "ab", details={"needed": [3, 1]})
+    log.answer(poll, ANA, 0)
+    log.answer(poll, ANA, 1, guest="jo")
+    log.answer(poll, ANA, 0, guest="Jo")
+    log.answer(poll, BEN, 0, guest="Jo")
+    log.answer(poll, BEN, 0, 1, at_ms=DEADLINE_MS + 1)
+    log.close(poll)
+    tally = log.tally(poll)
     assert (tally.count.totals, tally.state, tally.closer) == ((4, 1), "open", None)
 
 
 def test_a_guest_gives_nobody_a_second_vote(log: StatementLog) -> None:
-    question = log.ask("proposal")
-    log.answer(question, ANA, AGREE)
-    log.answer(question, ANA, AGREE, guest="Jo")
-    assert log.tally(question).count.totals == (1, 0, 0, 0)
+    poll = log.ask("proposal")
+    log.answer(poll, ANA, AGREE)
+    log.answer(poll, ANA, AGREE, guest="Jo")
+    assert log.tally(poll).count.totals == (1, 0, 0, 0)
 
 
 # Closing
 
 
 def test_backdated_objections_stay_visible_and_change_no_verdict(log: StatementLog) -> None:
-    question = log.ask("proposal", log.found(ANA, BEN, CY, DEE, EVE))
-    vote(log, question, [ANA, BEN, CY], 2, 1)
-    log.close(question)
-    vote(log, question, [DEE, EVE], 0, 2)
-    tally = log.tally(question)
+    poll = log.ask("proposal", log.found(ANA, BEN, CY, DEE, EVE))
+    vote(log, poll, [ANA, BEN, CY], 2, 1)
+    log.close(poll)
+    vote(log, poll, [DEE, EVE], 0, 2)
+    tally = log.tally(poll)
     assert (tally.state, tally.count.totals, tally.verdict) == ("checked", (2, 1, 0, 0), PASSED)
     assert (tally.latest.totals, tally.latest.verdict) == ((2, 3, 0, 0), REJECTED)
 
 
 def test_a_reader_who_lacks_a_voters_feed_sees_the_verdict_unchecked(log: StatementLog) -> None:
-    question = log.ask("proposal", log.found(ANA, BEN, CY), quorum=100)
-    vote(log, question, [ANA, BEN, CY], 2, 1)
-    log.close(question)
-    tally = log.tally(question, without=[BEN])
+    poll = log.ask("proposal", log.found(ANA, BEN, CY), quorum=100)
+    vote(log, poll, [ANA, BEN, CY], 2, 1)
+    log.close(poll)
+    tally = log.tally(poll, without=[BEN])
     assert (tally.state, tally.verdict, tally.problem) == ("reported", PASSED, "")
 
 
 def test_a_close_is_unchecked_until_its_electorate_is_known(log: StatementLog) -> None:
-    question = log.ask("pledge", log.found(CY, ANA, BEN), [1])
-    log.answer(question, BEN, 0)
-    verdict = decide(log, question).verdict
-    tally = log.tally(question, without=[CY])
+    poll = log.ask("pledge", log.found(CY, ANA, BEN), [1])
+    log.answer(poll, BEN, 0)
+    verdict = decide(log, poll).verdict
+    tally = log.tally(poll, without=[CY])
     assert (tally.state, tally.verdict) == ("reported", verdict)
 
 
@@ -245,35 +245,35 @@ def test_a_close_is_unchecked_until_its_electorate_is_known(log: StatementLog) -
 )
 def test_only_the_closers_first_close_counts(kind: str, choices: Any, closer: FeedId) -> None:
     log = StatementLog()
-    question = log.ask(kind, log.found(ANA, BEN, CY), choices, asker=BEN)
-    log.answer(question, CY, 0)
+    poll = log.ask(kind, log.found(ANA, BEN, CY), choices, asker=BEN)
+    log.answer(poll, CY, 0)
     for author in {ANA, BEN, CY} - {closer}:
-        log.close(question, author)
-    assert log.tally(question).state == "open"
-    first = log.close(question, closer)
-    log.close(question, closer, [], totals=[0] * question.width)
-    assert (log.tally(question).state, log.tally(question).close.statement) == ("checked", first)
+        log.close(poll, author)
+    assert log.tally(poll).state == "open"
+    first = log.close(poll, closer)
+    log.close(poll, closer, [], totals=[0] * poll.width)
+    assert (log.tally(poll).state, log.tally(poll).close.statement) == ("checked", first)
 
 
 def test_a_stewards_close_counts_only_as_an_entry_of_the_minutes(log: StatementLog) -> None:
     circle = log.found(ANA, BEN)
-    question, earlier = log.ask("proposal", circle), log.circle(circle).last
+    poll, earlier = log.ask("proposal", circle), log.circle(circle).last
     log.enter(circle, ANA, steward=BEN)
-    log.close(question, ANA)
-    log.close(question, ANA, after=earlier)
-    log.close(question, BEN, after=earlier)
-    assert (log.tally(question).state, log.tally(question).closer) == ("open", BEN)
-    assert decide(log, question).closer == BEN
+    log.close(poll, ANA)
+    log.close(poll, ANA, after=earlier)
+    log.close(poll, BEN, after=earlier)
+    assert (log.tally(poll).state, log.tally(poll).closer) == ("open", BEN)
+    assert decide(log, poll).closer == BEN
 
 
 def test_later_minutes_change_no_verdict(log: StatementLog) -> None:
     circle = log.found(ANA, BEN, quorum=100)
-    question = log.ask("proposal", circle)
-    vote(log, question, [ANA, BEN], 2)
-    log.close(question)
+    poll = log.ask("proposal", circle)
+    vote(log, poll, [ANA, BEN], 2)
+    log.close(poll)
     log.enter(circle, ANA, remove=[BEN], add=[CY, DEE, EVE], steward=CY)
-    log.close(question, CY, [], totals=[0, 0, 0, 0])
-    tally = log.tally(question)
+    log.close(poll, CY, [], totals=[0, 0, 0, 0])
+    tally = log.tally(poll)
     assert (tally.state, tally.verdict, tally.closer) == ("checked", PASSED, ANA)
 
 
@@ -298,33 +298,33 @@ def test_later_minutes_change_no_verdict(log: StatementLog) -> None:
 def test_a_wrong_close_is_invalid_for_good(
     log: StatementLog, listed: str, changes: dict[str, Any], problem: str
 ) -> None:
-    question = log.ask("proposal", log.found(ANA, BEN, CY))
+    poll = log.ask("proposal", log.found(ANA, BEN, CY))
     answers = {
-        "ana": log.answer(question, ANA, AGREE),
-        "ben": log.answer(question, BEN, AGREE),
-        "ben-again": log.answer(question, BEN, AGREE),
-        "eve": log.answer(question, EVE, AGREE),
-        "no-option": log.answer(question, CY, 4),
-        "withdrawal": log.withdraw(question, CY),
+        "ana": log.answer(poll, ANA, AGREE),
+        "ben": log.answer(poll, BEN, AGREE),
+        "ben-again": log.answer(poll, BEN, AGREE),
+        "eve": log.answer(poll, EVE, AGREE),
+        "no-option": log.answer(poll, CY, 4),
+        "withdrawal": log.withdraw(poll, CY),
         "unknown": log.write(CY, {"type": "post"}),
     }
-    log.close(question, ANA, [answers[name] for name in listed.split()], **changes)
-    log.close(question, ANA, [answers["ana"]], totals=[1, 0, 0, 0])
-    tally = log.tally(question)
+    log.close(poll, ANA, [answers[name] for name in listed.split()], **changes)
+    log.close(poll, ANA, [answers["ana"]], totals=[1, 0, 0, 0])
+    tally = log.tally(poll)
     assert (tally.state, tally.problem, tally.verdict) == ("invalid", problem, None)
 
 
 @pytest.mark.parametrize("changes", [{"after": None}, {"circle": None}], ids=str)
 def test_an_askers_close_must_name_its_electorate(log: StatementLog, changes: Any) -> None:
-    question = log.ask("pledge", log.found(ANA, BEN), [2], asker=BEN)
-    log.close(question, **changes)
-    assert log.tally(question).problem == "malformed"
+    poll = log.ask("pledge", log.found(ANA, BEN), [2], asker=BEN)
+    log.close(poll, **changes)
+    assert log.tally(poll).problem == "malformed"
 
 
-def test_a_close_with_an_answer_to_another_question_stays_unchecked(log: StatementLog) -> None:
-    question, other = log.ask("proposal"), log.ask("proposal")
-    log.close(question, ANA, [log.answer(other, BEN, AGREE)], totals=[1, 0, 0, 0])
-    assert log.tally(question).state == "reported"
+def test_a_close_with_an_answer_to_another_poll_stays_unchecked(log: StatementLog) -> None:
+    poll, other = log.ask("proposal"), log.ask("proposal")
+    log.close(poll, ANA, [log.answer(other, BEN, AGREE)], totals=[1, 0, 0, 0])
+    assert log.tally(poll).state == "reported"
 
 
 @pytest.mark.parametrize(
@@ -332,57 +332,57 @@ def test_a_close_with_an_answer_to_another_question_stays_unchecked(log: Stateme
 )
 def test_a_close_lists_a_limited_number_of_answers(count: int, state: str) -> None:
     log = StatementLog()
-    question = log.ask("proposal")
-    listed = [log.answer(question, author, AGREE) for author in crowd(count)]
-    log.close(question, ANA, listed, totals=[count, 0, 0, 0])
-    assert log.tally(question).state == state
+    poll = log.ask("proposal")
+    listed = [log.answer(poll, author, AGREE) for author in crowd(count)]
+    log.close(poll, ANA, listed, totals=[count, 0, 0, 0])
+    assert log.tally(poll).state == state
 
 
 def test_edits_and_deletions_change_no_result(log: StatementLog) -> None:
-    question = log.ask("proposal")
-    answer = log.answer(question, BEN, AGREE)
-    close = log.close(question, counted=mark_of(answer.key))
-    before = log.tally(question)
-    for each in (question.statement, answer, close):
-        log.write(each.author, {"type": "tombstone", "target": each.key, "root": question.key})
-        log.write(each.author, {**each.content, "type": "edit", "root": question.key})
-    assert log.tally(question) == before
+    poll = log.ask("proposal")
+    answer = log.answer(poll, BEN, AGREE)
+    close = log.close(poll, counted=mark_of(answer.key))
+    before = log.tally(poll)
+    for each in (poll.statement, answer, close):
+        log.write(each.author, {"type": "tombstone", "target": each.key, "root": poll.key})
+        log.write(each.author, {**each.content, "type": "edit", "root": poll.key})
+    assert log.tally(poll) == before
 
 
 # Pledges
 
 
 @pytest.fixture
-def pledge(log: StatementLog) -> Question:
+def pledge(log: StatementLog) -> Poll:
     """Return a pledge with steps 3 and 5, and four answers."""
-    question = log.ask("pledge", log.found(ANA, BEN, CY, DEE, EVE), [3, 5])
-    log.answer(question, ANA, 0)
-    log.answer(question, BEN, 0, companions=(CY,))
-    log.answer(question, CY, 0, companions=(BEN,))
-    log.answer(question, DEE, 1)
-    return question
+    poll = log.ask("pledge", log.found(ANA, BEN, CY, DEE, EVE), [3, 5])
+    log.answer(poll, ANA, 0)
+    log.answer(poll, BEN, 0, companions=(CY,))
+    log.answer(poll, CY, 0, companions=(BEN,))
+    log.answer(poll, DEE, 1)
+    return poll
 
 
-def test_a_pledge_is_met_without_those_who_want_more(log: StatementLog, pledge: Question) -> None:
+def test_a_pledge_is_met_without_those_who_want_more(log: StatementLog, pledge: Poll) -> None:
     tally = decide(log, pledge)
     assert (tally.count.totals, tally.verdict) == ((3, 4), Verdict("met", (0,)))
     assert acting(tally) == {ANA, BEN, CY}
 
 
-def test_a_pledge_is_met_at_its_highest_step(log: StatementLog, pledge: Question) -> None:
+def test_a_pledge_is_met_at_its_highest_step(log: StatementLog, pledge: Poll) -> None:
     log.answer(pledge, EVE, 1)
     tally = decide(log, pledge)
     assert (tally.count.totals, tally.verdict) == ((3, 5), Verdict("met", (1,)))
     assert acting(tally) == {ANA, BEN, CY, DEE, EVE}
 
 
-def test_a_withdrawal_also_drops_the_companion(log: StatementLog, pledge: Question) -> None:
+def test_a_withdrawal_also_drops_the_companion(log: StatementLog, pledge: Poll) -> None:
     log.withdraw(pledge, CY)
     tally = decide(log, pledge)
     assert (tally.count.totals, tally.verdict) == ((1, 2), NOT_MET)
 
 
-def test_a_withdrawal_after_the_close_leaves_it_met(log: StatementLog, pledge: Question) -> None:
+def test_a_withdrawal_after_the_close_leaves_it_met(log: StatementLog, pledge: Poll) -> None:
     log.close(pledge)
     log.withdraw(pledge, CY)
     tally = log.tally(pledge)
@@ -390,14 +390,14 @@ def test_a_withdrawal_after_the_close_leaves_it_met(log: StatementLog, pledge: Q
     assert (tally.latest.totals, tally.latest.verdict) == ((1, 2), NOT_MET)
 
 
-def test_a_new_member_can_join_a_closed_pledge(log: StatementLog, pledge: Question) -> None:
+def test_a_new_member_can_join_a_closed_pledge(log: StatementLog, pledge: Poll) -> None:
     log.close(pledge)
     log.enter(pledge.circle, ANA, add=[person("Flo")])
     log.answer(pledge, person("Flo"), 0, at_ms=DEADLINE_MS + 1)
     assert (log.tally(pledge).count.totals, log.tally(pledge).latest.totals) == ((3, 4), (4, 5))
 
 
-def test_a_companion_must_be_a_member(log: StatementLog, pledge: Question) -> None:
+def test_a_companion_must_be_a_member(log: StatementLog, pledge: Poll) -> None:
     log.answer(pledge, person("Flo"), 0)
     log.answer(pledge, ANA, 0, companions=(person("Flo"),))
     assert decide(log, pledge).count.totals == (2, 3)
@@ -425,14 +425,14 @@ def test_pledges_equal_an_exhaustive_search() -> None:
         rng, log, people = Random(seed), StatementLog(), crowd(9)
         unit, amount_max = rng.choice([("", 1), ("EUR", 5)])
         steps = sorted(rng.sample(range(1, 5 + 4 * amount_max), rng.randint(1, 4)))
-        question = log.ask("pledge", None, steps, details={"unit": unit})
+        poll = log.ask("pledge", None, steps, details={"unit": unit})
         votes = {each: make_pledge(rng, people, len(steps), amount_max) for each in people[1:]}
         for author, given in votes.items():
             log.answer(
-                question, author, *given.choices, amount=given.amount, companions=given.companions
+                poll, author, *given.choices, amount=given.amount, companions=given.companions
             )
         expected = largest_consistent_set(votes, steps)
-        assert acting(decide(log, question)) == expected, seed
+        assert acting(decide(log, poll)) == expected, seed
         sizes.add(len(expected))
     assert sizes == set(range(9))
 
@@ -451,10 +451,10 @@ class Village:
         seats = {delegate: street for street, people in pairs for delegate in people[:2]}
         self.id = log.found(*seats, seats=seats, **changes)
 
-    def ask(self, kind: str, choices: Any = (), **members: Any) -> Question:
+    def ask(self, kind: str, choices: Any = (), **members: Any) -> Poll:
         return self.log.ask(kind, self.id, choices, asker=self.stewards[0], **members)
 
-    def pass_down(self, top: Question, choices: Any, *answers: tuple[int, ...]) -> list[Tally]:
+    def pass_down(self, top: Poll, choices: Any, *answers: tuple[int, ...]) -> list[Tally]:
         """Let each street answer a copy, close it, and report its totals."""
         tallies = []
         for street, people, totals in zip(self.streets, self.people, answers, strict=True):
@@ -489,14 +489,14 @@ def test_two_streets_meet_a_pledge_that_each_misses(log: StatementLog) -> None:
 
 def test_a_seat_has_one_vote_and_the_quorum_counts_seats(log: StatementLog) -> None:
     village = Village(log, 2, quorum=50)
-    question, (first, second, *_) = village.ask("proposal"), village.people[0]
-    answers = [log.answer(question, second, DISAGREE)]
-    assert log.tally(question).count.totals == (0, 1, 0, 0)
-    answers += [log.answer(question, first, AGREE)]
-    count = log.tally(question).count
+    poll, (first, second, *_) = village.ask("proposal"), village.people[0]
+    answers = [log.answer(poll, second, DISAGREE)]
+    assert log.tally(poll).count.totals == (0, 1, 0, 0)
+    answers += [log.answer(poll, first, AGREE)]
+    count = log.tally(poll).count
     assert (count.totals, count.verdict) == ((1, 0, 0, 0), PASSED)
-    log.close(question, first, answers, totals=[1, 1, 0, 0])
-    assert log.tally(question).problem == "twice"
+    log.close(poll, first, answers, totals=[1, 1, 0, 0])
+    assert log.tally(poll).problem == "twice"
 
 
 @pytest.mark.parametrize(
@@ -504,23 +504,23 @@ def test_a_seat_has_one_vote_and_the_quorum_counts_seats(log: StatementLog) -> N
 )
 def test_two_reports_for_one_seat_count_once_or_not_at_all(second: Any, agree: int) -> None:
     village = Village(log := StatementLog(), 2)
-    question, people = village.ask("proposal", count="people"), village.people[1]
-    log.report(question, people[0], village.streets[1], (3, 2, 0, 0))
-    log.report(question, people[1], village.streets[1], second)
-    assert decide(log, question).count.totals[AGREE] == agree
+    poll, people = village.ask("proposal", count="people"), village.people[1]
+    log.report(poll, people[0], village.streets[1], (3, 2, 0, 0))
+    log.report(poll, people[1], village.streets[1], second)
+    assert decide(log, poll).count.totals[AGREE] == agree
 
 
 @pytest.mark.parametrize(("totals", "problem"), [((1, 0, 0, 0), "twice"), (None, "not-an-answer")])
 def test_a_close_cannot_list_a_second_report_or_a_contest(totals: Any, problem: str) -> None:
     village = Village(log := StatementLog(), 1)
-    question, street = village.ask("proposal", count="people"), village.streets[0]
+    poll, street = village.ask("proposal", count="people"), village.streets[0]
     first, second, *_ = village.people[0]
     listed = [
-        log.report(question, first, street, (1, 0, 0, 0)),
-        log.report(question, second, street, totals),
+        log.report(poll, first, street, (1, 0, 0, 0)),
+        log.report(poll, second, street, totals),
     ]
-    log.close(question, first, listed, totals=[2, 0, 0, 0])
-    assert log.tally(question).problem == problem
+    log.close(poll, first, listed, totals=[2, 0, 0, 0])
+    assert log.tally(poll).problem == problem
 
 
 def test_only_a_delegate_reports_for_the_own_seat_when_people_are_counted(
@@ -549,7 +549,7 @@ def test_huge_amounts_do_not_make_a_report_malformed(log: StatementLog) -> None:
     assert decide(log, top).verdict == Verdict("met", (0,))
 
 
-def relay(log: StatementLog, copy: Question, author: FeedId, name: str, *choices: int) -> None:
+def relay(log: StatementLog, copy: Poll, author: FeedId, name: str, *choices: int) -> None:
     log.write(author, encode_outcome(copy, choices, "") | {"result": {"verdict": name}})
 
 
@@ -578,7 +578,7 @@ def test_a_copy_has_the_verdict_that_its_steward_relays(log: StatementLog) -> No
     ],
     ids=str,
 )
-def test_a_relayed_verdict_must_fit_the_question(kind: str, name: str, choices: Any) -> None:
+def test_a_relayed_verdict_must_fit_the_poll(kind: str, name: str, choices: Any) -> None:
     log = StatementLog()
     copy = log.ask(kind, log.found(ANA), [5, 10], origin=message_id("top"))
     relay(log, copy, ANA, name, *choices)
@@ -586,7 +586,7 @@ def test_a_relayed_verdict_must_fit_the_question(kind: str, name: str, choices: 
 
 
 class Region:
-    """Random circles of circles, whose people also answer one flat question."""
+    """Random circles of circles, whose people also answer one flat poll."""
 
     def __init__(self, seed: int) -> None:
         self.rng, self.log, self.flat_log = Random(seed), StatementLog(), StatementLog()
@@ -597,25 +597,25 @@ class Region:
         self.flat = self.flat_log.ask(self.kind, None, self.choices, details=self.unit)
 
     def count(self, levels: int, name: str, origin: MsgId | None) -> tuple[MsgId, Tally]:
-        """Found a circle with those below it, and close its question."""
+        """Found a circle with those below it, and close its poll."""
         people = crowd(self.rng.randint(1, 5), name)
         children = [f"{name}.{n}" for n in range(self.rng.randint(1, 3) if levels > 1 else 0)]
         steward = person(name)
         circle = self.log.found(steward, *people, *map(person, children))
         more = {"details": self.unit, "origin": origin, "count": "people" if children else None}
-        question = self.log.ask(self.kind, circle, self.choices, asker=steward, **more)
+        poll = self.log.ask(self.kind, circle, self.choices, asker=steward, **more)
         for author in people:
-            self._answer(question, author, people)
+            self._answer(poll, author, people)
         for child in children:
-            seat, tally = self.count(levels - 1, child, origin or question.key)
+            seat, tally = self.count(levels - 1, child, origin or poll.key)
             self.log.enter(circle, steward, seats={person(child): seat})
-            self.log.report(question, person(child), seat, tally.count.totals)
-        return circle, decide(self.log, question)
+            self.log.report(poll, person(child), seat, tally.count.totals)
+        return circle, decide(self.log, poll)
 
-    def _answer(self, question: Question, author: FeedId, neighbours: list[FeedId]) -> None:
-        given = make_pledge(self.rng, neighbours, len(question.options), 5)
+    def _answer(self, poll: Poll, author: FeedId, neighbours: list[FeedId]) -> None:
+        given = make_pledge(self.rng, neighbours, len(poll.options), 5)
         more = {"maybe": (self.rng.randrange(3),), "amount": given.amount}
-        for log, asked in ((self.log, question), (self.flat_log, self.flat)):
+        for log, asked in ((self.log, poll), (self.flat_log, self.flat)):
             log.answer(asked, author, *given.choices, companions=given.companions, **more)
 
 

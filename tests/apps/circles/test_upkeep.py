@@ -63,7 +63,7 @@ def test_sync_closes_what_is_due_and_the_secret_restores_it(
                 await api.Admit(circle, everybody=True).call(anas)
                 key = (await api.Ask("proposal", "Bench", circle=circle).call(anas)).id
                 await until(lambda: ben.store.log.count() == ana.store.log.count())
-            await api.Answer(key, ["agree"]).call(bens)
+            await api.AnswerPoll(key, ["agree"]).call(bens)
             skip_days(8.1)
             async with steward("ana") as ana:
                 await run_sync(ana, ben)
@@ -112,7 +112,7 @@ def test_the_largest_close_fits_into_a_group_message(trio: Trio) -> None:
         replace(given, statement=replace(given.statement, key=msg_id_from_bytes(bytes([n]) * 32)))
         for n in range(200)
     ]
-    close = content.encode_close(tally.question, circle, answers, [99_999] * len(dates) * 2)
+    close = content.encode_close(tally.poll, circle, answers, [99_999] * len(dates) * 2)
     ana.publish(close | {"recps": [group]})
     assert (poll(ben, key).state, poll(ben, key).answer_count) == ("reported", 200)
 

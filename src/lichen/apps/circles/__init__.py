@@ -1,1 +1,1 @@
-"""Circles, and the questions with which people decide and act together."""
+"""Circles, and the polls with which people decide and act together."""

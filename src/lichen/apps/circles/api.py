@@ -8,7 +8,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request, StreamRequest
 
 PAGE_MAX = 500
-"""The number of questions that one call lists."""
+"""The number of polls that one call lists."""
 
 
 class Result(msgspec.Struct, frozen=True, rename="camel"):
@@ -22,7 +22,7 @@ class Done(Result, frozen=True):
     """The result of a method that publishes."""
 
     id: MsgId
-    """The circle or the question."""
+    """The circle or the poll."""
     messages: list[MsgId]
     """What was published; empty if nothing had to change."""
 
@@ -108,7 +108,7 @@ class MinutesRow(Result, frozen=True):
     no-parent or closed."""
     people: list[FeedId] = []
     text: str = ""
-    """A name, a rule with its quorum, or the title of a question."""
+    """A name, a rule with its quorum, or the title of a poll."""
     poll: "PollSummary | None" = None
 
 
@@ -227,11 +227,11 @@ class Invite(CircleRequest):
     people: list[str] = []
 
 
-# Questions
+# Polls
 
 
 class Option(Result, frozen=True):
-    """One option of a question, with its total."""
+    """One option of a poll, with its total."""
 
     label: str
     """A text, a time in ISO 8601, or a step."""
@@ -245,7 +245,7 @@ class Option(Result, frozen=True):
 
 
 class PollSummary(Result, frozen=True):
-    """A question in a list."""
+    """A poll in a list."""
 
     id: MsgId
     kind: str
@@ -270,13 +270,13 @@ class PollSummary(Result, frozen=True):
     """The verdict that everybody's latest answer would give."""
     answer_count: int
     origin: MsgId | None
-    """The top question, if this one was passed down."""
+    """The top poll, if this one was passed down."""
     task: Task | None
     is_answered: bool
     duty: str | None
     """What waits for the owner: answer, close, pass-down, or act for a promise."""
     is_request: bool = False
-    """In the list of all questions: an unknown person asks it outside the owner's circles."""
+    """In the list of all polls: an unknown person asks it outside the owner's circles."""
 
 
 class AnswerRow(Result, frozen=True):
@@ -313,11 +313,11 @@ class OutcomeRow(Result, frozen=True):
     choices: list[int]
     body: str
     totals: list[int]
-    """For a question that was passed down, the totals of all circles."""
+    """For a poll that was passed down, the totals of all circles."""
 
 
 class PollDetails(PollSummary, frozen=True, kw_only=True):
-    """A question with its answers."""
+    """A poll with its answers."""
 
     body: str
     rules: list[str]
@@ -339,7 +339,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
 
 
 class ListPolls(StreamRequest[PollSummary]):
-    """List questions, the newest first; those that wait by deadline, and tasks by their weight."""
+    """List polls, the newest first; those that wait by deadline, and tasks by their weight."""
 
     METHOD = "polls.list"
     IS_PRIVATE = True
@@ -353,7 +353,7 @@ class ListPolls(StreamRequest[PollSummary]):
 
 
 class GetPoll(Request[PollDetails]):
-    """Return a question with its answers."""
+    """Return a poll with its answers."""
 
     METHOD = "polls.get"
     IS_PRIVATE = True
@@ -362,7 +362,7 @@ class GetPoll(Request[PollDetails]):
 
 
 class Ask(Request[Done]):
-    """Ask a question in a circle, a group or a conversation, or else in public."""
+    """Ask a poll in a circle, a group or a conversation, or else in public."""
 
     METHOD = "polls.ask"
     kind: str
@@ -389,14 +389,14 @@ class Ask(Request[Done]):
 
 
 class PollRequest(Request[Done]):
-    """A request that publishes a message about a question, for the same readers."""
+    """A request that publishes a message about a poll, for the same readers."""
 
     POSITIONAL = ("id",)
     id: str
 
 
-class Answer(PollRequest):
-    """Answer a question, or change the answer."""
+class AnswerPoll(PollRequest):
+    """Answer a poll, or change the answer."""
 
     METHOD = "polls.answer"
     choices: list[int | str] = []
@@ -417,7 +417,7 @@ class Answer(PollRequest):
 
 
 class ClosePoll(PollRequest):
-    """Close a question, as its closer."""
+    """Close a poll, as its closer."""
 
     METHOD = "polls.close"
     anyway: bool = False
@@ -425,7 +425,7 @@ class ClosePoll(PollRequest):
 
 
 class WriteOutcome(PollRequest):
-    """Say what follows from a question, or settle a tie, as its asker."""
+    """Say what follows from a poll, or settle a tie, as its asker."""
 
     METHOD = "polls.outcome"
     body: str = ""
@@ -433,7 +433,7 @@ class WriteOutcome(PollRequest):
 
 
 class AskAgain(PollRequest):
-    """Ask a copy of a question, with a new deadline."""
+    """Ask a copy of a poll, with a new deadline."""
 
     METHOD = "polls.again"
     until: str = ""
@@ -444,6 +444,6 @@ class AskAgain(PollRequest):
 
 
 class PassDown(PollRequest):
-    """Ask a parent's question in a circle of which the owner is steward and delegate."""
+    """Ask a parent's poll in a circle of which the owner is steward and delegate."""
 
     METHOD = "polls.passDown"

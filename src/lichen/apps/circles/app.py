@@ -1,11 +1,11 @@
-"""The circles app. Its other modules are not loaded until the owner has a circle or a question."""
+"""The circles app. Its other modules are not loaded until the owner has a circle or a poll."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 
 from lichen.apps.circles.content import POLL, POSITION, RESOLUTION, title_of
-from lichen.apps.circles.paths import circle_path, question_path
+from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.view import POLLS, folded, is_involved, recent
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId
@@ -115,12 +115,10 @@ APP = App(
     kinds=(
         Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True, in_groups=True),
         Kind(MEMBER, N_("Joining or leaving a circle"), _untitled, _TEMPLATE, circle_path),
-        Kind(
-            POLL, N_("Question"), title_of, _TEMPLATE, question_path, on_home=True, in_groups=True
-        ),
-        Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, question_path),
-        Kind(CLOSE, N_("Result"), _untitled, _TEMPLATE, question_path),
-        Kind(RESOLUTION, N_("Outcome"), _untitled, _TEMPLATE, question_path),
+        Kind(POLL, N_("Question"), title_of, _TEMPLATE, poll_path, on_home=True, in_groups=True),
+        Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, poll_path),
+        Kind(CLOSE, N_("Result"), _untitled, _TEMPLATE, poll_path),
+        Kind(RESOLUTION, N_("Outcome"), _untitled, _TEMPLATE, poll_path),
     ),
     composers=(
         Composer("/questions/new", N_("Ask a question"), "pledge", ("group", "conversation")),

@@ -48,7 +48,7 @@ def time_of(statement: Statement) -> float:
 
 def task_of(tally: Tally, now_ms: float) -> Task:
     """Return the place of a task at a time."""
-    traces = {tally.question.asker: (NEEDED, time_of(tally.question.statement))}
+    traces = {tally.poll.asker: (NEEDED, time_of(tally.poll.statement))}
     for each in tally.latest.answers:
         if each.vote is not None:
             traces[each.author] = STATUSES[each.vote.choices[0]], time_of(each.statement)

@@ -1,4 +1,4 @@
-"""The messages of a question: ``poll``, ``position``, ``poll-close`` and ``poll-resolution``.
+"""The messages of a poll: ``poll``, ``position``, ``poll-close`` and ``poll-resolution``.
 
 All but the close are Patchbay's types (ssb-poll-schema) with added members. Content is untrusted.
 Parsing depends on nothing but the signed messages, so that all readers agree.
@@ -48,7 +48,7 @@ YEARS: Final = range(1971, 3000)
 Content = dict[str, JsonValue]
 
 
-class Question(Hidden, frozen=True, kw_only=True):
+class Poll(Hidden, frozen=True, kw_only=True):
     """A ``poll``. An option is a text, a time in ISO 8601, or the number of a pledge's step."""
 
     statement: Statement
@@ -65,7 +65,7 @@ class Question(Hidden, frozen=True, kw_only=True):
     rule: str = MAJORITY
     quorum: int = 0
     origin: MsgId | None = None
-    """The top question, if this is a copy that was passed down."""
+    """The top poll, if this is a copy that was passed down."""
     counts_people: bool = False
     """Seats report the totals of their circles, instead of having one vote."""
 
@@ -103,7 +103,7 @@ class Vote(Hidden, frozen=True):
     report: Report | None = None
 
 
-class Answer(Hidden, frozen=True):
+class SignedAnswer(Hidden, frozen=True):
     """A ``position``. Without a ``vote`` it withdraws the earlier ones."""
 
     statement: Statement
@@ -137,11 +137,11 @@ class Outcome(Hidden, frozen=True):
     close: MsgId | None = None
 
 
-class Poll(Hidden, frozen=True):
-    """A question with the messages about it that have its readers, each feed's in order."""
+class PollMessages(Hidden, frozen=True):
+    """A poll with the messages about it that have its readers, each feed's in order."""
 
-    question: Question
-    answers: tuple[Answer, ...] = ()
+    poll: Poll
+    answers: tuple[SignedAnswer, ...] = ()
     malformed: frozenset[str] = frozenset()
     """The marks of answers that fit no option."""
     closes: tuple[Close, ...] = ()
@@ -163,38 +163,38 @@ def subjects_of(statement: Statement) -> list[JsonValue]:
     return [content.get("root"), close, statement.author if statement.type == POSITION else None]
 
 
-def read_poll(key: str, statements: Sequence[Statement]) -> Poll | None:
-    """Return the question with this id; None if it is missing, or of an unknown kind."""
+def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessages | None:
+    """Return the poll with this id; None if it is missing, or of an unknown kind."""
     first = next((each for each in statements if each.key == key and each.type == POLL), None)
-    question = None if first is None else parse_question(first)
-    if first is None or question is None:
+    poll = None if first is None else parse_poll(first)
+    if first is None or poll is None:
         return None
     about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: []}
     for each in sorted(statements, key=attrgetter("author", "sequence")):
         if each.readers == first.readers and each.content.get("root") == key:
             about.get(each.type, []).append(each)
-    answers = {each.key: parse_answer(question, each) for each in about[POSITION]}
-    return Poll(
-        question,
+    answers = {each.key: parse_answer(poll, each) for each in about[POSITION]}
+    return PollMessages(
+        poll,
         tuple(filter(None, answers.values())),
         frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
-        tuple(parse_close(question, each) for each in about[CLOSE]),
-        tuple(parse_outcome(question, each) for each in about[RESOLUTION]),
+        tuple(parse_close(poll, each) for each in about[CLOSE]),
+        tuple(parse_outcome(poll, each) for each in about[RESOLUTION]),
     )
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the title of a question as one line."""
+    """Return the title of a poll as one line."""
     return _line(content.get("title"))
 
 
 def kind_of(content: Mapping[str, JsonValue]) -> str | None:
-    """Return the kind of a question or an answer, or None if it is unknown."""
+    """Return the kind of a poll or an answer, or None if it is unknown."""
     named = _members(content.get("details")).get("type")
     return next((kind for kind, name in DETAILS_TYPES.items() if name == named), None)
 
 
-def parse_question(statement: Statement) -> Question | None:
+def parse_poll(statement: Statement) -> Poll | None:
     """Parse a ``poll``; None if its kind is unknown or its options are malformed."""
     content, kind = statement.content, kind_of(statement.content)
     details = _members(content.get("details"))
@@ -204,7 +204,7 @@ def parse_question(statement: Statement) -> Question | None:
     body, rule, quorum = map(content.get, ("body", "pass", "quorum"))
     circle, origin = _key(content.get("circle")), _key(content.get("origin"))
     is_added_up = circle is not None and kind not in (SIGN_UP, TASK)
-    return Question(
+    return Poll(
         statement=statement,
         kind=kind,
         title=title_of(content),
@@ -222,82 +222,82 @@ def parse_question(statement: Statement) -> Question | None:
     )
 
 
-def parse_answer(question: Question, statement: Statement) -> Answer | None:
-    """Parse a ``position``; None if it does not fit the question."""
+def parse_answer(poll: Poll, statement: Statement) -> SignedAnswer | None:
+    """Parse a ``position``; None if it does not fit the poll."""
     content, details = statement.content, _members(statement.content.get("details"))
     is_withdrawn = details.get("choice", 0) is None and "report" not in content
-    vote = None if is_withdrawn else _parse_vote(question, details, content.get("report"))
-    if details.get("type") != DETAILS_TYPES[question.kind] or (vote is None and not is_withdrawn):
+    vote = None if is_withdrawn else _parse_vote(poll, details, content.get("report"))
+    if details.get("type") != DETAILS_TYPES[poll.kind] or (vote is None and not is_withdrawn):
         return None
     reason = content.get("reason")
-    return Answer(
+    return SignedAnswer(
         statement,
         vote,
-        _line(content.get("guest")) if question.kind == SIGN_UP else "",
+        _line(content.get("guest")) if poll.kind == SIGN_UP else "",
         reason if isinstance(reason, str) else "",
         details.get("done") is True,
     )
 
 
-def parse_close(question: Question, statement: Statement) -> Close:
-    """Parse a ``poll-close``. A malformed one still ends the question."""
+def parse_close(poll: Poll, statement: Statement) -> Close:
+    """Parse a ``poll-close``. A malformed one still ends the poll."""
     counted, size = statement.content.get("counted"), MARK_CHARACTERS
     if not isinstance(counted, str) or len(counted) % size:
         return Close(statement, (), None)
     marks = tuple(counted[start : start + size] for start in range(0, len(counted), size))
-    return Close(statement, marks, _totals(question, statement.content.get("totals"), 2**53))
+    return Close(statement, marks, _totals(poll, statement.content.get("totals"), 2**53))
 
 
-def parse_outcome(question: Question, statement: Statement) -> Outcome:
+def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
     """Parse a ``poll-resolution``."""
     body, result = statement.content.get("body"), _members(statement.content.get("result"))
     return Outcome(
         statement,
-        _indexes(question, statement.content.get("choices")) or (),
+        _indexes(poll, statement.content.get("choices")) or (),
         body if isinstance(body, str) else "",
         _line(result.get("verdict")),
-        _totals(question, result.get("totals"), 2**53) or (),
+        _totals(poll, result.get("totals"), 2**53) or (),
         _key(result.get("close")),
     )
 
 
-def parse_report(question: Question, value: JsonValue) -> Report | None:
+def parse_report(poll: Poll, value: JsonValue) -> Report | None:
     """Parse the member ``report`` of an answer; None if it is malformed."""
     report = _members(value)
-    circle, totals = _key(report.get("circle")), _totals(question, report.get("totals"), NUMBER_MAX)
+    circle, totals = _key(report.get("circle")), _totals(poll, report.get("totals"), NUMBER_MAX)
     if circle is None or (totals is None and report.get("totals") is not None):
         return None
     return Report(circle, _key(report.get("close")), totals)
 
 
-def encode_question(question: Question) -> Content:
-    """Return the content that asks a question; its ``statement`` is not used."""
-    kind = question.kind
-    choices: Sequence[JsonValue] = question.numbers if kind == PLEDGE else question.options
+def encode_poll(poll: Poll) -> Content:
+    """Return the content that asks a poll; its ``statement`` is not used."""
+    kind = poll.kind
+    choices: Sequence[JsonValue] = poll.numbers if kind == PLEDGE else poll.options
     details = _present({
         "type": DETAILS_TYPES[kind],
         "choices": [*choices],
-        "needed": [*question.numbers] if kind == SIGN_UP else None,
-        "unit": question.unit,
-        "zone": question.zone,
+        "needed": [*poll.numbers] if kind == SIGN_UP else None,
+        "unit": poll.unit,
+        "zone": poll.zone,
     })  # fmt: skip
     return _present({
         "type": POLL,
         "version": "v1",
-        "title": question.title,
-        "body": question.body,
-        "closesAt": question.deadline_ms and encode_time(question.deadline_ms),
+        "title": poll.title,
+        "body": poll.body,
+        "closesAt": poll.deadline_ms and encode_time(poll.deadline_ms),
         "details": details,
-        "circle": question.circle,
-        "pass": question.rule if kind == PROPOSAL else None,
-        "quorum": question.quorum,
-        "origin": question.origin,
-        "count": "people" if question.counts_people else None,
+        "circle": poll.circle,
+        "pass": poll.rule if kind == PROPOSAL else None,
+        "quorum": poll.quorum,
+        "origin": poll.origin,
+        "count": "people" if poll.counts_people else None,
     })  # fmt: skip
 
 
 def encode_answer(
-    question: Question,
+    poll: Poll,
     vote: Vote | None,
     branch: Iterable[MsgId] = (),
     *,
@@ -306,17 +306,17 @@ def encode_answer(
     is_done: bool = False,
 ) -> Content:
     """Return the content of an answer. ``branch`` lists the author's previous one."""
-    details: Content = {"type": DETAILS_TYPES[question.kind]}
-    content = _reply(POSITION, question, branch) | _present({"reason": reason, "guest": guest})
+    details: Content = {"type": DETAILS_TYPES[poll.kind]}
+    content = _reply(POSITION, poll, branch) | _present({"reason": reason, "guest": guest})
     if vote is None or vote.report is not None:
         details["choice"] = None
-        if question.kind == DATE:  # so that scuttle-poll also drops the earlier answer
+        if poll.kind == DATE:  # so that scuttle-poll also drops the earlier answer
             details["choices"] = []
-    elif question.kind in (DATE, SIGN_UP):
+    elif poll.kind in (DATE, SIGN_UP):
         details["choices"] = [*vote.choices]
         details |= _present({"maybe": [*vote.maybe]})
     else:
-        amount = vote.amount if question.unit else None
+        amount = vote.amount if poll.unit else None
         details["choice"] = vote.choices[0]
         details |= _present({"amount": amount, "with": [*vote.companions], "done": is_done})
     if vote is not None and (report := vote.report):
@@ -326,17 +326,17 @@ def encode_answer(
 
 
 def encode_close(
-    question: Question, after: MsgId | None, counted: Iterable[Answer], totals: Sequence[int]
+    poll: Poll, after: MsgId | None, counted: Iterable[SignedAnswer], totals: Sequence[int]
 ) -> Content:
-    """Return the content that closes a question. ``after`` is the last entry of the minutes."""
+    """Return the content that closes a poll. ``after`` is the last entry of the minutes."""
     marks = "".join(mark_of(each.statement.key) for each in counted)
-    place = _present({"circle": question.circle, "after": after})
-    return {"type": CLOSE, "root": question.key, **place, "counted": marks, "totals": [*totals]}
+    place = _present({"circle": poll.circle, "after": after})
+    return {"type": CLOSE, "root": poll.key, **place, "counted": marks, "totals": [*totals]}
 
 
-def encode_outcome(question: Question, choices: Sequence[int], body: str) -> Content:
-    """Return the content that states the outcome of a question."""
-    return _reply(RESOLUTION, question, ()) | {"choices": [*choices]} | _present({"body": body})
+def encode_outcome(poll: Poll, choices: Sequence[int], body: str) -> Content:
+    """Return the content that states the outcome of a poll."""
+    return _reply(RESOLUTION, poll, ()) | {"choices": [*choices]} | _present({"body": body})
 
 
 def encode_time(epoch_ms: int) -> str:
@@ -344,9 +344,9 @@ def encode_time(epoch_ms: int) -> str:
     return f"{moment_at(epoch_ms // 1000, dt.UTC):%Y-%m-%dT%H:%M:%S}.000Z"
 
 
-def _reply(kind: str, question: Question, branch: Iterable[MsgId]) -> Content:
-    heads: list[JsonValue] = [*branch] or [question.key]
-    return {"type": kind, "version": "v1", "root": question.key, "branch": heads}
+def _reply(kind: str, poll: Poll, branch: Iterable[MsgId]) -> Content:
+    heads: list[JsonValue] = [*branch] or [poll.key]
+    return {"type": kind, "version": "v1", "root": poll.key, "branch": heads}
 
 
 def _present(members: Content) -> Content:
@@ -356,7 +356,7 @@ def _present(members: Content) -> Content:
 def _parse_options(
     kind: str, details: Mapping[str, JsonValue]
 ) -> tuple[tuple[str, ...], tuple[int, ...]] | None:
-    """Return the options of a question, and their numbers."""
+    """Return the options of a poll, and their numbers."""
     if kind in FIXED_OPTIONS:
         return FIXED_OPTIONS[kind], ()
     choices = details.get("choices")
@@ -378,30 +378,28 @@ def _parse_unit(value: JsonValue) -> str:
     return (clean_line(str(value), UNIT_CHARACTERS_MAX) or "?") if is_given else ""
 
 
-def _parse_vote(
-    question: Question, details: Mapping[str, JsonValue], report: JsonValue
-) -> Vote | None:
+def _parse_vote(poll: Poll, details: Mapping[str, JsonValue], report: JsonValue) -> Vote | None:
     if report is not None:
-        parsed = parse_report(question, report)
+        parsed = parse_report(poll, report)
         return None if parsed is None else Vote(report=parsed)
-    has_several = question.kind in (DATE, SIGN_UP)
-    choices = _indexes(question, details.get("choices") if has_several else [details.get("choice")])
-    maybe = _indexes(question, details.get("maybe", [])) if question.kind == DATE else ()
-    amount = details.get("amount") if question.unit else 1
+    has_several = poll.kind in (DATE, SIGN_UP)
+    choices = _indexes(poll, details.get("choices") if has_several else [details.get("choice")])
+    maybe = _indexes(poll, details.get("maybe", [])) if poll.kind == DATE else ()
+    amount = details.get("amount") if poll.unit else 1
     if choices is None or maybe is None or not _is_number(amount, NUMBER_MAX) or not amount:
         return None
-    companions = feeds_in(details.get("with")) if question.kind == PLEDGE else []
+    companions = feeds_in(details.get("with")) if poll.kind == PLEDGE else []
     return Vote(choices, (*sorted({*maybe} - {*choices}),), amount, (*companions,))
 
 
-def _indexes(question: Question, value: JsonValue) -> tuple[int, ...] | None:
-    numbers = _numbers(value, len(question.options))
+def _indexes(poll: Poll, value: JsonValue) -> tuple[int, ...] | None:
+    numbers = _numbers(value, len(poll.options))
     return None if numbers is None else tuple(sorted({*numbers}))
 
 
-def _totals(question: Question, value: JsonValue, limit: int) -> tuple[int, ...] | None:
+def _totals(poll: Poll, value: JsonValue, limit: int) -> tuple[int, ...] | None:
     numbers = _numbers(value, limit)
-    return numbers if numbers is not None and len(numbers) == question.width else None
+    return numbers if numbers is not None and len(numbers) == poll.width else None
 
 
 def _numbers(value: JsonValue, limit: int) -> tuple[int, ...] | None:

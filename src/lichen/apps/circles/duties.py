@@ -10,10 +10,10 @@ from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from typing import NamedTuple
 
-from lichen.apps.circles import api, membership, queries, questions, rules
+from lichen.apps.circles import api, membership, polls, queries, rules
 from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import Answer, Report, Vote
-from lichen.apps.circles.paths import circle_path, question_path
+from lichen.apps.circles.content import Report, SignedAnswer, Vote
+from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, Tally
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import MEMBERS_MAX, Circle
@@ -53,17 +53,17 @@ async def describe(peer: Peer) -> list[Duty]:
 
 async def _due_steps(peer: Peer) -> list[Step]:
     await folded(peer)
-    return await asyncio.to_thread(lambda: list(_steps(peer, questions.now_ms())))
+    return await asyncio.to_thread(lambda: list(_steps(peer, polls.now_ms())))
 
 
 def _in_circle(sentence: Phrase, circle: Circle) -> Duty:
     return Duty(sentence, circle_path(circle.id), "" if circle.group else circle.name)
 
 
-def _on_question(sentence: Phrase, tally: Tally) -> Duty:
-    question = tally.question
-    title = "" if question.statement.readers else question.title
-    return Duty(sentence, question_path(question.key), title)
+def _on_poll(sentence: Phrase, tally: Tally) -> Duty:
+    poll = tally.poll
+    title = "" if poll.statement.readers else poll.title
+    return Duty(sentence, poll_path(poll.key), title)
 
 
 def _no_steps(_peer: Peer) -> set[str]:
@@ -84,12 +84,12 @@ def _steps(peer: Peer, now_ms: float) -> Iterator[Step]:
             yield Step(f"admit {circle.last}", duty, partial(membership.admit, peer, request))
     for tally in queries.without_requests(peer):
         if tally.closer == peer.id and queries.is_open(tally, now_ms):
-            is_due = queries.is_overdue(tally.question, now_ms - GRACE_MS)
+            is_due = queries.is_overdue(tally.poll, now_ms - GRACE_MS)
             if is_due or _is_at_top(tally):
-                duty = _on_question(N_("Close a question"), tally)
+                duty = _on_poll(N_("Close a question"), tally)
                 close = partial(_close, peer, tally, now_ms)
-                yield Step(f"close {tally.question.key}", duty, close)
-        if tally.question.origin and tally.circle and tally.circle.steward == peer.id:
+                yield Step(f"close {tally.poll.key}", duty, close)
+        if tally.poll.origin and tally.circle and tally.circle.steward == peer.id:
             yield from _delegate_steps(peer, tally)
 
 
@@ -97,21 +97,21 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     above = queries.above(peer, copy) if copy.verdict is None else None
     if above is None or above.circle is None:
         return
-    key, is_relayed = copy.question.key, above.question.origin is not None
-    duty = _on_question(N_("Pass on the result of a question"), copy)
+    key, is_relayed = copy.poll.key, above.poll.origin is not None
+    duty = _on_poll(N_("Pass on the result of a question"), copy)
     if above.verdict is not None and (above.state == CHECKED or is_relayed):
-        write = partial(questions.write_outcome, peer, api.WriteOutcome(key))
+        write = partial(polls.write_outcome, peer, api.WriteOutcome(key))
         yield Step(f"result {key}", duty, write)
     elif copy.state == CHECKED and above.state == OPEN:
-        is_delegate = above.circle.seats.get(peer.id) == copy.question.circle
-        reporters = {e.author for e in above.poll.answers if e.vote and e.vote.report}
+        is_delegate = above.circle.seats.get(peer.id) == copy.poll.circle
+        reporters = {e.author for e in above.messages.answers if e.vote and e.vote.report}
         if is_delegate and peer.id not in reporters:
-            yield Step(f"report {key}", duty, partial(_report, peer, copy, above.question.key))
+            yield Step(f"report {key}", duty, partial(_report, peer, copy, above.poll.key))
 
 
 def _is_at_top(tally: Tally) -> bool:
     """Return whether a pledge has reached its highest step, so that waiting gains nothing."""
-    return tally.count.verdict == rules.Verdict(MET, (len(tally.question.options) - 1,))
+    return tally.count.verdict == rules.Verdict(MET, (len(tally.poll.options) - 1,))
 
 
 async def _record_departures(peer: Peer, key: MsgId) -> api.Done:
@@ -122,12 +122,12 @@ async def _record_departures(peer: Peer, key: MsgId) -> api.Done:
 
 
 async def _close(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
-    """Close a question, unless the closer should decide that."""
-    doubts = {each.code for each in questions.cautions(peer, tally, now_ms)}
+    """Close a poll, unless the closer should decide that."""
+    doubts = {each.code for each in polls.cautions(peer, tally, now_ms)}
     if not queries.electors(tally) and not peer.neighbours():
         doubts.add("unheard")  # anybody may have answered
     if not doubts or (_is_at_top(tally) and "closer-blocks" not in doubts):
-        return await questions.close(peer, api.ClosePoll(tally.question.key, anyway=True))
+        return await polls.close(peer, api.ClosePoll(tally.poll.key, anyway=True))
     return None
 
 
@@ -138,5 +138,5 @@ async def _report(peer: Peer, copy: Tally, key: MsgId) -> api.Done:
     async with peer.circles.lock:
         above = await queries.open_tally(peer, key)
         last = queries.own_answer(above, peer.id)
-        report = Answer(above.question.statement, vote)
-        return await questions.publish_answer(peer, above, report, last)
+        report = SignedAnswer(above.poll.statement, vote)
+        return await polls.publish_answer(peer, above, report, last)

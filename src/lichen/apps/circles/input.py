@@ -1,4 +1,4 @@
-"""Parses what people type into questions and answers. Errors are ApiError, and name the cause."""
+"""Parses what people type into polls and answers. Errors are ApiError, and name the cause."""
 
 import datetime as dt
 import re
@@ -26,7 +26,7 @@ from lichen.apps.circles.content import (
     STEPS_MAX,
     TASK,
     UNIT_CHARACTERS_MAX,
-    Question,
+    Poll,
     encode_time,
 )
 from lichen.feed.circles import RULES
@@ -47,7 +47,7 @@ from lichen.text.lines import split_commas
 from lichen.words import N_, moment_at
 
 DURATION_MS = 7 * DAY_MS
-"""How long a question is open unless the asker says otherwise."""
+"""How long a poll is open unless the asker says otherwise."""
 DURATION_MS_MAX = 100 * 365 * DAY_MS
 SYNONYMS = {"yes": "agree", "no": "disagree", "veto": "block", "take": "taken"}
 STEP_RATIO_MAX = 20
@@ -63,8 +63,8 @@ _SLOT = re.compile(
 _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
 
 
-def parse_question(request: api.Ask, now_ms: float) -> Question:
-    """Return the question of a request, without its place."""
+def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
+    """Return the poll of a request, without its place."""
     kind, title = one_of(request.kind, KINDS), parse_line(request.title)
     if not title:
         raise ApiError("usage", N_("A question needs a title."))
@@ -72,7 +72,7 @@ def parse_question(request: api.Ask, now_ms: float) -> Question:
     unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind == PLEDGE else ""
     typed = [line for each in request.options if (line := parse_line(each))]
     options, numbers = _parse_options(kind, typed, unit, zone, now_ms)
-    question = Question(
+    poll = Poll(
         statement=_UNSIGNED,
         kind=kind,
         title=title,
@@ -85,13 +85,13 @@ def parse_question(request: api.Ask, now_ms: float) -> Question:
         quorum=check_quorum(request.quorum) if kind == PROPOSAL else 0,
         counts_people=request.count_people,
     )
-    return with_deadline(question, request.until, zone, now_ms)
+    return with_deadline(poll, request.until, zone, now_ms)
 
 
-def with_deadline(question: Question, text: str, zone: Zone, now_ms: float) -> Question:
-    """Return a question with the typed deadline; without one, with the usual."""
-    if question.kind == TASK:
-        return question
+def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
+    """Return a poll with the typed deadline; without one, with the usual."""
+    if poll.kind == TASK:
+        return poll
     deadline_ms = now_ms + DURATION_MS
     if text.strip():
         seconds = span_s(text.strip().lower().removeprefix("in "))
@@ -99,20 +99,20 @@ def with_deadline(question: Question, text: str, zone: Zone, now_ms: float) -> Q
             deadline_ms = _parse_time(text, zone, now_ms, dt.time(23, 59))
         else:
             deadline_ms = now_ms + 1000 * seconds
-    elif question.kind == DATE:  # so that it is closed before the first date
-        first_ms = min(question.numbers)
+    elif poll.kind == DATE:  # so that it is closed before the first date
+        first_ms = min(poll.numbers)
         deadline_ms = min(deadline_ms, max(first_ms - 2 * DAY_MS, (now_ms + first_ms) / 2))
         deadline_ms = max(deadline_ms, now_ms + DAY_MS / 24)
     if not now_ms < deadline_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("The deadline must be in the future, within a hundred years."))
-    return replace(question, deadline_ms=-(-int(deadline_ms) // 1000) * 1000)
+    return replace(poll, deadline_ms=-(-int(deadline_ms) // 1000) * 1000)
 
 
-def parse_choices(question: Question, given: Sequence[int | str], now_ms: float) -> tuple[int, ...]:
+def parse_choices(poll: Poll, given: Sequence[int | str], now_ms: float) -> tuple[int, ...]:
     """Return the options that some indexes or typed texts stand for."""
-    if question.kind in (DATE, SIGN_UP) and is_numbered(question.kind, question.options):
+    if poll.kind in (DATE, SIGN_UP) and is_numbered(poll.kind, poll.options):
         given = [part for each in given for part in _listed_numbers(each)]
-    return tuple(sorted({_parse_choice(question, each, now_ms) for each in given}))
+    return tuple(sorted({_parse_choice(poll, each, now_ms) for each in given}))
 
 
 def is_numbered(kind: str, options: Sequence[str]) -> bool:
@@ -175,7 +175,7 @@ def check_quorum(percent: int) -> int:
 def _parse_options(
     kind: str, typed: Sequence[str], unit: str, zone: Zone, now_ms: float
 ) -> tuple[tuple[str, ...], tuple[int, ...]]:
-    """Return the options of a new question, and their numbers."""
+    """Return the options of a new poll, and their numbers."""
     if kind in FIXED_OPTIONS:
         if typed:
             raise ApiError("usage", N_("A proposal or a task has no options of its own."))
@@ -272,9 +272,9 @@ def _parse_time(text: str, zone: Zone, now_ms: float, usual: dt.time) -> int:
     return int(moment.timestamp()) * 1000
 
 
-def _parse_choice(question: Question, given: int | str, now_ms: float) -> int:
-    options = [each.casefold() for each in question.options]
-    found = [given] if isinstance(given, int) else _matches(question, options, given, now_ms)
+def _parse_choice(poll: Poll, given: int | str, now_ms: float) -> int:
+    options = [each.casefold() for each in poll.options]
+    found = [given] if isinstance(given, int) else _matches(poll, options, given, now_ms)
     if len(found) != 1 or not 0 <= found[0] < len(options):
         shown = clean_line(str(given), 30)
         raise ApiError(
@@ -282,40 +282,40 @@ def _parse_choice(question: Question, given: int | str, now_ms: float) -> int:
             N_("“{text}” fits several options.", text=shown)
             if len(found) > 1
             else N_("“{text}” is not one of the options.", text=shown),
-            N_("Choose one of: {choices}", choices=", ".join(_typable(question))),
+            N_("Choose one of: {choices}", choices=", ".join(_typable(poll))),
         )
     return found[0]
 
 
-def _typable(question: Question) -> Sequence[str]:
+def _typable(poll: Poll) -> Sequence[str]:
     """Return the options as they can be typed."""
-    labels: Sequence[str] = question.options
-    if question.unit:
-        labels = [f"{each / PARTS:.2f}".removesuffix(".00") for each in question.numbers]
-    elif question.kind == DATE:
-        moments = (_moment(each, zone_of(question.zone)) for each in question.numbers)
+    labels: Sequence[str] = poll.options
+    if poll.unit:
+        labels = [f"{each / PARTS:.2f}".removesuffix(".00") for each in poll.numbers]
+    elif poll.kind == DATE:
+        moments = (_moment(each, zone_of(poll.zone)) for each in poll.numbers)
         labels = [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in moments]
-    if not is_numbered(question.kind, question.options):
+    if not is_numbered(poll.kind, poll.options):
         return labels
     return [f"{number} ({each})" for number, each in enumerate(labels, 1)]
 
 
-def _matches(question: Question, options: list[str], text: str, now_ms: float) -> list[int]:
+def _matches(poll: Poll, options: list[str], text: str, now_ms: float) -> list[int]:
     """Return the options that a text can mean: by step, text, number, date or beginning."""
-    word, numbers = clean_line(text, LINE_CHARACTERS_MAX).casefold(), question.numbers
-    if question.kind == PLEDGE:
-        step = parse_amount(text, question.unit)
+    word, numbers = clean_line(text, LINE_CHARACTERS_MAX).casefold(), poll.numbers
+    if poll.kind == PLEDGE:
+        step = parse_amount(text, poll.unit)
         return [numbers.index(step)] if step in numbers else []
-    word = SYNONYMS.get(word, word) if question.kind in FIXED_OPTIONS else word
+    word = SYNONYMS.get(word, word) if poll.kind in FIXED_OPTIONS else word
     if word in options:
         return [options.index(word)]
-    if word.isdecimal() and is_numbered(question.kind, options):
+    if word.isdecimal() and is_numbered(poll.kind, options):
         return [int(word) - 1]
     if word.isdecimal():  # 1 is not the beginning of 10
         return []
-    if question.kind != DATE:
+    if poll.kind != DATE:
         return [index for index, each in enumerate(options) if word and each.startswith(word)]
-    zone = zone_of(question.zone)
+    zone = zone_of(poll.zone)
     today, *days = (_moment(each, zone).date() for each in (now_ms, *numbers))
     if found := [index for index, day in enumerate(days) if _names_day(text, day, today)]:
         return found
@@ -338,7 +338,7 @@ def _moment(epoch_ms: float, zone: Zone) -> dt.datetime:
 
 
 def zone_of(name: str) -> Zone:
-    """Return the zone that a question names, or the local zone if it is unknown."""
+    """Return the zone that a poll names, or the local zone if it is unknown."""
     with suppress(ApiError):
         return parse_zone(name) if name else local_zone()
     return local_zone()

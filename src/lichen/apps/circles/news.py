@@ -1,4 +1,4 @@
-"""The app's items in Activity: questions, reminders, results and requests to join."""
+"""The app's items in Activity: polls, reminders, results and requests to join."""
 
 from collections.abc import Iterator
 
@@ -6,7 +6,7 @@ from lichen.apps.circles import board, queries, results, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import SIGN_UP, TASK
 from lichen.apps.circles.duties import GRACE_MS
-from lichen.apps.circles.paths import circle_path, question_path
+from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.queries import STALE_MS
 from lichen.apps.circles.rules import Tally
 from lichen.sdk import ActivityItem, Circle, Peer, Statement, network_of
@@ -35,9 +35,9 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for each in _circle_news(peer, circle)
     ]
     found += [
-        (each, tally.question.title, question_path(tally.question.key))
+        (each, tally.poll.title, poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
-        for each in _question_news(peer, tally, now_ms)
+        for each in _poll_news(peer, tally, now_ms)
     ]
     hidden = network_of(peer, peer.id).hidden if found else frozenset()
     return [
@@ -74,17 +74,15 @@ def _circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
             yield _since("continued", new.minutes[0].statement, words)
 
 
-def _question_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
-    question, own = tally.question, peer.id
-    asked, deadline_ms = question.statement, question.deadline_ms
-    if question.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
+def _poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
+    poll, own = tally.poll, peer.id
+    asked, deadline_ms = poll.statement, poll.deadline_ms
+    if poll.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
         return  # the owner is an observer, or joined after the close
-    if question.asker != own and tally.state == rules.OPEN and (question.circle or asked.readers):
+    if poll.asker != own and tally.state == rules.OPEN and (poll.circle or asked.readers):
         words = N_("{name} put a task on the board", name=_NAME)
-        yield _since(
-            "asked", asked, words if question.kind == TASK else N_("{name} asks", name=_NAME)
-        )
-    if question.kind == TASK:
+        yield _since("asked", asked, words if poll.kind == TASK else N_("{name} asks", name=_NAME))
+    if poll.kind == TASK:
         if lapses_ms := board.task_of(tally, now_ms).lapses_ms.get(own):
             words = N_("A task that you took returns to the board unless you renew it")
             yield f"lapses {lapses_ms}", asked, words, lapses_ms - REMINDER_MS
@@ -96,7 +94,7 @@ def _question_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     if duty == queries.CLOSE and deadline_ms:
         words = N_("A question could not be closed automatically, and waits for you")
         yield "due", asked, words, deadline_ms + GRACE_MS + DAY_MS / 24
-    if question.kind == SIGN_UP:
+    if poll.kind == SIGN_UP:
         yield from _overfull(tally, own)
     yield from _result_news(tally, own)
 
@@ -104,7 +102,7 @@ def _question_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
 def _result_news(tally: Tally, own: str) -> Iterator[News]:
     close = tally.close.statement if tally.close else None
     outcome = tally.outcome.statement if tally.outcome else None
-    decided = outcome if tally.question.origin else close
+    decided = outcome if tally.poll.origin else close
     if tally.verdict is not None and decided is not None:
         if any(each.author == own for each in queries.acting(tally)):
             yield _since("met", decided, N_("A pledge is met, and you are in it"))
@@ -119,7 +117,7 @@ def _result_news(tally: Tally, own: str) -> Iterator[News]:
 
 
 def _overfull(tally: Tally, own: str) -> Iterator[News]:
-    for slot, needed in enumerate(tally.question.numbers):
+    for slot, needed in enumerate(tally.poll.numbers):
         if tally.latest.totals[slot] > needed:
             given = [e.statement for e in tally.latest.answers if e.vote and slot in e.vote.choices]
             if any(each.author == own for each in given):

@@ -9,6 +9,6 @@ def circle_path(key: MsgId) -> str:
     return f"/circles/{segment_of(key)}"
 
 
-def question_path(key: MsgId) -> str:
-    """Return the path of a question."""
+def poll_path(key: MsgId) -> str:
+    """Return the path of a poll."""
     return f"/questions/{segment_of(key)}"

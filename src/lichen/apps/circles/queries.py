@@ -1,4 +1,4 @@
-"""Finds questions, and tells what each asks of the owner. Everything here is thread-safe."""
+"""Finds polls, and tells what each asks of the owner. Everything here is thread-safe."""
 
 import asyncio
 from collections.abc import Iterable, Sequence
@@ -11,9 +11,9 @@ from lichen.apps.circles.content import (
     POSITION,
     SIGN_UP,
     TASK,
-    Answer,
-    Question,
-    read_poll,
+    Poll,
+    SignedAnswer,
+    read_poll_messages,
 )
 from lichen.apps.circles.rules import MET, OPEN, Tally
 from lichen.apps.circles.view import POLLS, contacts_of, folded, reused
@@ -23,17 +23,17 @@ from lichen.sdk import ApiError, Circle, Peer, Statement, check_message_id, is_r
 from lichen.words import N_
 
 HEAD_START_MS = 3 * DAY_MS
-"""How much earlier a copy ends than the question above it."""
+"""How much earlier a copy ends than the poll above it."""
 STALE_MS = 30 * DAY_MS
-"""After this time, nothing is news, and a question outside circles is no longer closed."""
+"""After this time, nothing is news, and a poll outside circles is no longer closed."""
 TALLIES_CACHED_MAX = 20_000
 ANSWER, CLOSE, PASS_DOWN, ACT = "answer", "close", "pass-down", "act"
-"""What a question can ask of the owner."""
+"""What a poll can ask of the owner."""
 LISTS = ("all", "waiting", "promises", "open", "closed", "board")
 
 
 async def open_tally(peer: Peer, key: str) -> Tally:
-    """Return the state of a question after waiting for the newest messages. Raises ApiError."""
+    """Return the state of a poll after waiting for the newest messages. Raises ApiError."""
     await folded(peer)
     found = await asyncio.to_thread(tally_of, peer, check_message_id(key))
     if found is None:
@@ -46,28 +46,28 @@ async def open_tally(peer: Peer, key: str) -> Tally:
 
 
 def tally_of(peer: Peer, key: str) -> Tally | None:
-    """Return the state of a question; it is computed again only if its messages have changed."""
-    poll = peer.statements(POLLS).read(key, read_poll)
-    if poll is None:
+    """Return the state of a poll; it is computed again only if its messages have changed."""
+    messages = peer.statements(POLLS).read(key, read_poll_messages)
+    if messages is None:
         return None
-    circle = poll.question.circle and peer.circles.get(poll.question.circle)
+    circle = messages.poll.circle and peer.circles.get(messages.poll.circle)
     cache = peer.shared(_new_cache)
     known = cache.get(key)
-    if known is None or known[0] is not circle or known[1].poll is not poll:
+    if known is None or known[0] is not circle or known[1].messages is not messages:
         if len(cache) > TALLIES_CACHED_MAX:
             cache.clear()
-        known = cache[key] = circle, rules.tally(poll, circle or None)
+        known = cache[key] = circle, rules.tally(messages, circle or None)
     return known[1]
 
 
 def in_circle(peer: Peer, circle: Circle) -> list[Tally]:
-    """Return the questions that present and former members have asked in a circle."""
+    """Return the polls that present and former members have asked in a circle."""
     found = _filed_under(peer, [circle.id])
-    return [each for each in found if each.question.circle == circle.id and is_in_order(each)]
+    return [each for each in found if each.poll.circle == circle.id and is_in_order(each)]
 
 
 def concerning_owner(peer: Peer) -> list[Tally]:
-    """Return the questions of the owner's circles, groups and conversations, and answered ones."""
+    """Return the polls of the owner's circles, groups and conversations, and answered ones."""
     return reused(peer, _concerning_owner)
 
 
@@ -90,92 +90,92 @@ def _without_requests(peer: Peer) -> list[Tally]:
     groups, known = {info.id for info in peer.groups.all() if not info.is_left}, peer.known()
 
     def is_wanted(tally: Tally) -> bool:
-        question, readers = tally.question, tally.question.statement.readers
-        is_own_place = question.circle in places or readers in groups
-        if is_own_place or question.asker in known or own_answer(tally, peer.id):
+        poll, readers = tally.poll, tally.poll.statement.readers
+        is_own_place = poll.circle in places or readers in groups
+        if is_own_place or poll.asker in known or own_answer(tally, peer.id):
             return True
-        return bool(readers) and not is_request_among(peer, question.asker, readers.split())
+        return bool(readers) and not is_request_among(peer, poll.asker, readers.split())
 
     return [*filter(is_wanted, concerning_owner(peer))]
 
 
-def copies_of(peer: Peer, question: Question) -> list[Tally]:
-    """Return the top question and the copies that stewards have passed down, as far as known."""
-    origin = question.origin or question.key
+def copies_of(peer: Peer, poll: Poll) -> list[Tally]:
+    """Return the top poll and the copies that stewards have passed down, as far as known."""
+    origin = poll.origin or poll.key
     return [
         each
         for each in _filed_under(peer, [origin])
         if each.circle is not None
-        and _is_alike(each.question, question)
-        and (each.question.key == origin or (each.question.origin == origin and _is_passed(each)))
+        and _is_alike(each.poll, poll)
+        and (each.poll.key == origin or (each.poll.origin == origin and _is_passed(each)))
     ]
 
 
 def above(peer: Peer, copy: Tally) -> Tally | None:
-    """Return the question to which the totals of a copy are reported, if it is stored here."""
-    found = copies_of(peer, copy.question) if copy.question.origin else []
-    if not any(each.question.key == copy.question.key for each in found):
+    """Return the poll to which the totals of a copy are reported, if it is stored here."""
+    found = copies_of(peer, copy.poll) if copy.poll.origin else []
+    if not any(each.poll.key == copy.poll.key for each in found):
         return None
-    parents = (each for each in found if each.circle and each.question.counts_people)
-    child = copy.question.circle
+    parents = (each for each in found if each.circle and each.poll.counts_people)
+    child = copy.poll.circle
     return next((e for e in parents if e.circle and child in e.circle.seats.values()), None)
 
 
 def is_in_order(tally: Tally) -> bool:
-    """Return whether a question is outside circles, or somebody from its circle has asked it."""
-    if tally.question.circle is None:
+    """Return whether a poll is outside circles, or somebody from its circle has asked it."""
+    if tally.poll.circle is None:
         return True
-    return tally.circle is not None and tally.question.asker in tally.circle.ever_members
+    return tally.circle is not None and tally.poll.asker in tally.circle.ever_members
 
 
 def electors(tally: Tally) -> Sequence[FeedId]:
     """Return who may answer, if that is a known set of people."""
     if tally.electorate is not None:
         return tally.electorate.members
-    return [each for each in tally.question.statement.readers.split() if is_feed_id(each)]
+    return [each for each in tally.poll.statement.readers.split() if is_feed_id(each)]
 
 
 # The owner
 
 
-def own_answer(tally: Tally, own: FeedId, guest: str = "") -> Answer | None:
+def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | None:
     """Return the owner's latest answer, which may be a withdrawal."""
-    mine = (each for each in reversed(tally.poll.answers) if each.author == own)
+    mine = (each for each in reversed(tally.messages.answers) if each.author == own)
     return next((each for each in mine if each.guest.casefold() == guest.casefold()), None)
 
 
 def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
     """Return why the owner cannot answer, or None. A pledge can be joined at any time."""
-    question, circle = tally.question, tally.circle
-    if question.circle is not None and circle is None:
+    poll, circle = tally.poll, tally.circle
+    if poll.circle is not None and circle is None:
         return "no-circle"
     if circle is not None and not (own in circle.members and circle.has_joined(own)):
         return "not-a-member"
     if circle is None and electors(tally) and own not in electors(tally):
         return "not-a-member"  # of a conversation whose ``recps`` omit this reader
-    if circle is not None and question.counts_people and own in circle.seats:
+    if circle is not None and poll.counts_people and own in circle.seats:
         return "delegate"
-    if question.kind == PLEDGE and tally.state != rules.INVALID:
+    if poll.kind == PLEDGE and tally.state != rules.INVALID:
         return None
-    return "closed" if tally.state != OPEN else "late" if is_overdue(question, now_ms) else None
+    return "closed" if tally.state != OPEN else "late" if is_overdue(poll, now_ms) else None
 
 
-def is_overdue(question: Question, now_ms: float) -> bool:
-    """Return whether the deadline of a question has passed."""
-    return question.deadline_ms is not None and question.deadline_ms < now_ms
+def is_overdue(poll: Poll, now_ms: float) -> bool:
+    """Return whether the deadline of a poll has passed."""
+    return poll.deadline_ms is not None and poll.deadline_ms < now_ms
 
 
 def is_open(tally: Tally, now_ms: float) -> bool:
-    """Return whether a question still needs answers or a close."""
-    question = tally.question
-    if tally.state != OPEN or question.kind == TASK:
+    """Return whether a poll still needs answers or a close."""
+    poll = tally.poll
+    if tally.state != OPEN or poll.kind == TASK:
         return False
-    if question.kind == SIGN_UP:
-        return not is_overdue(question, now_ms)
-    return question.circle is not None or not is_overdue(question, now_ms - STALE_MS)
+    if poll.kind == SIGN_UP:
+        return not is_overdue(poll, now_ms)
+    return poll.circle is not None or not is_overdue(poll, now_ms - STALE_MS)
 
 
-def acting(tally: Tally) -> list[Answer]:
+def acting(tally: Tally) -> list[SignedAnswer]:
     """Return who takes part in a pledge at the step that is met, or would be so far."""
     verdict = tally.verdict or (tally.latest.verdict if tally.state == OPEN else None)
     if verdict is None or verdict.name != MET or not verdict.choices:
@@ -184,80 +184,80 @@ def acting(tally: Tally) -> list[Answer]:
 
 
 def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
-    """Return the circle to which the owner still has to pass a question down."""
-    question, parent = tally.question, tally.circle
-    if not question.counts_people or parent is None or tally.state != OPEN:
+    """Return the circle to which the owner still has to pass a poll down."""
+    poll, parent = tally.poll, tally.circle
+    if not poll.counts_people or parent is None or tally.state != OPEN:
         return None
     child = peer.circles.get(parent.seats.get(peer.id, ""))
     if child is None or child.steward != peer.id or bool(child.group) != bool(parent.group):
         return None
-    is_passed = any(each.question.circle == child.id for each in copies_of(peer, question))
-    return None if is_passed or is_overdue(question, now_ms + HEAD_START_MS) else child
+    is_passed = any(each.poll.circle == child.id for each in copies_of(peer, poll))
+    return None if is_passed or is_overdue(poll, now_ms + HEAD_START_MS) else child
 
 
 def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
-    """Return what a question asks of the owner."""
-    question, own = tally.question, peer.id
-    if question.kind == TASK:
+    """Return what a poll asks of the owner."""
+    poll, own = tally.poll, peer.id
+    if poll.kind == TASK:
         return ACT if own in board.task_of(tally, now_ms).lapses_ms else None
     if tally.verdict is not None:
         return ACT if any(e.author == own and not e.is_done for e in acting(tally)) else None
     if not is_open(tally, now_ms):
         return None
-    if is_overdue(question, now_ms):
+    if is_overdue(poll, now_ms):
         return CLOSE if tally.closer == own else None
     if passes_to(peer, tally, now_ms):
         return PASS_DOWN
-    is_asked = bool(question.circle or question.statement.readers)
-    is_full = question.kind == SIGN_UP and not any(free_places(tally))
+    is_asked = bool(poll.circle or poll.statement.readers)
+    is_full = poll.kind == SIGN_UP and not any(free_places(tally))
     if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
-        return None if any(each.author == own for each in tally.poll.answers) else ANSWER
+        return None if any(each.author == own for each in tally.messages.answers) else ANSWER
     return None
 
 
 def free_places(tally: Tally) -> list[int]:
     """Return how many people each slot of a sign-up still needs."""
-    pairs = zip(tally.question.numbers, tally.latest.totals, strict=True)
+    pairs = zip(tally.poll.numbers, tally.latest.totals, strict=True)
     return [max(0, needed - total) for needed, total in pairs]
 
 
 def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> list[Tally]:
     """Return one of ``LISTS``, in its order."""
-    found = sorted(tallies, key=lambda each: -board.time_of(each.question.statement))
+    found = sorted(tallies, key=lambda each: -board.time_of(each.poll.statement))
     match which:
         case "waiting":
             found = [each for each in found if duty_of(peer, each, now_ms) not in (None, ACT)]
-            found.sort(key=lambda each: each.question.deadline_ms or float("inf"))
+            found.sort(key=lambda each: each.poll.deadline_ms or float("inf"))
         case "promises":
             found = [each for each in found if _is_promise(peer, each, now_ms)]
         case "open" | "closed":
-            asked = [each for each in found if each.question.kind != TASK]
+            asked = [each for each in found if each.poll.kind != TASK]
             found = [each for each in asked if is_open(each, now_ms) == (which == "open")]
         case "board":
-            found = [each for each in found if each.question.kind == TASK]
+            found = [each for each in found if each.poll.kind == TASK]
             found.sort(key=lambda each: board.task_of(each, now_ms).rank())
     return found
 
 
 def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
-    question = tally.question
-    if question.kind not in (PLEDGE, SIGN_UP, TASK):
+    poll = tally.poll
+    if poll.kind not in (PLEDGE, SIGN_UP, TASK):
         return False
-    if question.kind == TASK or tally.verdict is not None:
+    if poll.kind == TASK or tally.verdict is not None:
         return duty_of(peer, tally, now_ms) == ACT
-    is_stale = is_overdue(question, now_ms - STALE_MS) or tally.state == rules.INVALID
+    is_stale = is_overdue(poll, now_ms - STALE_MS) or tally.state == rules.INVALID
     answers = tally.latest.answers
     return not is_stale and any(e.author == peer.id and e.vote and e.vote.choices for e in answers)
 
 
 def _filed_under(peer: Peer, subjects: Iterable[str]) -> list[Tally]:
     read = peer.statements(POLLS).read
-    keys = dict.fromkeys(key for subject in subjects for key in read(subject, question_keys))
+    keys = dict.fromkeys(key for subject in subjects for key in read(subject, poll_keys))
     return [tally for key in keys if (tally := tally_of(peer, key))]
 
 
-def question_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
-    """Return the questions among some messages, and those that the feed ``subject`` answered."""
+def poll_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
+    """Return the polls among some messages, and those that the feed ``subject`` answered."""
     asked = [each.key for each in statements if each.type == POLL]
     answers = (each for each in statements if each.type == POSITION and each.author == subject)
     return [*asked, *(root for each in answers if is_msg_id(root := each.content.get("root")))]
@@ -265,13 +265,13 @@ def question_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
 
 def _is_passed(copy: Tally) -> bool:
     minutes = copy.circle.minutes if copy.circle else ()
-    return any(entry.state.steward == copy.question.asker for entry in minutes)
+    return any(entry.state.steward == copy.poll.asker for entry in minutes)
 
 
-def _is_alike(one: Question, other: Question) -> bool:
-    def basis(question: Question) -> object:
-        is_private = bool(question.statement.readers)
-        return question.kind, question.title, question.options, question.unit, is_private
+def _is_alike(one: Poll, other: Poll) -> bool:
+    def basis(poll: Poll) -> object:
+        is_private = bool(poll.statement.readers)
+        return poll.kind, poll.title, poll.options, poll.unit, is_private
 
     return basis(one) == basis(other)
 

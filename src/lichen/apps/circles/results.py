@@ -11,9 +11,9 @@ from lichen.apps.circles.content import (
     PLEDGE,
     SIGN_UP,
     TASK,
-    Answer,
     Outcome,
     Report,
+    SignedAnswer,
     Vote,
     parse_report,
 )
@@ -125,7 +125,7 @@ def _fork_notes(peer: Peer, feed: FeedId | None) -> list[Note]:
     return [Note("forked", [feed])] if feed and peer.log.is_forked(feed) else []
 
 
-# Questions
+# Polls
 
 
 def shown_ms(statement: Statement) -> float:
@@ -134,65 +134,65 @@ def shown_ms(statement: Statement) -> float:
 
 
 def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
-    """Return a question for a list."""
-    question, totals, count = tally.question, tally.count.totals, len(tally.question.options)
+    """Return a poll for a list."""
+    poll, totals, count = tally.poll, tally.count.totals, len(tally.poll.options)
     own = queries.own_answer(tally, peer.id)
     return api.PollSummary(
-        id=question.key,
-        kind=question.kind,
-        title=question.title,
-        asker=question.asker,
-        asked_ms=shown_ms(question.statement),
-        deadline_ms=question.deadline_ms,
-        circle=question.circle,
+        id=poll.key,
+        kind=poll.kind,
+        title=poll.title,
+        asker=poll.asker,
+        asked_ms=shown_ms(poll.statement),
+        deadline_ms=poll.deadline_ms,
+        circle=poll.circle,
         circle_name=name_of(tally.circle),
-        is_private=bool(question.statement.readers),
+        is_private=bool(poll.statement.readers),
         options=[
             api.Option(
                 label,
-                question.numbers[index] if question.numbers else None,
+                poll.numbers[index] if poll.numbers else None,
                 totals[index],
-                totals[count + index] if question.kind == DATE else 0,
+                totals[count + index] if poll.kind == DATE else 0,
                 tally.latest.totals[index],
             )
-            for index, label in enumerate(question.options)
+            for index, label in enumerate(poll.options)
         ],
-        unit=question.unit,
-        zone=question.zone,
+        unit=poll.unit,
+        zone=poll.zone,
         state=tally.state,
         closer=tally.closer,
         verdict=tally.verdict,
         outlook=tally.latest.verdict,
         answer_count=len(tally.close.marks if tally.close else tally.count.answers),
-        origin=question.origin,
-        task=board.task_of(tally, now_ms) if question.kind == TASK else None,
+        origin=poll.origin,
+        task=board.task_of(tally, now_ms) if poll.kind == TASK else None,
         is_answered=own is not None and own.vote is not None,
         duty=queries.duty_of(peer, tally, now_ms),
     )
 
 
 def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
-    """Return a question with its answers."""
-    question, electorate = tally.question, tally.electorate
-    applied, quorum = rules.rules_of(question, electorate)
+    """Return a poll with its answers."""
+    poll, electorate = tally.poll, tally.electorate
+    applied, quorum = rules.rules_of(poll, electorate)
     given = (*tally.count.answers, *tally.latest.answers)
-    answered = {rules.voter_of(question, electorate, each.author) for each in given}
+    answered = {rules.voter_of(poll, electorate, each.author) for each in given}
     # A counted answer that is missing here could be anybody's.
-    knows_unanswered = question.kind != TASK and tally.state != REPORTED
+    knows_unanswered = poll.kind != TASK and tally.state != REPORTED
     child = queries.passes_to(peer, tally, now_ms)
     return api.PollDetails(
         **asdict(poll_summary(peer, tally, now_ms)),
-        body=question.body,
+        body=poll.body,
         rules=sorted(applied),
         quorum=quorum,
-        counts_people=question.counts_people,
-        electorate=len(rules.voters_of(question, electorate)) if electorate else None,
+        counts_people=poll.counts_people,
+        electorate=len(rules.voters_of(poll, electorate)) if electorate else None,
         closed_ms=shown_ms(tally.close.statement) if tally.close else None,
         answers=_answer_rows(peer, tally),
         unanswered=[
             feed
             for feed in (queries.electors(tally) if knows_unanswered else ())
-            if rules.voter_of(question, electorate, feed) not in answered
+            if rules.voter_of(poll, electorate, feed) not in answered
         ],
         outcome=_outcome_row(tally.outcome) if tally.outcome else None,
         notes=[
@@ -213,32 +213,32 @@ def _outcome_row(outcome: Outcome) -> api.OutcomeRow:
 
 
 def _if_chosen(tally: Tally, own: FeedId) -> list[int | None]:
-    question = tally.question
-    if question.kind != PLEDGE or question.unit:
+    poll = tally.poll
+    if poll.kind != PLEDGE or poll.unit:
         return []
     others = [each for each in tally.latest.answers if each.author != own]
-    lowest = Answer(Statement(question.key, own, 0, {}), Vote((0,)))
-    without, within = (rules.add_up(question, each) for each in (others, [*others, lowest]))
+    lowest = SignedAnswer(Statement(poll.key, own, 0, {}), Vote((0,)))
+    without, within = (rules.add_up(poll, each) for each in (others, [*others, lowest]))
     met = []
-    for step in range(len(question.options)):
+    for step in range(len(poll.options)):
         totals = without[:step] + within[step:]
-        verdict = rules.verdict_of(question, tally.circle, totals, len(others) + 1)
+        verdict = rules.verdict_of(poll, tally.circle, totals, len(others) + 1)
         met.append(verdict.choices[0] if verdict and verdict.choices else None)
     return met
 
 
-def _said(answer: Answer) -> object:
+def _said(answer: SignedAnswer) -> object:
     """Return what makes two answers the same for the count, whatever their reasons."""
     return answer.author, answer.guest.casefold(), answer.vote
 
 
 def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
     """Return the latest answers of members, and the counted ones that they have replaced."""
-    question, circle = tally.question, tally.circle
+    poll, circle = tally.poll, tally.circle
     counted, acting = {*map(_said, tally.count.answers)}, {*map(_said, queries.acting(tally))}
     voters = {each.author for each in (*tally.count.answers, *tally.latest.answers)}
     voters |= set(queries.electors(tally))
-    last = {(e.author, e.guest.casefold()): e for e in tally.poll.answers if e.author in voters}
+    last = {(e.author, e.guest.casefold()): e for e in tally.messages.answers if e.author in voters}
     replaced = {
         place: each
         for each in tally.count.answers
@@ -246,11 +246,11 @@ def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
     }
     latest = [each for place, each in last.items() if each.vote or place in replaced]
     hidden = network_of(peer, peer.id).hidden
-    copies = queries.copies_of(peer, question) if question.counts_people else []
+    copies = queries.copies_of(peer, poll) if poll.counts_people else []
     rows = []
     for each in sorted([*replaced.values(), *latest], key=lambda e: shown_ms(e.statement)):
         vote, said = each.vote or Vote(), _said(each)
-        seat = rules.voter_of(question, tally.electorate, each.author)
+        seat = rules.voter_of(poll, tally.electorate, each.author)
         rows.append(
             api.AnswerRow(
                 message=each.statement.key,
@@ -259,7 +259,7 @@ def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
                 at_ms=shown_ms(each.statement),
                 choices=[*vote.choices],
                 maybe=[*vote.maybe],
-                amount=vote.amount if question.unit and vote.choices else None,
+                amount=vote.amount if poll.unit and vote.choices else None,
                 companions=[*vote.companions],
                 reason="" if each.author in hidden else each.reason,
                 is_counted=said in counted,
@@ -281,7 +281,7 @@ def _compare(report: Report, copies: Sequence[Tally]) -> str:
     """Compare a report with the close of the child's copy, if that is stored here."""
     if report.totals is None:
         return "contests"
-    closed = [e for e in copies if e.question.circle == report.circle and e.close is not None]
+    closed = [e for e in copies if e.poll.circle == report.circle and e.close is not None]
     if not closed:
         return "unchecked"
     is_same = any(e.state != INVALID and e.count.totals == report.totals for e in closed)
@@ -289,20 +289,20 @@ def _compare(report: Report, copies: Sequence[Tally]) -> str:
 
 
 def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
-    question, close = tally.question, tally.close
+    poll, close = tally.poll, tally.close
     closer = [tally.closer] if tally.closer else []
     if not queries.is_in_order(tally):
-        yield Note("outsider" if tally.circle else "no-circle", [question.asker])
-    if tally.state == OPEN and closer and queries.is_overdue(question, now_ms):
-        yield Note("waiting" if question.circle else "running", closer)
+        yield Note("outsider" if tally.circle else "no-circle", [poll.asker])
+    if tally.state == OPEN and closer and queries.is_overdue(poll, now_ms):
+        yield Note("waiting" if poll.circle else "running", closer)
     if tally.state == REPORTED and close is not None:
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
     if tally.state == INVALID:
         yield Note(tally.problem, closer)
-    if close and not queries.is_overdue(question, close.statement.claimed_ms + 1):
-        is_top = tally.verdict == rules.Verdict(MET, (len(question.options) - 1,))
+    if close and not queries.is_overdue(poll, close.statement.claimed_ms + 1):
+        is_top = tally.verdict == rules.Verdict(MET, (len(poll.options) - 1,))
         yield from [] if is_top else [Note("early", closer)]
-    if question.kind == SIGN_UP and any(map(int.__lt__, question.numbers, tally.latest.totals)):
+    if poll.kind == SIGN_UP and any(map(int.__lt__, poll.numbers, tally.latest.totals)):
         yield Note("overfull")
     yield from _fork_notes(peer, tally.closer if close else None)
 
@@ -315,12 +315,12 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
     late = [each for each in tally.latest.answers if _said(each) not in counted]
     present = {each.author for each in tally.latest.answers}
     gone = [each.author for each in tally.count.answers if each.author not in present]
-    is_final = tally.state == CHECKED and tally.question.origin is None
+    is_final = tally.state == CHECKED and tally.poll.origin is None
     if gone:
         yield Note("withdrawn", gone)
-    if tally.question.kind == PLEDGE and verdict is not None and verdict.name == MET:
+    if tally.poll.kind == PLEDGE and verdict is not None and verdict.name == MET:
         step = verdict.choices[0] if is_final else None
-        if step is not None and tally.latest.totals[step] < tally.question.numbers[step]:
+        if step is not None and tally.latest.totals[step] < tally.poll.numbers[step]:
             yield Note("broken")
     elif late or gone:
         is_decisive = is_final and tally.latest.verdict != verdict
@@ -330,18 +330,18 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
 
 def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
     """Say who sees the totals of a copy, and compare its report and its result."""
-    question, close = copy.question, copy.close
-    if question.origin is None:
+    poll, close = copy.poll, copy.close
+    if poll.origin is None:
         return
     if copy.state == OPEN:
-        yield Note("totals-private" if question.statement.readers else "totals-public")
+        yield Note("totals-private" if poll.statement.readers else "totals-public")
     about = peer.statements(POLLS).read(close.statement.key, _reports) if close else ()
     for each in about:
-        report = parse_report(question, each.content.get("report"))
+        report = parse_report(poll, each.content.get("report"))
         is_ours = copy.circle is not None and each.author in copy.circle.ever_members
         if is_ours and report is not None and _compare(report, [copy]) == "differs":
             yield Note("report-differs", [each.author])
-    top = queries.tally_of(peer, question.origin)
+    top = queries.tally_of(peer, poll.origin)
     if copy.verdict is not None and copy.outcome is not None:
         code = "result-unchecked"
         if top is not None and top.state != OPEN:

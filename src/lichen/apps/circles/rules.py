@@ -1,7 +1,7 @@
 """How answers are counted, and how a close is checked. Pure functions.
 
 A verdict comes from one closer's list of answers, never from a reader's clock. It depends only on
-messages that cannot be superseded: the question, the first close, the minutes up to it, and the
+messages that cannot be superseded: the poll, the first close, the minutes up to it, and the
 listed answers. So a state only advances, and readers with the same messages agree.
 """
 
@@ -22,11 +22,11 @@ from lichen.apps.circles.content import (
     SIGN_UP,
     STEPS_MAX,
     TASK,
-    Answer,
     Close,
     Outcome,
     Poll,
-    Question,
+    PollMessages,
+    SignedAnswer,
     Vote,
     mark_of,
 )
@@ -53,7 +53,7 @@ _NEVER: Final = STEPS_MAX
 
 
 class Verdict(msgspec.Struct, frozen=True):
-    """The result of a question. ``choices`` has the winners, or the step of a pledge."""
+    """The result of a poll. ``choices`` has the winners, or the step of a pledge."""
 
     name: str
     choices: tuple[int, ...] = ()
@@ -62,15 +62,15 @@ class Verdict(msgspec.Struct, frozen=True):
 class Count(Hidden, frozen=True):
     """Some answers, their totals, and the verdict that these give."""
 
-    answers: tuple[Answer, ...]
+    answers: tuple[SignedAnswer, ...]
     totals: tuple[int, ...]
     verdict: Verdict | None
 
 
 class Tally(Hidden, frozen=True, kw_only=True):
-    """The state of a question for one reader."""
+    """The state of a poll for one reader."""
 
-    poll: Poll
+    messages: PollMessages
     circle: Circle | None
     state: str
     closer: FeedId | None
@@ -86,15 +86,17 @@ class Tally(Hidden, frozen=True, kw_only=True):
     outcome: Outcome | None = None
 
     @property
-    def question(self) -> Question:
-        """Return the question."""
-        return self.poll.question
+    def poll(self) -> Poll:
+        """Return the poll."""
+        return self.messages.poll
 
 
 # Counting
 
 
-def latest_answers(answers: Iterable[Answer], deadline_ms: int | None = None) -> list[Answer]:
+def latest_answers(
+    answers: Iterable[SignedAnswer], deadline_ms: int | None = None
+) -> list[SignedAnswer]:
     """Return the latest answer of each person and guest, unless it withdraws.
 
     Answers dated after ``deadline_ms`` are ignored. Each feed's answers must be in order.
@@ -107,32 +109,32 @@ def latest_answers(answers: Iterable[Answer], deadline_ms: int | None = None) ->
     return [each for each in latest.values() if each.vote is not None]
 
 
-def voter_of(question: Question, electorate: CircleState | None, feed: FeedId) -> str | None:
+def voter_of(poll: Poll, electorate: CircleState | None, feed: FeedId) -> str | None:
     """Return for whom somebody answers: themselves, or their seat. None for a non-member."""
     if electorate is None:
-        return None if question.circle else feed
+        return None if poll.circle else feed
     if feed not in electorate.members:
         return None
-    has_one_vote = question.counts_people or question.kind in (PROPOSAL, CHOICE)
+    has_one_vote = poll.counts_people or poll.kind in (PROPOSAL, CHOICE)
     return electorate.seats.get(feed, feed) if has_one_vote else feed
 
 
-def voters_of(question: Question, electorate: CircleState) -> set[str | None]:
+def voters_of(poll: Poll, electorate: CircleState) -> set[str | None]:
     """Return the seats and people that may answer."""
-    return {voter_of(question, electorate, feed) for feed in electorate.members}
+    return {voter_of(poll, electorate, feed) for feed in electorate.members}
 
 
 def choose(
-    question: Question, electorate: CircleState | None, answers: Iterable[Answer]
-) -> list[Answer]:
+    poll: Poll, electorate: CircleState | None, answers: Iterable[SignedAnswer]
+) -> list[SignedAnswer]:
     """Return one of the latest answers for each voter.
 
     The answer of a seat is that of its first delegate. A report counts unless the other delegate
     has contested it or reported other totals.
     """
-    by_voter: dict[Hashable, list[Answer]] = defaultdict(list)
+    by_voter: dict[Hashable, list[SignedAnswer]] = defaultdict(list)
     for each in answers:
-        if (voter := _voter(question, electorate, each)) is not None:
+        if (voter := _voter(poll, electorate, each)) is not None:
             by_voter[voter].append(each)
     rank = {feed: index for index, feed in enumerate(electorate.seats if electorate else ())}
     chosen = []
@@ -143,16 +145,16 @@ def choose(
     return chosen
 
 
-def add_up(question: Question, answers: Sequence[Answer]) -> tuple[int, ...]:
+def add_up(poll: Poll, answers: Sequence[SignedAnswer]) -> tuple[int, ...]:
     """Return one number for each option. Reports are added to the answers of people."""
-    totals, options = [0] * question.width, len(question.options)
+    totals, options = [0] * poll.width, len(poll.options)
     for vote in map(_vote, answers):
         if vote.report is not None:
             totals = [sum(pair) for pair in zip(totals, vote.report.totals or (), strict=True)]
-        elif question.kind != PLEDGE:
+        elif poll.kind != PLEDGE:
             for index in (*vote.choices, *(options + each for each in vote.maybe)):
                 totals[index] += 1
-    if question.kind == PLEDGE:
+    if poll.kind == PLEDGE:
         steps, joining = acting_steps(answers), [0] * options
         for each in answers:
             if each.author in steps:
@@ -161,7 +163,7 @@ def add_up(question: Question, answers: Sequence[Answer]) -> tuple[int, ...]:
     return tuple(min(each, NUMBER_MAX - 1) for each in totals)  # a report holds no more
 
 
-def acting_steps(answers: Iterable[Answer]) -> dict[FeedId, int]:
+def acting_steps(answers: Iterable[SignedAnswer]) -> dict[FeedId, int]:
     """Return the lowest step at which each person acts, without those who never do.
 
     Somebody acts at a step if they accept it, and so do all their companions, in turn. So the
@@ -183,7 +185,7 @@ def acting_steps(answers: Iterable[Answer]) -> dict[FeedId, int]:
     return {feed: step for feed, step in (own | steps).items() if step != _NEVER}
 
 
-def pledgers(answers: Sequence[Answer], step: int) -> list[Answer]:
+def pledgers(answers: Sequence[SignedAnswer], step: int) -> list[SignedAnswer]:
     """Return the answers of those who act at a step."""
     steps = acting_steps(answers)
     return [each for each in answers if steps.get(each.author, _NEVER) <= step]
@@ -193,37 +195,37 @@ def pledgers(answers: Sequence[Answer], step: int) -> list[Answer]:
 
 
 def verdict_of(
-    question: Question, electorate: CircleState | None, totals: Sequence[int], turnout: int
+    poll: Poll, electorate: CircleState | None, totals: Sequence[int], turnout: int
 ) -> Verdict | None:
     """Return what some totals decide; None for a kind without a verdict, and for a copy."""
-    if question.kind in (SIGN_UP, TASK) or question.origin is not None:
+    if poll.kind in (SIGN_UP, TASK) or poll.origin is not None:
         return None
-    if question.kind == PROPOSAL:
-        return _proposal_verdict(question, electorate, totals, turnout)
-    if question.kind == PLEDGE:
-        reached = [step for step, needed in enumerate(question.numbers) if totals[step] >= needed]
+    if poll.kind == PROPOSAL:
+        return _proposal_verdict(poll, electorate, totals, turnout)
+    if poll.kind == PLEDGE:
+        reached = [step for step, needed in enumerate(poll.numbers) if totals[step] >= needed]
         return Verdict(MET, (reached[-1],)) if reached else Verdict(NOT_MET)
     # The best date is the one that most can attend, and of those the one with most "yes".
-    options = len(question.options)
-    maybe = totals[options:] if question.kind == DATE else [0] * options
+    options = len(poll.options)
+    maybe = totals[options:] if poll.kind == DATE else [0] * options
     scores = [(yes + more, yes) for yes, more in zip(totals, maybe, strict=False)]
     top = max(scores)
     best = tuple(index for index, score in enumerate(scores) if score == top)
     return Verdict(CHOSEN if len(best) == 1 else TIE, best) if any(top) else Verdict(NOTHING)
 
 
-def rules_of(question: Question, electorate: CircleState | None) -> tuple[set[str], int]:
+def rules_of(poll: Poll, electorate: CircleState | None) -> tuple[set[str], int]:
     """Return the rules and the quorum of a proposal: its own, and those of its circle."""
     if electorate is None:
-        return {question.rule}, 0
-    return {question.rule, electorate.rule}, max(question.quorum, electorate.quorum)
+        return {poll.rule}, 0
+    return {poll.rule, electorate.rule}, max(poll.quorum, electorate.quorum)
 
 
 def _proposal_verdict(
-    question: Question, electorate: CircleState | None, totals: Sequence[int], turnout: int
+    poll: Poll, electorate: CircleState | None, totals: Sequence[int], turnout: int
 ) -> Verdict:
-    rules, quorum = rules_of(question, electorate)
-    if electorate is not None and 100 * turnout < quorum * len(voters_of(question, electorate)):
+    rules, quorum = rules_of(poll, electorate)
+    if electorate is not None and 100 * turnout < quorum * len(voters_of(poll, electorate)):
         return Verdict(NO_QUORUM)
     agree, disagree, _abstain, block = totals
     against = disagree + block
@@ -232,51 +234,51 @@ def _proposal_verdict(
     return Verdict(PASSED if agree > against and not is_short and not is_blocked else REJECTED)
 
 
-def count_of(question: Question, electorate: CircleState | None, latest: list[Answer]) -> Count:
+def count_of(poll: Poll, electorate: CircleState | None, latest: list[SignedAnswer]) -> Count:
     """Count the latest answers of some people."""
-    answers = choose(question, electorate, latest)
-    totals = add_up(question, answers)
-    return Count(tuple(answers), totals, verdict_of(question, electorate, totals, len(answers)))
+    answers = choose(poll, electorate, latest)
+    totals = add_up(poll, answers)
+    return Count(tuple(answers), totals, verdict_of(poll, electorate, totals, len(answers)))
 
 
 # Closing
 
 
-def is_closed_by_steward(question: Question) -> bool:
-    """Return whether the close of a question is an entry of the minutes."""
-    is_vote = question.kind in (PROPOSAL, CHOICE) or question.origin is not None
-    return question.circle is not None and is_vote
+def is_closed_by_steward(poll: Poll) -> bool:
+    """Return whether the close of a poll is an entry of the minutes."""
+    is_vote = poll.kind in (PROPOSAL, CHOICE) or poll.origin is not None
+    return poll.circle is not None and is_vote
 
 
-def tally(poll: Poll, circle: Circle | None) -> Tally:
-    """Return the state of a question. ``circle`` is the one that it names, if that is known."""
-    question = poll.question
-    if circle and (circle.id, circle.readers) != (question.circle, question.statement.readers):
+def tally(messages: PollMessages, circle: Circle | None) -> Tally:
+    """Return the state of a poll. ``circle`` is the one that it names, if that is known."""
+    poll = messages.poll
+    if circle and (circle.id, circle.readers) != (poll.circle, poll.statement.readers):
         circle = None
-    close, latest = _first_close(poll, circle), latest_answers(poll.answers)
-    outcome, problem = _outcome(poll, circle), ""
+    close, latest = _first_close(messages, circle), latest_answers(messages.answers)
+    outcome, problem = _outcome(messages, circle), ""
     electorate: CircleState | None = circle
     if close is None:
-        deadline_ms = None if question.kind == SIGN_UP else question.deadline_ms
-        state, timely = OPEN, latest_answers(poll.answers, deadline_ms)
-        count = count_of(question, circle, timely)
+        deadline_ms = None if poll.kind == SIGN_UP else poll.deadline_ms
+        state, timely = OPEN, latest_answers(messages.answers, deadline_ms)
+        count = count_of(poll, circle, timely)
     else:
         electorate = circle and circle.state_at(close.statement.content.get("after"))
-        state, problem, count = _check(poll, electorate, close)
+        state, problem, count = _check(messages, electorate, close)
     # Anybody who is a member now can still join a pledge.
-    members = circle if question.kind == PLEDGE else electorate
+    members = circle if poll.kind == PLEDGE else electorate
     is_all_timely = close is None and timely == latest
     verdict = count.verdict if state in (REPORTED, CHECKED) else None
     if outcome is not None and outcome.verdict:
         verdict = Verdict(outcome.verdict, outcome.choices)
     return Tally(
-        poll=poll,
+        messages=messages,
         circle=circle,
         state=state,
-        closer=close.statement.author if close else _closer(question, circle),
+        closer=close.statement.author if close else _closer(poll, circle),
         electorate=electorate,
         count=count,
-        latest=count if is_all_timely else count_of(question, members, latest),
+        latest=count if is_all_timely else count_of(poll, members, latest),
         verdict=verdict,
         close=close,
         problem=problem,
@@ -284,92 +286,90 @@ def tally(poll: Poll, circle: Circle | None) -> Tally:
     )
 
 
-def _closer(question: Question, circle: Circle | None) -> FeedId | None:
-    if is_closed_by_steward(question):
+def _closer(poll: Poll, circle: Circle | None) -> FeedId | None:
+    if is_closed_by_steward(poll):
         return circle.steward if circle else None
-    return None if question.kind in (SIGN_UP, TASK) else question.asker
+    return None if poll.kind in (SIGN_UP, TASK) else poll.asker
 
 
-def _first_close(poll: Poll, circle: Circle | None) -> Close | None:
-    if is_closed_by_steward(poll.question):
-        closes = {each.statement.key: each for each in poll.closes}
+def _first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
+    if is_closed_by_steward(messages.poll):
+        closes = {each.statement.key: each for each in messages.closes}
         entries = (each.statement.key for each in (circle.minutes if circle and closes else ()))
         return next((closes[key] for key in entries if key in closes), None)
-    closer = _closer(poll.question, circle)
-    return next((each for each in poll.closes if each.statement.author == closer), None)
+    closer = _closer(messages.poll, circle)
+    return next((each for each in messages.closes if each.statement.author == closer), None)
 
 
-def _check(poll: Poll, electorate: CircleState | None, close: Close) -> tuple[str, str, Count]:
-    """Return the state of a closed question, why it is invalid, and its count."""
-    question, content = poll.question, close.statement.content
-    known = {mark_of(each.statement.key): each for each in poll.answers}
+def _check(
+    messages: PollMessages, electorate: CircleState | None, close: Close
+) -> tuple[str, str, Count]:
+    """Return the state of a closed poll, why it is invalid, and its count."""
+    poll, content = messages.poll, close.statement.content
+    known = {mark_of(each.statement.key): each for each in messages.answers}
     listed = [known[mark] for mark in close.marks if mark in known]
-    lacks_electorate = question.circle is not None and electorate is None
-    voters = [] if lacks_electorate else [_voter(question, electorate, each) for each in listed]
-    is_placed = content.get("circle") == question.circle and is_msg_id(content.get("after"))
+    lacks_electorate = poll.circle is not None and electorate is None
+    voters = [] if lacks_electorate else [_voter(poll, electorate, each) for each in listed]
+    is_placed = content.get("circle") == poll.circle and is_msg_id(content.get("after"))
     is_whole = len(listed) == len(close.marks) and not lacks_electorate
-    if (
-        close.totals is None
-        or len(close.marks) > COUNTED_MAX
-        or (question.circle and not is_placed)
-    ):
+    if close.totals is None or len(close.marks) > COUNTED_MAX or (poll.circle and not is_placed):
         problem = MALFORMED
-    elif not poll.malformed.isdisjoint(close.marks) or not all(map(_is_countable, listed)):
+    elif not messages.malformed.isdisjoint(close.marks) or not all(map(_is_countable, listed)):
         problem = NOT_AN_ANSWER
     elif None in voters:
         problem = NOT_A_MEMBER
     elif len({*voters}) < len(voters) or len({*close.marks}) < len(close.marks):
         problem = TWICE
-    elif is_whole and add_up(question, listed) != close.totals:
+    elif is_whole and add_up(poll, listed) != close.totals:
         problem = WRONG_TOTALS
     else:
-        verdict = verdict_of(question, electorate, close.totals, len(close.marks))
+        verdict = verdict_of(poll, electorate, close.totals, len(close.marks))
         return CHECKED if is_whole else REPORTED, "", Count((*listed,), close.totals, verdict)
-    return INVALID, problem, Count((), (0,) * question.width, None)
+    return INVALID, problem, Count((), (0,) * poll.width, None)
 
 
-def _outcome(poll: Poll, circle: Circle | None) -> Outcome | None:
+def _outcome(messages: PollMessages, circle: Circle | None) -> Outcome | None:
     """Return the asker's latest outcome; for a copy, that of the most recent steward.
 
-    The outcome of a copy keeps the last result that was relayed and fits the question.
+    The outcome of a copy keeps the last result that was relayed and fits the poll.
     """
-    question, writers = poll.question, [poll.question.asker]
-    if question.origin is not None and poll.outcomes:
+    poll, writers = messages.poll, [messages.poll.asker]
+    if poll.origin is not None and messages.outcomes:
         writers = [each.state.steward for each in (circle.minutes if circle else ())]
     rank = {feed: index for index, feed in enumerate(writers)}
-    written = [each for each in poll.outcomes if each.statement.author in rank]
+    written = [each for each in messages.outcomes if each.statement.author in rank]
     written.sort(key=lambda each: rank[each.statement.author])
     if not written:
         return None
     last = written[-1]
-    relayed = [each for each in written if question.origin and _fits(question, each)]
+    relayed = [each for each in written if poll.origin and _fits(poll, each)]
     result = relayed[-1] if relayed else replace(last, verdict="")
     return replace(result, statement=last.statement, body=last.body)
 
 
-def _fits(question: Question, outcome: Outcome) -> bool:
-    """Return whether a question can have the verdict and the choices of an outcome."""
+def _fits(poll: Poll, outcome: Outcome) -> bool:
+    """Return whether a poll can have the verdict and the choices of an outcome."""
     by_kind = {PROPOSAL: (PASSED, REJECTED, NO_QUORUM), PLEDGE: (MET, NOT_MET)}
-    is_named = outcome.verdict in by_kind.get(question.kind, (CHOSEN, TIE, NOTHING))
+    is_named = outcome.verdict in by_kind.get(poll.kind, (CHOSEN, TIE, NOTHING))
     winners = {MET: 1, CHOSEN: 1, TIE: 2}.get(outcome.verdict, 0)
     return is_named and min(len(outcome.choices), 2) == winners
 
 
-def _voter(question: Question, electorate: CircleState | None, answer: Answer) -> Hashable:
+def _voter(poll: Poll, electorate: CircleState | None, answer: SignedAnswer) -> Hashable:
     """Return whose answer this is; None if it cannot count. Only a seat reports, and only that."""
-    voter = voter_of(question, electorate, answer.author)
+    voter = voter_of(poll, electorate, answer.author)
     report = answer.vote and answer.vote.report
-    must_report = question.counts_people and voter != answer.author
+    must_report = poll.counts_people and voter != answer.author
     if voter is None or (report.circle if report else None) != (voter if must_report else None):
         return None
     return voter, answer.guest.casefold()
 
 
-def _is_countable(answer: Answer) -> bool:
+def _is_countable(answer: SignedAnswer) -> bool:
     vote = answer.vote
     return vote is not None and (vote.report is None or vote.report.totals is not None)
 
 
-def _vote(answer: Answer) -> Vote:
+def _vote(answer: SignedAnswer) -> Vote:
     assert answer.vote is not None, "withdrawals are left out before counting"
     return answer.vote

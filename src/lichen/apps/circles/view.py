@@ -1,4 +1,4 @@
-"""The views of questions. Circles are in the peer's own views, since several apps need them."""
+"""The views of polls. Circles are in the peer's own views, since several apps need them."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -17,13 +17,13 @@ Found = TypeVar("Found")
 
 
 async def folded(peer: Peer) -> None:
-    """Wait briefly until circles and questions reflect the newest messages."""
+    """Wait briefly until circles and polls reflect the newest messages."""
     await peer.circles.folded()
     await peer.statements(POLLS).folded()
 
 
 def version_of(peer: Peer) -> object:
-    """Return a value that changes with any circle or question."""
+    """Return a value that changes with any circle or poll."""
     return peer.circles.version(), peer.statements(POLLS).version()
 
 
@@ -33,14 +33,14 @@ def contacts_of(peer: Peer) -> object:
 
 
 async def is_involved(peer: Peer) -> bool:
-    """Return whether the owner has a circle, or any question concerns the owner."""
+    """Return whether the owner has a circle, or any poll concerns the owner."""
     return await _awaited(peer, _is_involved, None)
 
 
 async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float) -> Found | None:
     """Return ``read(peer, now_ms)`` or a recent result; None if the owner is not involved.
 
-    This is for the numbers in the menu: they are on every page, and take a pass over all questions.
+    This is for the numbers in the menu: they are on every page, and take a pass over all polls.
     """
     await folded(peer)
     if not await is_involved(peer):
@@ -72,8 +72,8 @@ def _basis(peer: Peer, more: object) -> object:
 
 def _is_involved(peer: Peer) -> bool:
     subjects = [peer.id, *(info.id for info in peer.groups.all())]
-    has_question = any(peer.statements(POLLS).read(each, _exist) for each in subjects)
-    return has_question or bool(peer.circles.of(peer.id))
+    has_poll = any(peer.statements(POLLS).read(each, _exist) for each in subjects)
+    return has_poll or bool(peer.circles.of(peer.id))
 
 
 def _exist(_subject: str, statements: Sequence[Statement]) -> bool:

@@ -1,4 +1,4 @@
-"""The sentences about circles and questions that pages, commands and the minutes share."""
+"""The sentences about circles and polls that pages, commands and the minutes share."""
 
 import datetime as dt
 from collections.abc import Callable, Sequence
@@ -94,7 +94,7 @@ class Wording:
         return name or self._say(N_("Another circle"))
 
     def kind(self, kind: str) -> str:
-        """Return the name of a kind of question."""
+        """Return the name of a kind of poll."""
         return self._say(KIND_NAMES[kind])
 
     def role(self, role: str) -> str:
@@ -102,7 +102,7 @@ class Wording:
         return self._say(ROLES[role])
 
     def duty(self, duty: str) -> str:
-        """Return what a question asks of the owner."""
+        """Return what a poll asks of the owner."""
         return self._say(DUTIES[duty])
 
     def refusal(self, code: str) -> str:
@@ -110,7 +110,7 @@ class Wording:
         return self._say(CANNOT_ANSWER[code])
 
     def title(self, poll: api.PollSummary) -> str:
-        """Return the title of a question."""
+        """Return the title of a poll."""
         return poll.title or self._say(KIND_NAMES[poll.kind])
 
     def rule(self, applied: Sequence[str], quorum: int) -> str:
@@ -217,7 +217,7 @@ class Wording:
         )
 
     def status(self, poll: api.PollSummary, now_ms: float) -> str:
-        """Return the state of a question in one line."""
+        """Return the state of a poll in one line."""
         if poll.task is not None:
             return self.task(poll.task, now_ms)
         if poll.verdict is not None:

@@ -92,7 +92,7 @@ def feeds_of(shown: object) -> Iterator[FeedId]:
 
 
 def readers(*, is_private: bool) -> str:
-    """Return who can read a circle or a question, in one word."""
+    """Return who can read a circle or a poll, in one word."""
     return _("private") if is_private else _("public")
 
 

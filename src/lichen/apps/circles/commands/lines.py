@@ -1,4 +1,4 @@
-"""One-line summaries of the messages of circles and questions."""
+"""One-line summaries of the messages of circles and polls."""
 
 from lichen.apps.circles.content import title_of
 from lichen.feed.circles import feeds_in
@@ -29,7 +29,7 @@ def circle_member_line(content: Content, _author: str, _names: NameLookup) -> st
 
 
 def poll_line(content: Content, _author: str, _names: NameLookup) -> str:
-    """Describe a question, with its title on a second line."""
+    """Describe a poll, with its title on a second line."""
     return f"{_('asks a question')}\n{title_of(content)}".strip()
 
 

@@ -58,7 +58,7 @@ _ANSWER_WORDS = {
     SIGN_UP: "SLOT...",
     TASK: "needed|take|done",
 }
-_question = click.argument("question", metavar="ID")
+_poll = click.argument("key", metavar="ID")
 _until = click.option(
     "--until", default="", metavar="TIME", help=_("The deadline, such as 2031-05-17, friday or 3d.")
 )
@@ -104,12 +104,12 @@ async def list_command(
 
 
 @command("show", examples=("lichen poll show %Kwa6Ey",), exits=FINDS)
-@_question
-async def show_command(session: Session, question: str) -> None:
+@_poll
+async def show_command(session: Session, key: str) -> None:
     """Show a question with its options, totals and answers, and who has not answered."""
     out = session.out
     async with session.client() as client:
-        poll = await _get(client, question)
+        poll = await _get(client, key)
         say = await wording_for(client, poll)
         await warn_if_incomplete(out, client)
     lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, _place(poll)]
@@ -218,7 +218,7 @@ async def new_command(session: Session, encoding: str | None, yes: bool, **given
     ),
     exits=PUBLISHES,
 )
-@_question
+@_poll
 @click.argument("choices", metavar="[OPTION]...", nargs=-1)
 @click.option("--maybe", metavar="OPTION", multiple=True, help=_("A date that works if need be."))
 @click.option("--none", is_flag=True, help=_("None of the dates works."))
@@ -232,22 +232,20 @@ async def new_command(session: Session, encoding: str | None, yes: bool, **given
 @click.option("--done", is_flag=True, help=_("Mark your part of a pledge, or a task, as done."))
 @click.option("--contest", is_flag=True, help=_("Contest the totals reported for your seat."))
 @_yes
-async def answer_command(
-    session: Session, question: str, none: bool, yes: bool, **given: Any
-) -> None:
+async def answer_command(session: Session, key: str, none: bool, yes: bool, **given: Any) -> None:
     """Answer a question. This replaces your earlier answer.
 
     OPTION is a number from lichen poll show, a text or its beginning, or a date. For a pledge it is
     the lowest step at which you will act. Whoever can read the question can read your answer: if
     the question is public, everybody.
     """
-    out, request = session.out, api.Answer(question, **given)
+    out, request = session.out, api.AnswerPoll(key, **given)
     ways = [request.choices or request.maybe, none, request.withdraw, request.done, request.contest]
     if sum(map(bool, ways)) != 1:
         words = _("Give either options, or one of --none, --withdraw, --done and --contest.")
         raise usage_error(words, _("The options: lichen poll show ID"))
     async with session.client() as client:
-        poll = await _get(client, question)
+        poll = await _get(client, key)
         request.id, request.companions = poll.id, await resolve_people(client, request.companions)
         request.choices, request.maybe = (
             _chosen(poll, request.choices),
@@ -267,11 +265,11 @@ async def answer_command(
     examples=("lichen poll close %Kwa6Ey", "lichen poll close %Kwa6Ey --anyway"),
     exits=PUBLISHES,
 )
-@_question
+@_poll
 @click.option(
     "--anyway", is_flag=True, help=_("Even before the deadline, or without news from some members.")
 )
-async def close_command(session: Session, question: str, anyway: bool) -> None:
+async def close_command(session: Session, key: str, anyway: bool) -> None:
     """Close a question for good, and print its result.
 
     In a circle, the steward closes proposals and choices. Otherwise the asker closes. Their peer
@@ -279,7 +277,7 @@ async def close_command(session: Session, question: str, anyway: bool) -> None:
     """
     out = session.out
     async with session.client() as client:
-        poll = await _get(client, question)
+        poll = await _get(client, key)
         try:
             await _publish(session, client, api.ClosePoll(poll.id, anyway))
         except ApiError as error:
@@ -298,31 +296,31 @@ async def close_command(session: Session, question: str, anyway: bool) -> None:
     ),
     exits=PUBLISHES,
 )
-@_question
+@_poll
 @click.argument("text", default="")
 @click.option("--option", metavar="OPTION", multiple=True, help=_("The option that you settle on."))
 @encoding_option
 async def outcome_command(
-    session: Session, question: str, text: str, option: Sequence[str], encoding: str | None
+    session: Session, key: str, text: str, option: Sequence[str], encoding: str | None
 ) -> None:
     """Say what follows from your question, to its readers. TEXT is Markdown; - reads it."""
     body = read_stdin(encoding) if text == "-" else text
     async with session.client() as client:
-        poll = await _get(client, question)
+        poll = await _get(client, key)
         await _publish(session, client, api.WriteOutcome(poll.id, body, _chosen(poll, option)))
 
 
 @command("again", examples=("lichen poll again %Kwa6Ey --until 1w",), exits=PUBLISHES)
-@_question
+@_poll
 @_until
 @click.option("--circle", metavar="CIRCLE", help=_("Ask in this circle."))
 @_yes
 async def again_command(
-    session: Session, question: str, until: str, circle: str | None, yes: bool
+    session: Session, key: str, until: str, circle: str | None, yes: bool
 ) -> None:
     """Ask a copy of a question with a new deadline, and print its id."""
     async with session.client() as client:
-        poll = await _get(client, question)
+        poll = await _get(client, key)
         place = None if circle is None else await api.GetCircle(circle).call(client)
         if not (poll.is_private or (place and place.group)):
             _warn_of_public(session.out, asks=not yes)
@@ -330,14 +328,14 @@ async def again_command(
 
 
 @command("pass-down", examples=("lichen poll pass-down %Kwa6Ey",), exits=PUBLISHES)
-@_question
-async def pass_down_command(session: Session, question: str) -> None:
+@_poll
+async def pass_down_command(session: Session, key: str) -> None:
     """Ask a wider circle's question in your own, as its steward and delegate.
 
     It prints the id of the copy, which ends three days earlier. Your peer reports its totals.
     """
     async with session.client() as client:
-        await _ask(session, client, api.PassDown(await resolve_id(client, question, MESSAGE)))
+        await _ask(session, client, api.PassDown(await resolve_id(client, key, MESSAGE)))
 
 
 async def _get(client: "Client", typed: str) -> api.PollDetails:
@@ -361,7 +359,7 @@ def _warn_of_public(out: Output, *, asks: bool) -> None:
 
 
 async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRequest) -> None:
-    """Ask a question, and print how it was read."""
+    """Ask a poll, and print how it was read."""
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
@@ -371,12 +369,12 @@ async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRe
 
 
 async def _publish(session: Session, client: "Client", request: api.PollRequest) -> None:
-    """Send a request about a question, and print the new answer and the state."""
+    """Send a request about a poll, and print the new answer and the state."""
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
     own = [_answer(say, poll, row) for row in poll.answers if row.message in done.messages]
-    if isinstance(request, api.Answer) and request.withdraw and done.messages:
+    if isinstance(request, api.AnswerPoll) and request.withdraw and done.messages:
         own = [_("Withdrawn")]
     if poll.outcome and poll.outcome.message in done.messages:
         own = [f"{_('Outcome')}: {_outcome(say, poll, poll.outcome)}"]

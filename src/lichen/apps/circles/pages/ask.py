@@ -1,19 +1,19 @@
-"""The form for a new question: first its kind, then only the fields of that kind."""
+"""The form for a new poll: first its kind, then only the fields of that kind."""
 
 from collections.abc import Mapping
 
-from lichen.apps.circles import api, queries, questions, results
-from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, PARTS, PLEDGE, SIGN_UP, Question
+from lichen.apps.circles import api, polls, queries, results
+from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, PARTS, PLEDGE, SIGN_UP, Poll
 from lichen.apps.circles.input import parse_people, zone_of
 from lichen.apps.circles.pages.frame import percent_in, shown
-from lichen.apps.circles.paths import circle_path, question_path
+from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.web import Answer, Moved, Visit, message_in
 from lichen.words import moment_at
 
 PLACES = ("circle", "group", "conversation")
-"""The fields that say where a question is asked; without any, in public."""
+"""The fields that say where a poll is asked; without any, in public."""
 
 
 async def ask(visit: Visit) -> Answer:
@@ -24,10 +24,10 @@ async def ask(visit: Visit) -> Answer:
     people = parse_people(typed.get("conversation", "").split())
     if typed.get("act") == "ask":
         try:
-            asked = await questions.ask(peer, _request(typed))
+            asked = await polls.ask(peer, _request(typed))
             if circle is not None and typed.get("kind") == "task":
                 return Moved(f"{circle_path(circle.id)}#board")
-            return Moved(question_path(asked.id))
+            return Moved(poll_path(asked.id))
         except ApiError as refusal:
             error = refusal
     data = {
@@ -62,16 +62,16 @@ def _request(form: Mapping[str, str]) -> api.Ask:
 
 
 async def _initial(visit: Visit) -> dict[str, str]:
-    """Return the fields that a link asks for: a circle, a kind, or a question to copy."""
+    """Return the fields that a link asks for: a circle, a kind, or a poll to copy."""
     circle, again = (message_in(visit.query.get(name, "")) for name in ("circle", "again"))
     typed = {"kind": visit.query.get("kind", ""), "circle": circle or ""}
     if again is None:
         return typed
-    old = (await queries.open_tally(visit.peer, again)).question
+    old = (await queries.open_tally(visit.peer, again)).poll
     readers = old.statement.readers
     if circle or old.circle:
         place = await visit.peer.circles.find(circle or old.circle or "")
-        questions.check_readers(old, place, is_chosen=circle is not None)
+        polls.check_readers(old, place, is_chosen=circle is not None)
         typed["circle"] = place.id
     elif readers:
         typed["group" if group_of_readers(readers) else "conversation"] = readers
@@ -87,16 +87,14 @@ async def _initial(visit: Visit) -> dict[str, str]:
     }
 
 
-def _typed_options(question: Question, now_ms: float) -> list[str]:
-    """Return the options of a question as a person would type them."""
-    numbers, zone = question.numbers, zone_of(question.zone).rules
-    if question.kind == PLEDGE:
-        return [
-            f"{n / PARTS:.2f}".removesuffix(".00") if question.unit else str(n) for n in numbers
-        ]
-    if question.kind == DATE:
+def _typed_options(poll: Poll, now_ms: float) -> list[str]:
+    """Return the options of a poll as a person would type them."""
+    numbers, zone = poll.numbers, zone_of(poll.zone).rules
+    if poll.kind == PLEDGE:
+        return [f"{n / PARTS:.2f}".removesuffix(".00") if poll.unit else str(n) for n in numbers]
+    if poll.kind == DATE:
         dates = [moment_at(each / 1000, zone) for each in numbers if each > now_ms]
         return [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in dates]
-    if question.kind == SIGN_UP:
-        return [f"{slot} = {n}" for slot, n in zip(question.options, numbers, strict=True)]
-    return [] if question.kind in FIXED_OPTIONS else [*question.options]
+    if poll.kind == SIGN_UP:
+        return [f"{slot} = {n}" for slot, n in zip(poll.options, numbers, strict=True)]
+    return [] if poll.kind in FIXED_OPTIONS else [*poll.options]

@@ -26,7 +26,7 @@ FACES_MAX = 12
 
 
 async def show(visit: Visit) -> Answer:
-    """Show a circle with its questions, its board, and the sections of other apps."""
+    """Show a circle with its polls, its board, and the sections of other apps."""
     peer, version, circle = visit.peer, await begin(visit), await circle_at(visit)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
@@ -70,16 +70,16 @@ async def download_minutes(visit: Visit) -> Answer:
 
 
 def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
-    """Return the lists of the page, with the open questions of a continued circle as ``left``."""
+    """Return the lists of the page, with the open polls of a continued circle as ``left``."""
     tallies = queries.in_circle(peer, circle)
     found = {which: queries.select(peer, tallies, which, now_ms) for which in ("open", "closed")}
     for each in queries.select(peer, tallies, "board", now_ms):
         found.setdefault(board.task_of(each, now_ms).status, []).append(each)
     lists = {name: found.get(name, [])[:most] for name, most in ROWS_MAX.items()}
     if old := peer.circles.get(circle.continues or ""):
-        asked = {each.question.title for each in tallies}
+        asked = {each.poll.title for each in tallies}
         left = queries.select(peer, queries.in_circle(peer, old), "open", now_ms)
-        lists["left"] = [each for each in left if each.question.title not in asked]
+        lists["left"] = [each for each in left if each.poll.title not in asked]
     return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
 
 

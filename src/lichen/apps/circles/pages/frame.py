@@ -19,7 +19,7 @@ async def begin(visit: Visit) -> str:
 
 
 async def watch_version(visit: Visit) -> JsonValue:
-    """Return a version that changes with any circle or question."""
+    """Return a version that changes with any circle or poll."""
     return {"version": await begin(visit)}
 
 
@@ -68,7 +68,7 @@ def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = 
 
 
 def mark_read(peer: Peer, statement: Statement) -> None:
-    """Note that a private circle or question was seen, so that its group does not count it."""
+    """Note that a private circle or poll was seen, so that its group does not count it."""
     mark = peer.private.mark_of(statement.key.encode())
     if statement.readers and peer.read_to(mark) < statement.received_no:
         peer.mark_read(mark, statement.received_no)
@@ -81,7 +81,7 @@ def percent_in(form: Mapping[str, str]) -> int:
 
 
 def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
-    """Yield whom a list of questions names."""
+    """Yield whom a list of polls names."""
     for poll in polls:
         yield from (poll.asker, *(poll.task.by if poll.task else ()))
 

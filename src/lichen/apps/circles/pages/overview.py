@@ -1,4 +1,4 @@
-"""The list of circles with what waits for the owner, and lists of questions."""
+"""The list of circles with what waits for the owner, and lists of polls."""
 
 import asyncio
 from collections.abc import Iterable
@@ -52,8 +52,8 @@ async def show(visit: Visit) -> Answer:
     )
 
 
-async def show_questions(visit: Visit) -> Answer:
-    """Show a page of the questions of one circle, or of all that concern the owner."""
+async def show_polls(visit: Visit) -> Answer:
+    """Show a page of the polls of one circle, or of all that concern the owner."""
     peer, now_ms, version = visit.peer, visit.now * 1000, await begin(visit)
     circle = await circle_at(visit) if "circle" in visit.path else None
     which = visit.query["list"] if visit.query.get("list") in queries.LISTS else "open"
@@ -72,11 +72,11 @@ async def show_questions(visit: Visit) -> Answer:
         "polls": polls[:PAGE_ROWS],
         "next_from": start + PAGE_ROWS if len(polls) > PAGE_ROWS else None,
     }
-    return await shown(visit, "questions", data, people_in(polls))
+    return await shown(visit, "polls", data, people_in(polls))
 
 
 async def watch_waiting(visit: Visit) -> JsonValue:
-    """Return how many questions and requests to join wait for the owner."""
+    """Return how many polls and requests to join wait for the owner."""
     return await recent(visit.peer, _count_waiting, visit.now * 1000) or 0
 
 
@@ -91,15 +91,15 @@ def _count_waiting(peer: Peer, now_ms: float) -> int:
 
 
 def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.PollSummary]:
-    """Return questions for a list."""
+    """Return polls for a list."""
     return [results.poll_summary(peer, each, now_ms) for each in tallies]
 
 
 def _visible(peer: Peer) -> list[Tally]:
-    """Return the owner's questions. Those of hidden people are left out, except in circles."""
+    """Return the owner's polls. Those of hidden people are left out, except in circles."""
     hidden = network_of(peer, peer.id).hidden
     found = queries.without_requests(peer)
-    return [each for each in found if each.circle or each.question.asker not in hidden]
+    return [each for each in found if each.circle or each.poll.asker not in hidden]
 
 
 def _request_count(peer: Peer, circle: Circle) -> int:

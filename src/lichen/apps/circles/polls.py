@@ -1,4 +1,4 @@
-"""The owner's actions on questions. Every message gets the readers of its question."""
+"""The owner's actions on polls. Every message gets the readers of its poll."""
 
 import asyncio
 import time
@@ -15,18 +15,18 @@ from lichen.apps.circles.content import (
     PLEDGE,
     SIGN_UP,
     TASK,
-    Answer,
     Content,
-    Question,
+    Poll,
     Report,
+    SignedAnswer,
     Vote,
 )
 from lichen.apps.circles.input import (
     parse_amount,
     parse_choices,
     parse_line,
+    parse_new_poll,
     parse_people,
-    parse_question,
     with_deadline,
 )
 from lichen.apps.circles.membership import STILL_INDEXING, TRY_LATER, stewarded
@@ -50,53 +50,53 @@ def now_ms() -> float:
 
 
 async def ask(peer: Peer, request: api.Ask) -> api.Done:
-    """Ask a question."""
-    question, people = parse_question(request, now_ms()), parse_people(request.to)
+    """Ask a poll."""
+    poll, people = parse_new_poll(request, now_ms()), parse_people(request.to)
     if (request.circle is not None) + (request.group is not None) + bool(people) > 1:
         raise ApiError("usage", N_("Choose one place: a circle, a group or a conversation."))
     if request.circle is not None:
-        return await _ask_in(peer, question, await peer.circles.find(request.circle))
+        return await _ask_in(peer, poll, await peer.circles.find(request.circle))
     if request.group is not None and peer.groups.get(request.group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
     readers = " ".join(sorted({peer.id, *people})) if people else request.group or ""
-    return await _ask_outside(peer, question, readers)
+    return await _ask_outside(peer, poll, readers)
 
 
 async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
-    """Ask a copy of a question. A date poll keeps the dates that are still to come."""
-    old, now = (await queries.open_tally(peer, request.id)).question, now_ms()
-    question = replace(old, origin=None)
+    """Ask a copy of a poll. A date poll keeps the dates that are still to come."""
+    old, now = (await queries.open_tally(peer, request.id)).poll, now_ms()
+    poll = replace(old, origin=None)
     if old.kind == DATE:
         dates = tuple(each for each in old.numbers if each > now)
         if not dates:
             raise ApiError("usage", N_("All its dates have passed."), N_("Ask a new question."))
-        question = replace(question, numbers=dates, options=(*map(content.encode_time, dates),))
+        poll = replace(poll, numbers=dates, options=(*map(content.encode_time, dates),))
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
-    question = with_deadline(question, request.until, zone, now)
+    poll = with_deadline(poll, request.until, zone, now)
     if (place := old.circle if request.circle is None else request.circle) is None:
-        return await _ask_outside(peer, question, old.statement.readers)
+        return await _ask_outside(peer, poll, old.statement.readers)
     circle = await peer.circles.find(place)
     check_readers(old, circle, is_chosen=bool(request.circle))
     counts_people = old.counts_people and bool(circle.seats)
-    return await _ask_in(peer, replace(question, counts_people=counts_people), circle)
+    return await _ask_in(peer, replace(poll, counts_people=counts_people), circle)
 
 
-def check_readers(question: Question, circle: Circle, *, is_chosen: bool) -> None:
-    """Raise ApiError unless a question may be copied into a circle.
+def check_readers(poll: Poll, circle: Circle, *, is_chosen: bool) -> None:
+    """Raise ApiError unless a poll may be copied into a circle.
 
     That is its own circle, or one that the owner chose and that makes nothing private public.
     """
-    readers = question.statement.readers
+    readers = poll.statement.readers
     if readers != circle.readers and not (is_chosen and circle.group):
         raise ApiError("refused", N_("This question does not have the readers of that circle."))
 
 
 async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
-    """Ask a copy of a parent's question in the owner's own circle."""
+    """Ask a copy of a parent's poll in the owner's own circle."""
     async with peer.circles.lock:
         above = await queries.open_tally(peer, request.id)
-        question, child = above.question, queries.passes_to(peer, above, now_ms())
-        if child is None or question.deadline_ms is None:
+        poll, child = above.poll, queries.passes_to(peer, above, now_ms())
+        if child is None or poll.deadline_ms is None:
             raise ApiError(
                 "refused",
                 N_("You cannot pass this question down."),
@@ -106,84 +106,86 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
                 ),
             )
         copy = replace(
-            question,
+            poll,
             circle=child.id,
-            origin=question.origin or question.key,
-            deadline_ms=question.deadline_ms - HEAD_START_MS,
+            origin=poll.origin or poll.key,
+            deadline_ms=poll.deadline_ms - HEAD_START_MS,
             counts_people=bool(child.seats),
         )
-        stored = await peer.circles.publish(content.encode_question(copy), child)
+        stored = await peer.circles.publish(content.encode_poll(copy), child)
         return api.Done(stored.key, [stored.key])
 
 
-async def answer(peer: Peer, request: api.Answer) -> api.Done:
+async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
     """Publish the owner's answer, unless it is the same as before."""
     guest, reason = parse_line(request.guest), request.reason.replace("\r\n", "\n").strip()
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
-        question, last = tally.question, queries.own_answer(tally, peer.id, guest)
-        if guest and question.kind != SIGN_UP:
+        poll, last = tally.poll, queries.own_answer(tally, peer.id, guest)
+        if guest and poll.kind != SIGN_UP:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
         vote = await asyncio.to_thread(_vote_of, peer, tally, request, last)
         if request.done and last is not None:
             reason = reason or last.reason
-        new = Answer(question.statement, vote, guest, reason, request.done)
+        new = SignedAnswer(poll.statement, vote, guest, reason, request.done)
         return await publish_answer(peer, tally, new, last)
 
 
-async def publish_answer(peer: Peer, tally: Tally, new: Answer, last: Answer | None) -> api.Done:
+async def publish_answer(
+    peer: Peer, tally: Tally, new: SignedAnswer, last: SignedAnswer | None
+) -> api.Done:
     """Publish an answer, whose ``statement`` is not used. A trace on the board can be renewed."""
-    question = tally.question
+    poll = tally.poll
     if last is None:
         is_same = new.vote is None
     else:
         is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
         is_same = replace(new, statement=last.statement) == last
-        is_same = is_same and (question.kind != TASK or is_fresh)
+        is_same = is_same and (poll.kind != TASK or is_fresh)
     if is_same:
-        return api.Done(question.key, [])
+        return api.Done(poll.key, [])
     branch = [last.statement.key] if last else []
     said = content.encode_answer(
-        question, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done
+        poll, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done
     )
-    return await publish_about(peer, question, said)
+    return await publish_about(peer, poll, said)
 
 
 async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
-    """Close a question with each member's latest answer that is dated before the deadline."""
+    """Close a poll with each member's latest answer that is dated before the deadline."""
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
         if tally.state != OPEN:
-            return api.Done(tally.question.key, [])
+            return api.Done(tally.poll.key, [])
         check_closer(tally, peer.id, now_ms())
-        feeds = {peer.id, *queries.electors(tally), *(e.author for e in tally.poll.answers)}
+        feeds = {peer.id, *queries.electors(tally), *(e.author for e in tally.messages.answers)}
         if not await asyncio.to_thread(_is_indexed, peer, [*feeds]):
             raise ApiError("refused", STILL_INDEXING, TRY_LATER)
         tally = await queries.open_tally(peer, request.id)  # now with all that was indexed
         if tally.state != OPEN:
-            return api.Done(tally.question.key, [])
+            return api.Done(tally.poll.key, [])
         if not request.anyway and (doubts := cautions(peer, tally, now_ms())):
             hint = N_("To close it all the same, add: --anyway")
             raise ApiError("refused", reduce(_both, map(caution, doubts)), hint)
-        if tally.circle and rules.is_closed_by_steward(tally.question):
+        if tally.circle and rules.is_closed_by_steward(tally.poll):
             await stewarded(peer, tally.circle.id)
         after, count = tally.circle.last if tally.circle else None, tally.count
-        closing = content.encode_close(tally.question, after, count.answers, count.totals)
-        return await publish_about(peer, tally.question, closing)
+        closing = content.encode_close(tally.poll, after, count.answers, count.totals)
+        return await publish_about(peer, tally.poll, closing)
 
 
 def check_closer(tally: Tally, own: FeedId, now: float) -> None:
-    """Raise ApiError unless the owner can close an open question."""
-    question = tally.question
-    if question.kind in (SIGN_UP, TASK):
+    """Raise ApiError unless the owner can close an open poll."""
+    poll = tally.poll
+    if poll.kind in (SIGN_UP, TASK):
         raise ApiError("usage", N_("A sign-up or a task is never closed."))
-    if question.circle is not None and tally.circle is None:
+    if poll.circle is not None and tally.circle is None:
         raise ApiError("refused", CANNOT_ANSWER["no-circle"])
-    if tally.closer != own and rules.is_closed_by_steward(question):
+    if tally.closer != own and rules.is_closed_by_steward(poll):
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
     if tally.closer != own:
         raise ApiError("refused", N_("Only the person who asked can do this."))
-    if question.origin is not None and not queries.is_overdue(question, now):
+    if poll.origin is not None and not queries.is_overdue(poll, now):
         raise ApiError("refused", N_("A question that was passed down is never closed early."))
     if len(tally.count.answers) > COUNTED_MAX:
         raise ApiError(
@@ -195,28 +197,28 @@ def check_closer(tally: Tally, own: FeedId, now: float) -> None:
 
 def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     """Return why the closer should think twice. Call it in the event loop."""
-    question = tally.question
+    poll = tally.poll
     people = queries.electors(tally) or [*{each.author for each in tally.count.answers}]
-    since_ms = min(question.deadline_ms or now, now - RECENT_MS)
-    if queries.is_overdue(question, now):
-        since_ms = question.deadline_ms or now
+    since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
+    if queries.is_overdue(poll, now):
+        since_ms = poll.deadline_ms or now
     blocked = [feed for feed in queries.electors(tally) if peer.relation(feed) == BLOCKS]
     unheard = list(peer.replication.unheard(people, since_ms / 1000))
     found = [Note("closer-blocks", blocked)] if blocked else []
     found += [Note("unheard", unheard, len(people))] if unheard else []
-    return found + ([] if queries.is_overdue(question, now) else [Note("not-due")])
+    return found + ([] if queries.is_overdue(poll, now) else [Note("not-due")])
 
 
 async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
-    """Say what follows from a question. Without a choice, that of the verdict is repeated."""
+    """Say what follows from a poll. Without a choice, that of the verdict is repeated."""
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
-        question, verdict = tally.question, tally.verdict
+        poll, verdict = tally.poll, tally.verdict
         body = request.body.replace("\r\n", "\n").strip()
-        choices = parse_choices(question, request.choices, now_ms())
-        if question.origin is not None:
+        choices = parse_choices(poll, request.choices, now_ms())
+        if poll.origin is not None:
             return await _write_result(peer, tally, body)
-        if question.asker != peer.id:
+        if poll.asker != peer.id:
             raise ApiError("refused", N_("Only the person who asked can do this."))
         if tally.state == OPEN and tally.closer is not None and queries.is_open(tally, now_ms()):
             raise ApiError("refused", N_("This question is not closed yet."))
@@ -227,49 +229,49 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
         if not (body or request.choices):
             raise ApiError("usage", N_("Write what follows from the result, or choose an option."))
         if tally.outcome and (tally.outcome.choices, tally.outcome.body) == (choices, body):
-            return api.Done(question.key, [])
-        return await publish_about(peer, question, content.encode_outcome(question, choices, body))
+            return api.Done(poll.key, [])
+        return await publish_about(peer, poll, content.encode_outcome(poll, choices, body))
 
 
 async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
-    """Write the verdict of the question above a copy as its outcome."""
+    """Write the verdict of the poll above a copy as its outcome."""
     if copy.circle is None or copy.circle.steward != peer.id:
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
     above = await asyncio.to_thread(queries.above, peer, copy)
     if above is None or above.verdict is None:
         raise ApiError("refused", N_("The wider circle has no result yet."))
     close, totals = above.close.statement.key if above.close else None, above.count.totals
-    if above.question.origin is not None and above.outcome is not None:
+    if above.poll.origin is not None and above.outcome is not None:
         close, totals = above.outcome.close, above.outcome.totals
-    outcome = content.encode_outcome(copy.question, above.verdict.choices, body)
+    outcome = content.encode_outcome(copy.poll, above.verdict.choices, body)
     outcome["result"] = {"close": close, "verdict": above.verdict.name, "totals": [*totals]}
-    return await publish_about(peer, copy.question, outcome)
+    return await publish_about(peer, copy.poll, outcome)
 
 
-async def publish_about(peer: Peer, question: Question, said: Content) -> api.Done:
-    """Publish a content for the readers of a question."""
-    (stored,) = await peer.publish([addressed(said, question.statement.readers)])
-    return api.Done(question.key, [stored.key])
+async def publish_about(peer: Peer, poll: Poll, said: Content) -> api.Done:
+    """Publish a content for the readers of a poll."""
+    (stored,) = await peer.publish([addressed(said, poll.statement.readers)])
+    return api.Done(poll.key, [stored.key])
 
 
-async def _ask_in(peer: Peer, question: Question, circle: Circle) -> api.Done:
+async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     if peer.id not in circle.members or not circle.has_joined(peer.id):
         raise ApiError("refused", N_("Only members can ask in this circle."))
-    if question.counts_people and (not circle.seats or question.kind in (SIGN_UP, TASK)):
+    if poll.counts_people and (not circle.seats or poll.kind in (SIGN_UP, TASK)):
         raise ApiError("usage", _NO_SEATS)
-    if question.counts_people and queries.is_overdue(question, now_ms() + HEAD_START_MS + DAY_MS):
+    if poll.counts_people and queries.is_overdue(poll, now_ms() + HEAD_START_MS + DAY_MS):
         words = N_("A question that is passed down needs at least four days.")
         raise ApiError("usage", words, N_("Each level of circles ends three days earlier."))
-    stored = await peer.circles.publish(content.encode_question(question), circle)
+    stored = await peer.circles.publish(content.encode_poll(poll), circle)
     return api.Done(stored.key, [stored.key])
 
 
-async def _ask_outside(peer: Peer, question: Question, readers: str) -> api.Done:
-    if question.counts_people:
+async def _ask_outside(peer: Peer, poll: Poll, readers: str) -> api.Done:
+    if poll.counts_people:
         raise ApiError("usage", _NO_SEATS)
-    if question.quorum:
+    if poll.quorum:
         raise ApiError("usage", N_("Only a question in a circle can require a share of answers."))
-    (stored,) = await peer.publish([addressed(content.encode_question(question), readers)])
+    (stored,) = await peer.publish([addressed(content.encode_poll(poll), readers)])
     return api.Done(stored.key, [stored.key])
 
 
@@ -284,15 +286,17 @@ def _is_indexed(peer: Peer, feeds: Sequence[FeedId]) -> bool:
     return all(map(peer.statements(POLLS).has_feed, feeds)) and peer.circles.has_feed(peer.id)
 
 
-def _vote_of(peer: Peer, tally: Tally, request: api.Answer, last: Answer | None) -> Vote | None:
+def _vote_of(
+    peer: Peer, tally: Tally, request: api.AnswerPoll, last: SignedAnswer | None
+) -> Vote | None:
     """Return what a request says, or None for a withdrawal. Raises ApiError."""
-    question, refusal = tally.question, queries.why_not_answer(tally, peer.id, now_ms())
+    poll, refusal = tally.poll, queries.why_not_answer(tally, peer.id, now_ms())
     if request.contest:
         seat = tally.circle.seats.get(peer.id) if tally.circle else None
         if refusal != "delegate" or seat is None or tally.state != OPEN:
             raise ApiError("refused", N_("Only a delegate can contest a report, before the close."))
         return Vote(report=Report(seat, None, None))
-    is_release = request.withdraw and (question.kind == SIGN_UP or refusal == "delegate")
+    is_release = request.withdraw and (poll.kind == SIGN_UP or refusal == "delegate")
     if refusal is not None and not (is_release and tally.state == OPEN):
         raise ApiError("refused", CANNOT_ANSWER[refusal])
     if request.withdraw:
@@ -302,35 +306,35 @@ def _vote_of(peer: Peer, tally: Tally, request: api.Answer, last: Answer | None)
             raise ApiError("refused", N_("You have no part in a pledge that is met."))
         return last.vote
     vote = _parse_vote(peer, tally, request)
-    if question.kind == SIGN_UP:
+    if poll.kind == SIGN_UP:
         held, free = last.vote.choices if last and last.vote else (), queries.free_places(tally)
         if full := [each for each in vote.choices if not free[each] and each not in held]:
-            raise ApiError("refused", N_("“{text}” is full.", text=question.options[full[0]]))
-    for other in queries.copies_of(peer, question) if question.origin or tally.circle else ():
+            raise ApiError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
+    for other in queries.copies_of(peer, poll) if poll.origin or tally.circle else ():
         given = queries.own_answer(other, peer.id)
-        if other.question.key != question.key and given and given.vote and not given.vote.report:
+        if other.poll.key != poll.key and given and given.vote and not given.vote.report:
             words = N_("You have answered this question in another circle.")
             raise ApiError("refused", words, N_("Each person counts once."))
     return vote
 
 
-def _parse_vote(peer: Peer, tally: Tally, request: api.Answer) -> Vote:
-    question, now = tally.question, now_ms()
-    choices, maybe = (parse_choices(question, e, now) for e in (request.choices, request.maybe))
+def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
+    poll, now = tally.poll, now_ms()
+    choices, maybe = (parse_choices(poll, e, now) for e in (request.choices, request.maybe))
     companions = [feed for feed in parse_people(request.companions) if feed != peer.id]
-    if question.kind != DATE and (not choices or (len(choices) > 1 and question.kind != SIGN_UP)):
+    if poll.kind != DATE and (not choices or (len(choices) > 1 and poll.kind != SIGN_UP)):
         raise ApiError("usage", N_("Choose one of the options."))
-    if maybe and question.kind != DATE:
+    if maybe and poll.kind != DATE:
         raise ApiError("usage", N_("Only a date can be possible “if need be”."))
-    if (companions and question.kind != PLEDGE) or (request.amount and not question.unit):
+    if (companions and poll.kind != PLEDGE) or (request.amount and not poll.unit):
         raise ApiError("usage", N_("This question takes no such amount or condition."))
-    if question.unit and not request.amount.strip():
+    if poll.unit and not request.amount.strip():
         raise ApiError("usage", N_("Say how much you give."))
     if len(companions) > COMPANIONS_MAX:
         raise ApiError("limit", N_("Name at most {most} people.", most=COMPANIONS_MAX))
     people = queries.electors(tally) if tally.circle is None else tally.circle.members
-    voters = [f for f in people if rules.voter_of(question, tally.circle, f) == f]
+    voters = [f for f in people if rules.voter_of(poll, tally.circle, f) == f]
     if people and not {*companions} <= {*voters}:
         raise ApiError("usage", N_("Name only people who can answer this question."))
-    amount = parse_amount(request.amount, question.unit) if question.unit else 1
+    amount = parse_amount(request.amount, poll.unit) if poll.unit else 1
     return Vote(choices, (*(e for e in maybe if e not in choices),), amount, (*companions,))

@@ -1,13 +1,13 @@
-"""The page of a question: the owner's answer, the count, and what the closer and asker can do."""
+"""The page of a poll: the owner's answer, the count, and what the closer and asker can do."""
 
 import asyncio
 from collections.abc import Mapping
 
-from lichen.apps.circles import api, queries, questions, results, rules
+from lichen.apps.circles import api, polls, queries, results, rules
 from lichen.apps.circles.content import DATE, PLEDGE, TASK
 from lichen.apps.circles.input import zone_of
 from lichen.apps.circles.pages.frame import begin, mark_read, shown, subject_of
-from lichen.apps.circles.paths import circle_path, question_path
+from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import caution
 from lichen.feed.message import FeedId
@@ -23,25 +23,25 @@ COMPANIONS_SHOWN_MAX = 30
 
 
 async def tally_at(visit: Visit) -> Tally:
-    """Return the question that the path names, by any of its messages. Raises ApiError."""
-    key = await asyncio.to_thread(subject_of, visit.peer, message_at(visit, "question"), "root")
+    """Return the poll that the path names, by any of its messages. Raises ApiError."""
+    key = await asyncio.to_thread(subject_of, visit.peer, message_at(visit, "poll"), "root")
     return await queries.open_tally(visit.peer, key)
 
 
 async def show(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show a question; after a form that was refused, with its error and what was typed."""
+    """Show a poll; after a form that was refused, with its error and what was typed."""
     peer, version, tally = visit.peer, await begin(visit), await tally_at(visit)
-    poll = await asyncio.to_thread(results.poll_details, peer, tally, visit.now * 1000)
-    question, rows = tally.question, poll.answers[-ROWS_MAX:]
-    mark_read(peer, question.statement)
-    mine = [each for each in poll.answers if each.author == peer.id and each.is_latest]
+    details = await asyncio.to_thread(results.poll_details, peer, tally, visit.now * 1000)
+    poll, rows = tally.poll, details.answers[-ROWS_MAX:]
+    mark_read(peer, poll.statement)
+    mine = [each for each in details.answers if each.author == peer.id and each.is_latest]
     above = await asyncio.to_thread(queries.above, peer, tally)
-    cause = network_of(peer, peer.id).cause_of(question.asker)
-    companions = _companions(peer, tally) if question.kind == PLEDGE else []
+    cause = network_of(peer, peer.id).cause_of(poll.asker)
+    companions = _companions(peer, tally) if poll.kind == PLEDGE else []
     is_wanted = "with" in visit.query or chosen_in(visit.form) or any(e.companions for e in mine)
     data = {
         "version": version,
-        "poll": poll,
+        "poll": details,
         "rows": rows,
         "own": next((each for each in mine if not each.guest and not each.is_withdrawn), None),
         "guests": [each for each in mine if each.guest],
@@ -49,10 +49,10 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "is_choosing": bool(is_wanted),
         "shows_companions": bool(is_wanted) or len(companions) <= COMPANIONS_SHOWN_MAX,
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
-        "can_ask": tally.circle.has_joined(peer.id) if tally.circle else question.circle is None,
+        "can_ask": tally.circle.has_joined(peer.id) if tally.circle else poll.circle is None,
         "can_join": tally.circle is not None and not tally.circle.has_joined(peer.id),
         "can_contest": _can_contest(tally, peer.id),
-        "above": above.question.key if above else None,
+        "above": above.poll.key if above else None,
         "copy": await asyncio.to_thread(_own_copy, peer, tally),
         "discussion": await asyncio.to_thread(_discussion, peer, tally),
         "composers": [each for each in peer.composers("circle") if each.takes_date],
@@ -61,44 +61,47 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "typed": visit.form,
         "fault": error,
     }
-    people = [poll.asker, *poll.unanswered, *filter(None, [poll.closer])]
+    people = [details.asker, *details.unanswered, *filter(None, [details.closer])]
     people += [feed for each in rows for feed in (each.author, *each.companions)]
-    people += [feed for note in poll.notes for feed in note.people]
-    people += [*(cause.named if cause else ()), *([poll.outcome.author] if poll.outcome else ())]
-    return await shown(visit, "question", data, people, 400 if error else 200)
+    people += [feed for note in details.notes for feed in note.people]
+    people += [
+        *(cause.named if cause else ()),
+        *([details.outcome.author] if details.outcome else ()),
+    ]
+    return await shown(visit, "poll", data, people, 400 if error else 200)
 
 
 async def act(visit: Visit) -> Answer:
-    """Perform the action of a form about a question."""
+    """Perform the action of a form about a poll."""
     peer, form, tally = visit.peer, visit.form, await tally_at(visit)
-    key, action = tally.question.key, form.get("act", "answer")
+    key, action = tally.poll.key, form.get("act", "answer")
     try:
         if action == "close":
-            await questions.close(peer, api.ClosePoll(key, anyway=True))
+            await polls.close(peer, api.ClosePoll(key, anyway=True))
         elif action == "join" and tally.circle is not None:
             await peer.circles.join(tally.circle.id)
         elif action == "pass-down":
-            key = (await questions.pass_down(peer, api.PassDown(key))).id
+            key = (await polls.pass_down(peer, api.PassDown(key))).id
         elif action == "outcome":
             request = api.WriteOutcome(key, form.get("body", ""), _numbers(form, "choice"))
-            await questions.write_outcome(peer, request)
+            await polls.write_outcome(peer, request)
         else:
-            await questions.answer(peer, _answer(peer, tally, form))
+            await polls.answer(peer, _answer(peer, tally, form))
     except ApiError as error:
         return await show(visit, error)
-    is_from_board = tally.question.kind == TASK and form.get("back") == "circle"
+    is_from_board = tally.poll.kind == TASK and form.get("back") == "circle"
     if is_from_board and tally.circle is not None:
         return Moved(f"{circle_path(tally.circle.id)}#board")
-    return Moved(question_path(key))
+    return Moved(poll_path(key))
 
 
 async def show_close(visit: Visit) -> Answer:
     """Show what a close would decide, and why the closer might wait."""
     peer, now_ms, tally = visit.peer, visit.now * 1000, await tally_at(visit)
     if tally.state != rules.OPEN:
-        return Moved(question_path(tally.question.key))
-    questions.check_closer(tally, peer.id, now_ms)
-    doubts = questions.cautions(peer, tally, now_ms)
+        return Moved(poll_path(tally.poll.key))
+    polls.check_closer(tally, peer.id, now_ms)
+    doubts = polls.cautions(peer, tally, now_ms)
     data = {
         "poll": await asyncio.to_thread(results.poll_details, peer, tally, now_ms),
         "verdict": tally.count.verdict,
@@ -108,16 +111,16 @@ async def show_close(visit: Visit) -> Answer:
     return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
 
 
-def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.Answer:
+def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll:
     """Return the request for a form. A sign-up's buttons add or drop one slot."""
-    key, action, guest = tally.question.key, form.get("act"), form.get("guest", "")
-    request = api.Answer(key, reason=form.get("reason", ""), guest=guest)
+    key, action, guest = tally.poll.key, form.get("act"), form.get("guest", "")
+    request = api.AnswerPoll(key, reason=form.get("reason", ""), guest=guest)
     last = queries.own_answer(tally, peer.id, " ".join(guest.split()))
     if action in ("withdraw", "done", "contest"):
         request.withdraw, request.done = action == "withdraw", action == "done"
         request.contest = action == "contest"
-    elif tally.question.kind == DATE:
-        said = [form.get(f"date-{index}") for index in range(len(tally.question.options))]
+    elif tally.poll.kind == DATE:
+        said = [form.get(f"date-{index}") for index in range(len(tally.poll.options))]
         request.choices = [index for index, each in enumerate(said) if each == "yes"]
         request.maybe = [index for index, each in enumerate(said) if each == "maybe"]
     elif "add" in form or "drop" in form:
@@ -140,15 +143,15 @@ def _companions(peer: Peer, tally: Tally) -> list[FeedId]:
     """Return whom the owner can make a condition."""
     answered = [each.author for each in tally.latest.answers[-COMPANIONS_SHOWN_MAX:]]
     people = tally.circle.members if tally.circle else queries.electors(tally) or answered
-    question = tally.question
-    return [f for f in people if f != peer.id and rules.voter_of(question, tally.circle, f) == f]
+    poll = tally.poll
+    return [f for f in people if f != peer.id and rules.voter_of(poll, tally.circle, f) == f]
 
 
 def _own_copy(peer: Peer, tally: Tally) -> str | None:
-    """Return a copy of a question that was passed down to one of the owner's circles."""
-    copies = queries.copies_of(peer, tally.question) if tally.question.counts_people else []
-    lowest = (each for each in copies if each.circle and not each.question.counts_people)
-    return next((e.question.key for e in lowest if peer.id in queries.electors(e)), None)
+    """Return a copy of a poll that was passed down to one of the owner's circles."""
+    copies = queries.copies_of(peer, tally.poll) if tally.poll.counts_people else []
+    lowest = (each for each in copies if each.circle and not each.poll.counts_people)
+    return next((e.poll.key for e in lowest if peer.id in queries.electors(e)), None)
 
 
 def _can_contest(tally: Tally, own: FeedId) -> bool:
@@ -159,8 +162,8 @@ def _can_contest(tally: Tally, own: FeedId) -> bool:
 
 
 def _discussion(peer: Peer, tally: Tally) -> str:
-    """Return the path of the question's thread: public, in its group, or its conversation."""
-    readers, thread = tally.question.statement.readers, segment_of(tally.question.key)
+    """Return the path of the poll's thread: public, in its group, or its conversation."""
+    readers, thread = tally.poll.statement.readers, segment_of(tally.poll.key)
     if not readers:
         return f"/thread/{thread}"
     info = peer.groups.get(readers) if group_of_readers(readers) else None
@@ -172,17 +175,13 @@ def _discussion(peer: Peer, tally: Tally) -> str:
 
 def _chosen_date(tally: Tally) -> dict[str, str] | None:
     """Return the fields for a form about the chosen date, if it would have the same readers."""
-    question, verdict = tally.question, tally.verdict
+    poll, verdict = tally.poll, tally.verdict
     choices = (tally.outcome.choices if tally.outcome else ()) or (
         verdict.choices if verdict else ()
     )
-    if (
-        question.kind != DATE
-        or len(choices) != 1
-        or (question.statement.readers and not tally.circle)
-    ):
+    if poll.kind != DATE or len(choices) != 1 or (poll.statement.readers and not tally.circle):
         return None
-    zone = zone_of(question.zone)
-    start = moment_at(question.numbers[choices[0]] / 1000, zone.rules)
+    zone = zone_of(poll.zone)
+    start = moment_at(poll.numbers[choices[0]] / 1000, zone.rules)
     place = {"circle": tally.circle.id} if tally.circle else {}
-    return {**place, "title": question.title, "start": f"{start:%Y-%m-%dT%H:%M}", "zone": zone.name}
+    return {**place, "title": poll.title, "start": f"{start:%Y-%m-%dT%H:%M}", "zone": zone.name}
