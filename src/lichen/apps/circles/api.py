@@ -8,7 +8,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request, StreamRequest
 
 PAGE_MAX = 500
-"""The number of polls that one call lists."""
+"""The most polls that one call lists."""
 
 
 class Result(msgspec.Struct, frozen=True, rename="camel"):
@@ -69,7 +69,7 @@ class Applicant(Result, frozen=True):
     seat: MsgId | None
     seat_name: str
     is_request: bool = False
-    """Neither does the owner know them, nor has a member invited them."""
+    """The owner does not know them, and no member has invited them."""
 
 
 class Move(Result, frozen=True):
@@ -239,7 +239,7 @@ class Option(Result, frozen=True):
     """The time in milliseconds, the step of a pledge, or the people that a slot needs."""
     total: int
     maybe: int
-    """For a date, who can come if need be."""
+    """For a date, how many can come if need be."""
     latest: int
     """The total of everybody's latest answer, including those that came late."""
 
@@ -306,7 +306,7 @@ class AnswerRow(Result, frozen=True):
 
 
 class OutcomeRow(Result, frozen=True):
-    """What the asker has made of a result."""
+    """The asker's statement of what follows from a poll."""
 
     message: MsgId
     author: FeedId
@@ -362,7 +362,7 @@ class GetPoll(Request[PollDetails]):
 
 
 class Ask(Request[Done]):
-    """Ask a poll in a circle, a group or a conversation, or else in public."""
+    """Open a poll in a circle, a group or a conversation, or else in public."""
 
     METHOD = "polls.ask"
     kind: str
@@ -433,7 +433,7 @@ class WriteOutcome(PollRequest):
 
 
 class AskAgain(PollRequest):
-    """Ask a copy of a poll, with a new deadline."""
+    """Open a copy of a poll, with a new deadline."""
 
     METHOD = "polls.again"
     until: str = ""
@@ -444,6 +444,6 @@ class AskAgain(PollRequest):
 
 
 class PassDown(PollRequest):
-    """Ask a parent's poll in a circle of which the owner is steward and delegate."""
+    """Copy a parent's poll into a circle of which the owner is steward and delegate."""
 
     METHOD = "polls.passDown"

@@ -63,7 +63,7 @@ async def _work(peer: Peer) -> AsyncIterator[None]:
 
 
 async def _on_sync(peer: Peer) -> int | None:
-    """Do what is due, and return the length of the own feed; None if there can be nothing."""
+    """Do what is due, and return the length of the own feed; None without circles and polls."""
     await folded(peer)
     if not await is_involved(peer):
         return None

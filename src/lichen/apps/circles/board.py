@@ -18,7 +18,11 @@ CLAIM_MS: Final = 7 * DAY_MS
 """How long "I'll do it" holds unless it is renewed."""
 WEIGHT_MIN: Final = 1 / 8
 """A lighter task has faded: a lone trace after 42 days."""
-NEEDED, TAKEN, DONE, FADED = STATUSES = ("needed", "taken", "done", "faded")
+NEEDED = "needed"
+TAKEN = "taken"
+DONE = "done"
+FADED = "faded"
+STATUSES: Final = (NEEDED, TAKEN, DONE, FADED)
 """The first three are also the options of a task, in this order."""
 
 
@@ -47,7 +51,7 @@ def time_of(statement: Statement) -> float:
 
 
 def task_of(tally: Tally, now_ms: float) -> Task:
-    """Return the place of a task at a time."""
+    """Return the status and the weight of a task at a time."""
     traces = {tally.poll.asker: (NEEDED, time_of(tally.poll.statement))}
     for each in tally.latest.answers:
         if each.vote is not None:
@@ -59,6 +63,13 @@ def task_of(tally: Tally, now_ms: float) -> Task:
         for feed, (said, at_ms) in traces.items()
         if said == TAKEN and now_ms < at_ms + CLAIM_MS and not done
     }
-    status = DONE if done else TAKEN if lapses_ms else FADED if weight < WEIGHT_MIN else NEEDED
+    if done:
+        status = DONE
+    elif lapses_ms:
+        status = TAKEN
+    elif weight < WEIGHT_MIN:
+        status = FADED
+    else:
+        status = NEEDED
     last_ms = max(at_ms for _, at_ms in traces.values())
     return Task(status, weight, len(traces), last_ms, done or tuple(lapses_ms), lapses_ms)

@@ -19,23 +19,31 @@ from lichen.text.lines import clean_line
 from lichen.words import moment_at
 
 POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
-PROPOSAL, CHOICE, DATE, PLEDGE, SIGN_UP, TASK = KINDS = (
-    *("proposal", "choice", "date"),
-    *("pledge", "sign-up", "task"),
-)
-DETAILS_TYPES: Final = dict(
-    zip(KINDS, ("proposal", "chooseOne", "meetingTime", "pledge", "signUp", "task"), strict=True)
-)
+PROPOSAL = "proposal"
+CHOICE = "choice"
+DATE = "date"
+PLEDGE = "pledge"
+SIGN_UP = "sign-up"
+TASK = "task"
+KINDS: Final = (PROPOSAL, CHOICE, DATE, PLEDGE, SIGN_UP, TASK)
+DETAILS_TYPES: Final = {
+    PROPOSAL: "proposal",
+    CHOICE: "chooseOne",
+    DATE: "meetingTime",
+    PLEDGE: "pledge",
+    SIGN_UP: "signUp",
+    TASK: "task",
+}
 """The ``details.type`` of each kind."""
 FIXED_OPTIONS: Final = {
     PROPOSAL: ("agree", "disagree", "abstain", "block"),
     TASK: ("needed", "taken", "done"),
 }
 OPTIONS_MAX: Final = 30
-"""The options that Lichen writes. It reads more, as other programs have no limit."""
+"""The most options that Lichen writes. It reads more, as other programs have no limit."""
 STEPS_MAX: Final = 12
 LINE_CHARACTERS_MAX: Final = 200
-"""The length of a title, an option or a guest's name."""
+"""The greatest length of a title, an option or a guest's name."""
 UNIT_CHARACTERS_MAX: Final = 30
 NUMBER_MAX: Final = 10**13
 """The largest step, amount or reported total; a sum of 200 is still exact in JavaScript."""
@@ -138,7 +146,10 @@ class Outcome(Hidden, frozen=True):
 
 
 class PollMessages(Hidden, frozen=True):
-    """A poll with the messages about it that have its readers, each feed's in order."""
+    """A poll with its answers, closes and outcomes, sorted by author and sequence.
+
+    Only messages with the same readers as the poll belong to it.
+    """
 
     poll: Poll
     answers: tuple[SignedAnswer, ...] = ()
@@ -154,7 +165,7 @@ def mark_of(key: MsgId) -> str:
 
 
 def subjects_of(statement: Statement) -> list[JsonValue]:
-    """Return the ids under which a message is found."""
+    """Return the ids under which the view indexes a message."""
     content = statement.content
     if statement.type == POLL:
         places = [content.get("circle"), content.get("origin"), *statement.readers.split()]
@@ -164,7 +175,7 @@ def subjects_of(statement: Statement) -> list[JsonValue]:
 
 
 def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessages | None:
-    """Return the poll with this id; None if it is missing, or of an unknown kind."""
+    """Parse a poll and the messages about it; None if it is missing, or of an unknown kind."""
     first = next((each for each in statements if each.key == key and each.type == POLL), None)
     poll = None if first is None else parse_poll(first)
     if first is None or poll is None:
@@ -175,11 +186,11 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
             about.get(each.type, []).append(each)
     answers = {each.key: parse_answer(poll, each) for each in about[POSITION]}
     return PollMessages(
-        poll,
-        tuple(filter(None, answers.values())),
-        frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
-        tuple(parse_close(poll, each) for each in about[CLOSE]),
-        tuple(parse_outcome(poll, each) for each in about[RESOLUTION]),
+        poll=poll,
+        answers=tuple(filter(None, answers.values())),
+        malformed=frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
+        closes=tuple(parse_close(poll, each) for each in about[CLOSE]),
+        outcomes=tuple(parse_outcome(poll, each) for each in about[RESOLUTION]),
     )
 
 
@@ -224,18 +235,19 @@ def parse_poll(statement: Statement) -> Poll | None:
 
 def parse_answer(poll: Poll, statement: Statement) -> SignedAnswer | None:
     """Parse a ``position``; None if it does not fit the poll."""
-    content, details = statement.content, _members(statement.content.get("details"))
+    content = statement.content
+    details = _members(statement.content.get("details"))
     is_withdrawn = details.get("choice", 0) is None and "report" not in content
     vote = None if is_withdrawn else _parse_vote(poll, details, content.get("report"))
     if details.get("type") != DETAILS_TYPES[poll.kind] or (vote is None and not is_withdrawn):
         return None
     reason = content.get("reason")
     return SignedAnswer(
-        statement,
-        vote,
-        _line(content.get("guest")) if poll.kind == SIGN_UP else "",
-        reason if isinstance(reason, str) else "",
-        details.get("done") is True,
+        statement=statement,
+        vote=vote,
+        guest=_line(content.get("guest")) if poll.kind == SIGN_UP else "",
+        reason=reason if isinstance(reason, str) else "",
+        is_done=details.get("done") is True,
     )
 
 
@@ -250,28 +262,30 @@ def parse_close(poll: Poll, statement: Statement) -> Close:
 
 def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
     """Parse a ``poll-resolution``."""
-    body, result = statement.content.get("body"), _members(statement.content.get("result"))
+    body = statement.content.get("body")
+    result = _members(statement.content.get("result"))
     return Outcome(
-        statement,
-        _indexes(poll, statement.content.get("choices")) or (),
-        body if isinstance(body, str) else "",
-        _line(result.get("verdict")),
-        _totals(poll, result.get("totals"), 2**53) or (),
-        _key(result.get("close")),
+        statement=statement,
+        choices=_indexes(poll, statement.content.get("choices")) or (),
+        body=body if isinstance(body, str) else "",
+        verdict=_line(result.get("verdict")),
+        totals=_totals(poll, result.get("totals"), 2**53) or (),
+        close=_key(result.get("close")),
     )
 
 
 def parse_report(poll: Poll, value: JsonValue) -> Report | None:
     """Parse the member ``report`` of an answer; None if it is malformed."""
     report = _members(value)
-    circle, totals = _key(report.get("circle")), _totals(poll, report.get("totals"), NUMBER_MAX)
+    circle = _key(report.get("circle"))
+    totals = _totals(poll, report.get("totals"), NUMBER_MAX)
     if circle is None or (totals is None and report.get("totals") is not None):
         return None
     return Report(circle, _key(report.get("close")), totals)
 
 
 def encode_poll(poll: Poll) -> Content:
-    """Return the content that asks a poll; its ``statement`` is not used."""
+    """Return the content that opens a poll; its ``statement`` is not used."""
     kind = poll.kind
     choices: Sequence[JsonValue] = poll.numbers if kind == PLEDGE else poll.options
     details = _present({
@@ -369,11 +383,14 @@ def _parse_options(
     listed = given if isinstance(given, list) else []
     numbers = [each for each in listed if _is_number(each, NUMBER_MAX * 10) and each]
     is_ordered = kind != PLEDGE or numbers == sorted({*numbers})[:STEPS_MAX]
-    return (options, (*numbers,)) if len(numbers) == len(options) and is_ordered else None
+    return (options, tuple(numbers)) if len(numbers) == len(options) and is_ordered else None
 
 
 def _parse_unit(value: JsonValue) -> str:
-    """Return a unit. Its presence decides the totals, but what is printable depends on Python."""
+    """Return a unit, or "?" if nothing of it is printable.
+
+    What is printable depends on the version of Python, and must not change how a pledge is counted.
+    """
     is_given = isinstance(value, str) and value != ""
     return (clean_line(str(value), UNIT_CHARACTERS_MAX) or "?") if is_given else ""
 
@@ -389,7 +406,7 @@ def _parse_vote(poll: Poll, details: Mapping[str, JsonValue], report: JsonValue)
     if choices is None or maybe is None or not _is_number(amount, NUMBER_MAX) or not amount:
         return None
     companions = feeds_in(details.get("with")) if poll.kind == PLEDGE else []
-    return Vote(choices, (*sorted({*maybe} - {*choices}),), amount, (*companions,))
+    return Vote(choices, tuple(sorted(set(maybe) - set(choices))), amount, tuple(companions))
 
 
 def _indexes(poll: Poll, value: JsonValue) -> tuple[int, ...] | None:

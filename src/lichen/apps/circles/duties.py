@@ -26,7 +26,7 @@ GRACE_MS = DAY_MS
 
 
 class Step(NamedTuple):
-    """What identifies a step, how it is described, and the function that takes it."""
+    """An action that is due: its unique name, its description, and the function that takes it."""
 
     name: str
     duty: Duty
@@ -67,7 +67,10 @@ def _on_poll(sentence: Phrase, tally: Tally) -> Duty:
 
 
 def _no_steps(_peer: Peer) -> set[str]:
-    """Return the set of steps taken in this run: one without effect must not fill the feed."""
+    """Create the set of the steps that have published something since the peer started.
+
+    They are not repeated, so that a step whose message has no effect cannot fill the feed.
+    """
     return set()
 
 
@@ -117,12 +120,12 @@ def _is_at_top(tally: Tally) -> bool:
 async def _record_departures(peer: Peer, key: MsgId) -> api.Done:
     async with peer.circles.lock:
         circle = await membership.stewarded(peer, key)
-        entries = membership.removals(circle.leavers(), left=True)
+        entries = membership.removals(circle.leavers(), have_left=True)
         return await membership.record(peer, circle, entries)
 
 
 async def _close(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
-    """Close a poll, unless the closer should decide that."""
+    """Close a poll, unless a caution leaves that decision to the owner."""
     doubts = {each.code for each in polls.cautions(peer, tally, now_ms)}
     if not queries.electors(tally) and not peer.neighbours():
         doubts.add("unheard")  # anybody may have answered

@@ -1,4 +1,4 @@
-"""Where the owner's circles sit in each other, as far as the minutes here tell."""
+"""The tree of parent and child circles around the owner's, according to the stored minutes."""
 
 from collections.abc import Sequence
 
@@ -43,11 +43,11 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
         inside = children.get(key, {}) if depth < DEPTH_MAX and key not in drawn else {}
         drawn.add(key)
         return Nest(
-            key,
-            name_of(circle) or name,
-            len(circle.members) if circle else None,
-            circle is not None and circle.has_joined(peer.id),
-            [draw(child, called, depth + 1) for child, called in inside.items()],
+            id=key,
+            name=name_of(circle) or name,
+            members=len(circle.members) if circle else None,
+            is_joined=circle is not None and circle.has_joined(peer.id),
+            children=[draw(child, called, depth + 1) for child, called in inside.items()],
         )
 
     inner = {child for each in children.values() for child in each}

@@ -1,6 +1,7 @@
 """Parses what people type into polls and answers. Errors are ApiError, and name the cause."""
 
 import datetime as dt
+import math
 import re
 import unicodedata
 from collections.abc import Sequence
@@ -64,7 +65,7 @@ _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
 
 
 def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
-    """Return the poll of a request, without its place."""
+    """Return the poll of a request, without its circle and readers."""
     kind, title = one_of(request.kind, KINDS), parse_line(request.title)
     if not title:
         raise ApiError("usage", N_("A question needs a title."))
@@ -89,7 +90,7 @@ def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
 
 
 def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
-    """Return a poll with the typed deadline; without one, with the usual."""
+    """Return a poll with the typed deadline, or with the default one if the text is empty."""
     if poll.kind == TASK:
         return poll
     deadline_ms = now_ms + DURATION_MS
@@ -105,7 +106,7 @@ def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
         deadline_ms = max(deadline_ms, now_ms + DAY_MS / 24)
     if not now_ms < deadline_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("The deadline must be in the future, within a hundred years."))
-    return replace(poll, deadline_ms=-(-int(deadline_ms) // 1000) * 1000)
+    return replace(poll, deadline_ms=math.ceil(int(deadline_ms) / 1000) * 1000)
 
 
 def parse_choices(poll: Poll, given: Sequence[int | str], now_ms: float) -> tuple[int, ...]:
@@ -129,8 +130,9 @@ def parse_amount(text: str, unit: str) -> int:
     if found is not None and len(found["whole"]) < LINE_CHARACTERS_MAX:
         whole = int(re.sub(r"\D", "", found["whole"]))
         parts = int((found["parts"] or "").ljust(2, "0"))
-        number = whole * PARTS + parts if unit else 0 if parts else whole
-        if 0 < number < NUMBER_MAX and not re.match(r"0\D\d{3}", found[0]):
+        number = whole * PARTS + parts if unit else whole
+        is_exact = bool(unit) or parts == 0
+        if is_exact and 0 < number < NUMBER_MAX and not re.match(r"0\D\d{3}", found[0]):
             return number
     shown = clean_line(text, 30)
     if unit:
@@ -166,7 +168,7 @@ def one_of(text: str, choices: Sequence[str]) -> str:
 
 
 def check_quorum(percent: int) -> int:
-    """Return a quorum."""
+    """Return a quorum, or raise ApiError if it is not a percentage."""
     if not 0 <= percent <= 100:
         raise ApiError("usage", N_("The share who must answer is between 0 and 100 percent."))
     return percent
@@ -189,10 +191,12 @@ def _parse_options(
         options = [*map(encode_time, numbers)]
     elif kind == SIGN_UP:
         slots = [_SLOT.fullmatch(each) or (each, each, "1") for each in typed]
-        options, numbers = [each[1] for each in slots], [parse_amount(e[2], "") for e in slots]
+        options = [each[1] for each in slots]
+        numbers = [parse_amount(e[2], "") for e in slots]
     if len({each.casefold() for each in options}) < len(options):
         raise ApiError("usage", N_("Two options are the same."))
-    least, most = 2 if kind == CHOICE else 1, STEPS_MAX if kind == PLEDGE else OPTIONS_MAX
+    least = 2 if kind == CHOICE else 1
+    most = STEPS_MAX if kind == PLEDGE else OPTIONS_MAX
     if not least <= len(options) <= most:
         words = N_("This kind of question needs {least} to {most} options.", least=least, most=most)
         raise ApiError("usage", words)
@@ -207,7 +211,8 @@ def _without_unit(text: str, unit: str) -> str:
         from babel.numbers import get_currency_symbol  # noqa: PLC0415 (slow to import)
 
         symbol = get_currency_symbol(name[:3].upper(), "en").casefold()
-        names += [re.escape(symbol), re.escape(symbol[-1])] if not symbol.isalnum() else []
+        if not symbol.isalnum():
+            names += [re.escape(symbol), re.escape(symbol[-1])]
     affix = "|".join(names)
     plain = re.sub(rf"^(?:{affix})|(?:{affix})$", "", plain.strip())
     return plain.translate({0x66B: ",", 0x66C: " ", 0x2019: "'"}).strip()
@@ -250,7 +255,8 @@ def _parse_date(text: str, zone: Zone, now_ms: float) -> int:
     """Parse an option of a date poll. Midnight stands for the whole day."""
     epoch_ms = _parse_time(text, zone, now_ms, dt.time())
     is_day = _moment(epoch_ms, zone).time() == dt.time()
-    if not now_ms - DAY_MS * is_day < epoch_ms < now_ms + DURATION_MS_MAX:
+    earliest_ms = now_ms - DAY_MS if is_day else now_ms
+    if not earliest_ms < epoch_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))
     return epoch_ms
 
@@ -302,7 +308,8 @@ def _typable(poll: Poll) -> Sequence[str]:
 
 def _matches(poll: Poll, options: list[str], text: str, now_ms: float) -> list[int]:
     """Return the options that a text can mean: by step, text, number, date or beginning."""
-    word, numbers = clean_line(text, LINE_CHARACTERS_MAX).casefold(), poll.numbers
+    word = clean_line(text, LINE_CHARACTERS_MAX).casefold()
+    numbers = poll.numbers
     if poll.kind == PLEDGE:
         step = parse_amount(text, poll.unit)
         return [numbers.index(step)] if step in numbers else []

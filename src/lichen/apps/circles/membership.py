@@ -20,7 +20,7 @@ from lichen.sdk import ApiError, Circle, Peer, check_room
 from lichen.words import N_
 
 PEOPLE_PER_ENTRY = 25
-"""So many people with their seats fit into a group message."""
+"""The number of people who fit into a group message, with their seats."""
 PEOPLE_PER_INVITATION = 15
 INVITED = "invited"
 """The note that lists whom the owner has invited to which circle, as keyed hashes."""
@@ -168,7 +168,8 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
 
 async def invite(peer: Peer, request: api.Invite) -> api.Done:
     """Send people the key of a private circle, and remember to admit them."""
-    circle, people = await peer.circles.find(request.circle), parse_people(request.people)
+    circle = await peer.circles.find(request.circle)
+    people = parse_people(request.people)
     info = peer.groups.get(circle.group) if circle.group else None
     if info is None:
         raise ApiError("usage", _PUBLIC_INVITE, _PUBLIC_INVITE_HINT)
@@ -190,7 +191,8 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the applicants whom the steward has invited, or who are in the continued circle."""
     new = [feed for feed in results.applicants_of(peer, circle) if feed not in circle.ever_members]
     old = peer.circles.get(circle.continues or "") if new else None
-    invited, moving = set(_invited(peer)), old.members if old else ()
+    invited = set(_invited(peer))
+    moving = old.members if old else ()
     return [
         feed
         for feed in new
@@ -200,13 +202,14 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
     ]
 
 
-def removals(people: Sequence[FeedId], **members: bool) -> list[Content]:
-    """Return the entries that remove people."""
-    return [{"remove": [*each], **members} for each in _parts(people, PEOPLE_PER_ENTRY)]
+def removals(people: Sequence[FeedId], *, have_left: bool = False) -> list[Content]:
+    """Return the entries that remove people, or record that they have left."""
+    cause: Content = {"left": True} if have_left else {}
+    return [{"remove": [*each], **cause} for each in _parts(people, PEOPLE_PER_ENTRY)]
 
 
 async def stewarded(peer: Peer, circle: str) -> Circle:
-    """Return a circle whose minutes the owner may extend now. Raises ApiError."""
+    """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
     found = await peer.circles.find(circle)
     if not await asyncio.to_thread(peer.circles.has_feed, peer.id):
         raise ApiError("refused", STILL_INDEXING, TRY_LATER)
@@ -250,7 +253,8 @@ def _ancestors(peer: Peer, circle: Circle | None) -> set[MsgId]:
     while circle is not None and circle.id not in found:
         found.add(circle.id)
         above, circle = circle.parent, peer.circles.get(circle.parent or "")
-        found |= {above} if above and circle is None else set()
+        if above and circle is None:
+            found.add(above)
     return found
 
 
@@ -259,7 +263,8 @@ def _descendants(peer: Peer, key: MsgId) -> set[MsgId]:
     while waiting:
         if (each := waiting.pop()) not in found:
             found.add(each)
-            waiting += circle.seats.values() if (circle := peer.circles.get(each)) else ()
+            if circle := peer.circles.get(each):
+                waiting += circle.seats.values()
     return found
 
 

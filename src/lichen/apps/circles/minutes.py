@@ -14,20 +14,22 @@ from lichen.text.spreadsheets import encode_cell
 from lichen.words import moment_at
 
 COLUMNS = "time event by text title verdict state totals message author people"
-Change = tuple[str, list[FeedId], str]
+MinutesEvent = tuple[str, list[FeedId], str]
 """An event, the people that it concerns, and its text."""
 
 
 def rows_of(peer: Peer, circle: Circle, now_ms: float) -> list[api.MinutesRow]:
-    """Return the rows. A close by an asker stands after the entry that it names."""
+    """Return the minutes as rows. A close is placed behind the entry that its ``after`` names."""
     decisions: dict[object, list[api.MinutesRow]] = defaultdict(list)
     for tally in queries.in_circle(peer, circle):
         if tally.close is not None:
-            close, poll = tally.close.statement, poll_summary(peer, tally, now_ms)
+            close = tally.close.statement
+            poll = poll_summary(peer, tally, now_ms)
             row = api.MinutesRow(*_source(close), "closed", text=poll.title, poll=poll)
             decisions[close.content.get("after")].append(row)
     known = {row.message for each in decisions.values() for row in each}
-    rows, before = [], CircleState(steward=circle.founder, members=(circle.founder,))
+    rows = []
+    before = CircleState(steward=circle.founder, members=(circle.founder,))
     for entry in circle.minutes:
         source = _source(entry.statement)
         if entry.statement.key == circle.id:
@@ -63,7 +65,9 @@ def _source(statement: Statement) -> tuple[float, MsgId, FeedId]:
     return shown_ms(statement), statement.key, statement.author
 
 
-def _changes(peer: Peer, circle: Circle, old: CircleState, entry: MinutesEntry) -> Iterator[Change]:
+def _changes(
+    peer: Peer, circle: Circle, old: CircleState, entry: MinutesEntry
+) -> Iterator[MinutesEvent]:
     new, content = entry.state, entry.statement.content
     was, now = set(old.members), set(new.members)
     people = {
@@ -82,8 +86,5 @@ def _changes(peer: Peer, circle: Circle, old: CircleState, entry: MinutesEntry) 
     if (new.rule, new.quorum) != (old.rule, old.quorum):
         yield "rule", [], f"{new.rule} {new.quorum}"
     if new.parent != old.parent:
-        yield (
-            "parent" if new.parent else "no-parent",
-            [],
-            name_of(peer.circles.get(new.parent or "")),
-        )
+        event = "parent" if new.parent else "no-parent"
+        yield event, [], name_of(peer.circles.get(new.parent or ""))

@@ -42,13 +42,13 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     hidden = network_of(peer, peer.id).hidden if found else frozenset()
     return [
         ActivityItem(
-            f"{what} {cause.key}",
-            cause.key,
-            cause.author,
-            sentence,
-            text,
-            path,
-            at_ms,
+            id=f"{what} {cause.key}",
+            message=cause.key,
+            author=cause.author,
+            sentence=sentence,
+            text=text,
+            path=path,
+            at_ms=at_ms,
             is_private=bool(cause.readers),
             is_request=cause.key in unasked or (what == "continued" and cause.author not in known),
         )
@@ -58,8 +58,10 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 
 
 def _circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
-    for feed in results.applicants_of(peer, circle) if circle.steward == peer.id else ():
-        yield _since("asks", circle.requests[feed].statement, N_("{name} asks to join", name=_NAME))
+    if circle.steward == peer.id:
+        for feed in results.applicants_of(peer, circle):
+            words = N_("{name} asks to join", name=_NAME)
+            yield _since("asks", circle.requests[feed].statement, words)
     for before, entry in zip(circle.minutes, circle.minutes[1:], strict=False):
         if entry.state is before.state or entry.statement.author == peer.id:
             continue
@@ -80,8 +82,10 @@ def _poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     if poll.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
         return  # the owner is an observer, or joined after the close
     if poll.asker != own and tally.state == rules.OPEN and (poll.circle or asked.readers):
-        words = N_("{name} put a task on the board", name=_NAME)
-        yield _since("asked", asked, words if poll.kind == TASK else N_("{name} asks", name=_NAME))
+        if poll.kind == TASK:
+            yield _since("asked", asked, N_("{name} put a task on the board", name=_NAME))
+        else:
+            yield _since("asked", asked, N_("{name} asks", name=_NAME))
     if poll.kind == TASK:
         if lapses_ms := board.task_of(tally, now_ms).lapses_ms.get(own):
             words = N_("A task that you took returns to the board unless you renew it")

@@ -50,9 +50,10 @@ def now_ms() -> float:
 
 
 async def ask(peer: Peer, request: api.Ask) -> api.Done:
-    """Ask a poll."""
+    """Open a poll."""
     poll, people = parse_new_poll(request, now_ms()), parse_people(request.to)
-    if (request.circle is not None) + (request.group is not None) + bool(people) > 1:
+    places = [request.circle is not None, request.group is not None, bool(people)]
+    if places.count(True) > 1:
         raise ApiError("usage", N_("Choose one place: a circle, a group or a conversation."))
     if request.circle is not None:
         return await _ask_in(peer, poll, await peer.circles.find(request.circle))
@@ -63,14 +64,15 @@ async def ask(peer: Peer, request: api.Ask) -> api.Done:
 
 
 async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
-    """Ask a copy of a poll. A date poll keeps the dates that are still to come."""
-    old, now = (await queries.open_tally(peer, request.id)).poll, now_ms()
+    """Open a copy of a poll. A date poll keeps the dates that are still to come."""
+    old = (await queries.open_tally(peer, request.id)).poll
+    now = now_ms()
     poll = replace(old, origin=None)
     if old.kind == DATE:
         dates = tuple(each for each in old.numbers if each > now)
         if not dates:
             raise ApiError("usage", N_("All its dates have passed."), N_("Ask a new question."))
-        poll = replace(poll, numbers=dates, options=(*map(content.encode_time, dates),))
+        poll = replace(poll, numbers=dates, options=tuple(map(content.encode_time, dates)))
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     poll = with_deadline(poll, request.until, zone, now)
     if (place := old.circle if request.circle is None else request.circle) is None:
@@ -84,7 +86,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
 def check_readers(poll: Poll, circle: Circle, *, is_chosen: bool) -> None:
     """Raise ApiError unless a poll may be copied into a circle.
 
-    That is its own circle, or one that the owner chose and that makes nothing private public.
+    The circle must have the readers of the poll, or be a private one that the owner has chosen.
     """
     readers = poll.statement.readers
     if readers != circle.readers and not (is_chosen and circle.group):
@@ -92,7 +94,7 @@ def check_readers(poll: Poll, circle: Circle, *, is_chosen: bool) -> None:
 
 
 async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
-    """Ask a copy of a parent's poll in the owner's own circle."""
+    """Copy a parent's poll into the owner's own circle."""
     async with peer.circles.lock:
         above = await queries.open_tally(peer, request.id)
         poll, child = above.poll, queries.passes_to(peer, above, now_ms())
@@ -118,7 +120,8 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
 
 async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
     """Publish the owner's answer, unless it is the same as before."""
-    guest, reason = parse_line(request.guest), request.reason.replace("\r\n", "\n").strip()
+    guest = parse_line(request.guest)
+    reason = request.reason.replace("\r\n", "\n").strip()
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
         poll, last = tally.poll, queries.own_answer(tally, peer.id, guest)
@@ -134,7 +137,10 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
 async def publish_answer(
     peer: Peer, tally: Tally, new: SignedAnswer, last: SignedAnswer | None
 ) -> api.Done:
-    """Publish an answer, whose ``statement`` is not used. A trace on the board can be renewed."""
+    """Publish an answer, unless it repeats ``last``. Its ``statement`` is not used.
+
+    The answer to a task may be repeated after ``RECENT_MS``, which renews its trace on the board.
+    """
     poll = tally.poll
     if last is None:
         is_same = new.vote is None
@@ -169,7 +175,8 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
             raise ApiError("refused", reduce(_both, map(caution, doubts)), hint)
         if tally.circle and rules.is_closed_by_steward(tally.poll):
             await stewarded(peer, tally.circle.id)
-        after, count = tally.circle.last if tally.circle else None, tally.count
+        after = tally.circle.last if tally.circle else None
+        count = tally.count
         closing = content.encode_close(tally.poll, after, count.answers, count.totals)
         return await publish_about(peer, tally.poll, closing)
 
@@ -196,7 +203,7 @@ def check_closer(tally: Tally, own: FeedId, now: float) -> None:
 
 
 def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
-    """Return why the closer should think twice. Call it in the event loop."""
+    """Return the reasons not to close a poll yet. Call it in the event loop."""
     poll = tally.poll
     people = queries.electors(tally) or [*{each.author for each in tally.count.answers}]
     since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
@@ -204,13 +211,18 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
         since_ms = poll.deadline_ms or now
     blocked = [feed for feed in queries.electors(tally) if peer.relation(feed) == BLOCKS]
     unheard = list(peer.replication.unheard(people, since_ms / 1000))
-    found = [Note("closer-blocks", blocked)] if blocked else []
-    found += [Note("unheard", unheard, len(people))] if unheard else []
-    return found + ([] if queries.is_overdue(poll, now) else [Note("not-due")])
+    found = []
+    if blocked:
+        found.append(Note("closer-blocks", blocked))
+    if unheard:
+        found.append(Note("unheard", unheard, len(people)))
+    if not queries.is_overdue(poll, now):
+        found.append(Note("not-due"))
+    return found
 
 
 async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
-    """Say what follows from a poll. Without a choice, that of the verdict is repeated."""
+    """Publish the outcome of a poll. Without a choice, that of the verdict is repeated."""
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
         poll, verdict = tally.poll, tally.verdict
@@ -234,13 +246,14 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
 
 
 async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
-    """Write the verdict of the poll above a copy as its outcome."""
+    """Publish the verdict of the parent's poll as the outcome of its copy."""
     if copy.circle is None or copy.circle.steward != peer.id:
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
     above = await asyncio.to_thread(queries.above, peer, copy)
     if above is None or above.verdict is None:
         raise ApiError("refused", N_("The wider circle has no result yet."))
-    close, totals = above.close.statement.key if above.close else None, above.count.totals
+    close = above.close.statement.key if above.close else None
+    totals = above.count.totals
     if above.poll.origin is not None and above.outcome is not None:
         close, totals = above.outcome.close, above.outcome.totals
     outcome = content.encode_outcome(copy.poll, above.verdict.choices, body)
@@ -289,7 +302,7 @@ def _is_indexed(peer: Peer, feeds: Sequence[FeedId]) -> bool:
 def _vote_of(
     peer: Peer, tally: Tally, request: api.AnswerPoll, last: SignedAnswer | None
 ) -> Vote | None:
-    """Return what a request says, or None for a withdrawal. Raises ApiError."""
+    """Return the vote of a request, or None for a withdrawal. Raises ApiError."""
     poll, refusal = tally.poll, queries.why_not_answer(tally, peer.id, now_ms())
     if request.contest:
         seat = tally.circle.seats.get(peer.id) if tally.circle else None
@@ -307,7 +320,8 @@ def _vote_of(
         return last.vote
     vote = _parse_vote(peer, tally, request)
     if poll.kind == SIGN_UP:
-        held, free = last.vote.choices if last and last.vote else (), queries.free_places(tally)
+        held = last.vote.choices if last and last.vote else ()
+        free = queries.free_places(tally)
         if full := [each for each in vote.choices if not free[each] and each not in held]:
             raise ApiError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
     for other in queries.copies_of(peer, poll) if poll.origin or tally.circle else ():
@@ -320,7 +334,8 @@ def _vote_of(
 
 def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     poll, now = tally.poll, now_ms()
-    choices, maybe = (parse_choices(poll, e, now) for e in (request.choices, request.maybe))
+    choices = parse_choices(poll, request.choices, now)
+    maybe = parse_choices(poll, request.maybe, now)
     companions = [feed for feed in parse_people(request.companions) if feed != peer.id]
     if poll.kind != DATE and (not choices or (len(choices) > 1 and poll.kind != SIGN_UP)):
         raise ApiError("usage", N_("Choose one of the options."))
@@ -337,4 +352,5 @@ def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     if people and not {*companions} <= {*voters}:
         raise ApiError("usage", N_("Name only people who can answer this question."))
     amount = parse_amount(request.amount, poll.unit) if poll.unit else 1
-    return Vote(choices, (*(e for e in maybe if e not in choices),), amount, (*companions,))
+    only_maybe = tuple(each for each in maybe if each not in choices)
+    return Vote(choices, only_maybe, amount, tuple(companions))

@@ -27,9 +27,13 @@ HEAD_START_MS = 3 * DAY_MS
 STALE_MS = 30 * DAY_MS
 """After this time, nothing is news, and a poll outside circles is no longer closed."""
 TALLIES_CACHED_MAX = 20_000
-ANSWER, CLOSE, PASS_DOWN, ACT = "answer", "close", "pass-down", "act"
-"""What a poll can ask of the owner."""
 LISTS = ("all", "waiting", "promises", "open", "closed", "board")
+
+# The duties that a poll can give the owner
+ANSWER = "answer"
+CLOSE = "close"
+PASS_DOWN = "pass-down"  # noqa: S105 (not a password)
+ACT = "act"
 
 
 async def open_tally(peer: Peer, key: str) -> Tally:
@@ -61,7 +65,7 @@ def tally_of(peer: Peer, key: str) -> Tally | None:
 
 
 def in_circle(peer: Peer, circle: Circle) -> list[Tally]:
-    """Return the polls that present and former members have asked in a circle."""
+    """Return the polls that present and former members have opened in a circle."""
     found = _filed_under(peer, [circle.id])
     return [each for each in found if each.poll.circle == circle.id and is_in_order(each)]
 
@@ -78,7 +82,7 @@ def _concerning_owner(peer: Peer) -> list[Tally]:
 
 
 def without_requests(peer: Peer) -> list[Tally]:
-    """Return ``concerning_owner`` without what unknown people ask outside the owner's places.
+    """Return the owner's polls, except those of strangers outside the owner's circles and groups.
 
     Anybody can name a circle as ``origin``, or list the owner as a member of their own circle.
     """
@@ -87,7 +91,8 @@ def without_requests(peer: Peer) -> list[Tally]:
 
 def _without_requests(peer: Peer) -> list[Tally]:
     places = {each.id for each in peer.circles.joined()}
-    groups, known = {info.id for info in peer.groups.all() if not info.is_left}, peer.known()
+    groups = {info.id for info in peer.groups.all() if not info.is_left}
+    known = peer.known()
 
     def is_wanted(tally: Tally) -> bool:
         poll, readers = tally.poll, tally.poll.statement.readers
@@ -122,14 +127,14 @@ def above(peer: Peer, copy: Tally) -> Tally | None:
 
 
 def is_in_order(tally: Tally) -> bool:
-    """Return whether a poll is outside circles, or somebody from its circle has asked it."""
+    """Return whether a poll is outside circles, or its asker is or was a member of its circle."""
     if tally.poll.circle is None:
         return True
     return tally.circle is not None and tally.poll.asker in tally.circle.ever_members
 
 
 def electors(tally: Tally) -> Sequence[FeedId]:
-    """Return who may answer, if that is a known set of people."""
+    """Return the members of a poll's circle or conversation; empty for any other poll."""
     if tally.electorate is not None:
         return tally.electorate.members
     return [each for each in tally.poll.statement.readers.split() if is_feed_id(each)]
@@ -157,7 +162,9 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
         return "delegate"
     if poll.kind == PLEDGE and tally.state != rules.INVALID:
         return None
-    return "closed" if tally.state != OPEN else "late" if is_overdue(poll, now_ms) else None
+    if tally.state != OPEN:
+        return "closed"
+    return "late" if is_overdue(poll, now_ms) else None
 
 
 def is_overdue(poll: Poll, now_ms: float) -> bool:
@@ -176,7 +183,7 @@ def is_open(tally: Tally, now_ms: float) -> bool:
 
 
 def acting(tally: Tally) -> list[SignedAnswer]:
-    """Return who takes part in a pledge at the step that is met, or would be so far."""
+    """Return the answers that take part in a pledge at the step that is met, or would be so far."""
     verdict = tally.verdict or (tally.latest.verdict if tally.state == OPEN else None)
     if verdict is None or verdict.name != MET or not verdict.choices:
         return []
@@ -196,7 +203,7 @@ def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
 
 
 def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
-    """Return what a poll asks of the owner."""
+    """Return the owner's duty in a poll: ``ANSWER``, ``CLOSE``, ``PASS_DOWN``, ``ACT`` or None."""
     poll, own = tally.poll, peer.id
     if poll.kind == TASK:
         return ACT if own in board.task_of(tally, now_ms).lapses_ms else None
@@ -222,7 +229,7 @@ def free_places(tally: Tally) -> list[int]:
 
 
 def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> list[Tally]:
-    """Return one of ``LISTS``, in its order."""
+    """Filter and sort polls for the list ``which``, one of ``LISTS``."""
     found = sorted(tallies, key=lambda each: -board.time_of(each.poll.statement))
     match which:
         case "waiting":

@@ -32,7 +32,7 @@ def name_of(circle: Circle | None) -> str:
 
 
 def role_of(circle: Circle, own: FeedId) -> str:
-    """Return what the owner is in a circle."""
+    """Return the owner's role in a circle."""
     if own not in circle.members:
         return "applicant" if circle.has_joined(own) else "outsider"
     if not circle.has_joined(own):
@@ -41,10 +41,15 @@ def role_of(circle: Circle, own: FeedId) -> str:
 
 
 def circle_summary(circle: Circle, own: FeedId) -> api.CircleSummary:
-    """Return a circle for a list."""
-    role, count = role_of(circle, own), len(circle.members)
+    """Return the summary of a circle."""
     return api.CircleSummary(
-        circle.id, name_of(circle), circle.group, circle.steward, count, role, circle.parent
+        id=circle.id,
+        name=name_of(circle),
+        group=circle.group,
+        steward=circle.steward,
+        member_count=len(circle.members),
+        role=role_of(circle, own),
+        parent=circle.parent,
     )
 
 
@@ -74,7 +79,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
 
 
 def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return who waits to be admitted, without people whom the owner blocks."""
+    """Return the applicants of a circle, except those that the owner blocks."""
     return [feed for feed in circle.applicants() if peer.relation(feed) != BLOCKS]
 
 
@@ -87,10 +92,10 @@ def seats_of(peer: Peer, circle: Circle) -> list[api.Seat]:
     """Return the seats of a circle."""
     return [
         api.Seat(
-            child,
-            seat_name(peer, circle, child),
-            [feed for feed, seat in circle.seats.items() if seat == child],
-            peer.circles.get(child) is not None,
+            circle=child,
+            name=seat_name(peer, circle, child),
+            delegates=[feed for feed, seat in circle.seats.items() if seat == child],
+            is_readable=peer.circles.get(child) is not None,
         )
         for child in dict.fromkeys(circle.seats.values())
     ]
@@ -111,7 +116,7 @@ def _applicant(peer: Peer, circle: Circle, feed: FeedId) -> api.Applicant:
 
 
 def _feed_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
-    """Name the feeds that cannot arrive."""
+    """Return notes about those feeds that a block or a size limit keeps from arriving."""
     relations, replication = peer.relations(), peer.replication
     notes = [
         Note("blocked", [feed for feed in feeds if relations.get(feed) == BLOCKS]),
@@ -134,8 +139,10 @@ def shown_ms(statement: Statement) -> float:
 
 
 def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
-    """Return a poll for a list."""
-    poll, totals, count = tally.poll, tally.count.totals, len(tally.poll.options)
+    """Return the summary of a poll."""
+    poll = tally.poll
+    totals = tally.count.totals
+    count = len(tally.poll.options)
     own = queries.own_answer(tally, peer.id)
     return api.PollSummary(
         id=poll.key,
@@ -149,11 +156,11 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         is_private=bool(poll.statement.readers),
         options=[
             api.Option(
-                label,
-                poll.numbers[index] if poll.numbers else None,
-                totals[index],
-                totals[count + index] if poll.kind == DATE else 0,
-                tally.latest.totals[index],
+                label=label,
+                number=poll.numbers[index] if poll.numbers else None,
+                total=totals[index],
+                maybe=totals[count + index] if poll.kind == DATE else 0,
+                latest=tally.latest.totals[index],
             )
             for index, label in enumerate(poll.options)
         ],
@@ -228,14 +235,15 @@ def _if_chosen(tally: Tally, own: FeedId) -> list[int | None]:
 
 
 def _said(answer: SignedAnswer) -> object:
-    """Return what makes two answers the same for the count, whatever their reasons."""
+    """Return a key that is equal for answers with the same author, guest and vote."""
     return answer.author, answer.guest.casefold(), answer.vote
 
 
 def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
     """Return the latest answers of members, and the counted ones that they have replaced."""
     poll, circle = tally.poll, tally.circle
-    counted, acting = {*map(_said, tally.count.answers)}, {*map(_said, queries.acting(tally))}
+    counted = {*map(_said, tally.count.answers)}
+    acting = {*map(_said, queries.acting(tally))}
     voters = {each.author for each in (*tally.count.answers, *tally.latest.answers)}
     voters |= set(queries.electors(tally))
     last = {(e.author, e.guest.casefold()): e for e in tally.messages.answers if e.author in voters}
@@ -301,14 +309,17 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         yield Note(tally.problem, closer)
     if close and not queries.is_overdue(poll, close.statement.claimed_ms + 1):
         is_top = tally.verdict == rules.Verdict(MET, (len(poll.options) - 1,))
-        yield from [] if is_top else [Note("early", closer)]
-    if poll.kind == SIGN_UP and any(map(int.__lt__, poll.numbers, tally.latest.totals)):
-        yield Note("overfull")
+        if not is_top:
+            yield Note("early", closer)
+    if poll.kind == SIGN_UP:
+        slots = zip(poll.numbers, tally.latest.totals, strict=True)
+        if any(total > needed for needed, total in slots):
+            yield Note("overfull")
     yield from _fork_notes(peer, tally.closer if close else None)
 
 
 def _late_notes(tally: Tally) -> Iterator[Note]:
-    """Report the answers that the count lacks, and whether they matter."""
+    """Yield notes about late and withdrawn answers, and whether they would change the verdict."""
     if tally.state == INVALID or tally.latest is tally.count:
         return
     counted, verdict = {*map(_said, tally.count.answers)}, tally.verdict
@@ -329,7 +340,7 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
 
 
 def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
-    """Say who sees the totals of a copy, and compare its report and its result."""
+    """Yield notes about a copy: who sees its totals, and whether its report and result are true."""
     poll, close = copy.poll, copy.close
     if poll.origin is None:
         return

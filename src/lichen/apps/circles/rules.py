@@ -35,19 +35,32 @@ from lichen.feed.circles import CONSENT, MEMBERS_MAX, TWO_THIRDS, Circle, Circle
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_msg_id
 
-OPEN, REPORTED, CHECKED, INVALID = "open", "reported", "checked", "invalid"
-PASSED, REJECTED, NO_QUORUM, CHOSEN, TIE, NOTHING, MET, NOT_MET = VERDICTS = (
-    *("passed", "rejected", "no-quorum"),
-    *("chosen", "tie", "nothing"),
-    *("met", "not-met"),
-)
-MALFORMED, NOT_AN_ANSWER, NOT_A_MEMBER, TWICE, WRONG_TOTALS = (
-    *("malformed", "not-an-answer", "not-a-member"),
-    *("twice", "wrong-totals"),
-)
-"""Why a close is invalid."""
+# The states of a poll
+OPEN = "open"
+REPORTED = "reported"
+CHECKED = "checked"
+INVALID = "invalid"
+
+# Verdicts
+PASSED = "passed"
+REJECTED = "rejected"
+NO_QUORUM = "no-quorum"
+CHOSEN = "chosen"
+TIE = "tie"
+NOTHING = "nothing"
+MET = "met"
+NOT_MET = "not-met"
+VERDICTS: Final = (PASSED, REJECTED, NO_QUORUM, CHOSEN, TIE, NOTHING, MET, NOT_MET)
+
+# Why a close is invalid
+MALFORMED = "malformed"
+NOT_AN_ANSWER = "not-an-answer"
+NOT_A_MEMBER = "not-a-member"
+TWICE = "twice"
+WRONG_TOTALS = "wrong-totals"
+
 COUNTED_MAX: Final = MEMBERS_MAX
-"""The answers that one close lists."""
+"""The most answers that one close lists."""
 _NEVER: Final = STEPS_MAX
 """The step of somebody who has not pledged: above all others."""
 
@@ -110,7 +123,7 @@ def latest_answers(
 
 
 def voter_of(poll: Poll, electorate: CircleState | None, feed: FeedId) -> str | None:
-    """Return for whom somebody answers: themselves, or their seat. None for a non-member."""
+    """Return the voter that a feed stands for: itself or its seat. None for a non-member."""
     if electorate is None:
         return None if poll.circle else feed
     if feed not in electorate.members:
@@ -197,7 +210,7 @@ def pledgers(answers: Sequence[SignedAnswer], step: int) -> list[SignedAnswer]:
 def verdict_of(
     poll: Poll, electorate: CircleState | None, totals: Sequence[int], turnout: int
 ) -> Verdict | None:
-    """Return what some totals decide; None for a kind without a verdict, and for a copy."""
+    """Return the verdict for these totals; None for a sign-up, a task and a passed-down copy."""
     if poll.kind in (SIGN_UP, TASK) or poll.origin is not None:
         return None
     if poll.kind == PROPOSAL:
@@ -356,7 +369,10 @@ def _fits(poll: Poll, outcome: Outcome) -> bool:
 
 
 def _voter(poll: Poll, electorate: CircleState | None, answer: SignedAnswer) -> Hashable:
-    """Return whose answer this is; None if it cannot count. Only a seat reports, and only that."""
+    """Return the voter and the guest of an answer; None if it cannot count.
+
+    If the poll counts people, a seat must report the totals of its circle. Nobody else may report.
+    """
     voter = voter_of(poll, electorate, answer.author)
     report = answer.vote and answer.vote.report
     must_report = poll.counts_people and voter != answer.author

@@ -28,7 +28,7 @@ def version_of(peer: Peer) -> object:
 
 
 def contacts_of(peer: Peer) -> object:
-    """Return a value that changes with whom the owner knows, or has written to."""
+    """Return a value that changes with the owner's known people and private messages."""
     return peer.known(), peer.private.changes()
 
 
@@ -59,7 +59,7 @@ def reused(peer: Peer, read: Callable[..., Found], more: object = None, *args: f
 
 
 async def _awaited(peer: Peer, read: Callable[..., Found], more: object, *args: float) -> Found:
-    """Return the same as ``reused``, from a thread unless the result is known."""
+    """Call ``reused`` in a thread, unless its result is cached."""
     known = peer.shared(_results).get(read)
     if known is not None and known[0] == _basis(peer, more):
         return cast("Found", known[1])

@@ -11,7 +11,7 @@ from lichen.feed.message import FeedId
 from lichen.words import N_, N_many, Phrase, Words, moment_at
 
 NAMES_MAX = 8
-"""The people that one sentence names."""
+"""The most people that one sentence names."""
 KIND_NAMES = {
     PROPOSAL: N_("Proposal"),
     CHOICE: N_("Choice"),
@@ -65,7 +65,7 @@ _VERDICTS = {
 
 
 def caution(note: api.Note) -> Phrase:
-    """Return why a closer should think twice, without names."""
+    """Return the sentence for a reason not to close a poll yet. It names nobody."""
     if note.code == "unheard":
         return N_("No news from {some} of {all}.", some=len(note.people), all=note.count)
     if note.code == "closer-blocks":
@@ -98,11 +98,11 @@ class Wording:
         return self._say(KIND_NAMES[kind])
 
     def role(self, role: str) -> str:
-        """Return what the owner is in a circle."""
+        """Return the sentence for the owner's role in a circle."""
         return self._say(ROLES[role])
 
     def duty(self, duty: str) -> str:
-        """Return what a poll asks of the owner."""
+        """Return the label of the owner's duty in a poll."""
         return self._say(DUTIES[duty])
 
     def refusal(self, code: str) -> str:
@@ -114,10 +114,11 @@ class Wording:
         return poll.title or self._say(KIND_NAMES[poll.kind])
 
     def rule(self, applied: Sequence[str], quorum: int) -> str:
-        """Return what a proposal needs."""
+        """Describe the rules and the quorum that a proposal must meet."""
         strict = [each for each in applied if each != MAJORITY] or [MAJORITY]
         parts = [RULE_NAMES[each] for each in strict]
-        parts += [N_("At least {share}% of the members answer", share=quorum)] if quorum else []
+        if quorum:
+            parts.append(N_("At least {share}% of the members answer", share=quorum))
         return "; ".join(map(self._say, parts))
 
     # Options and answers
@@ -182,7 +183,7 @@ class Wording:
         )
 
     def answer(self, poll: api.PollSummary, row: api.AnswerRow) -> str:
-        """Return what an answer says."""
+        """Describe an answer in one line."""
         if row.is_withdrawn:
             return self._say(N_("Withdrawn"))
         if row.report is not None:
@@ -191,12 +192,11 @@ class Wording:
             parts = [
                 self.amount(poll, row.amount) if row.amount else "",
                 self._say(N_("if it reaches {step}", step=self.options(poll, row.choices))),
-                (
-                    row.companions
-                    and self._say(N_("only with {people}", people=self.people(row.companions)))
-                )
-                or "",
             ]
+            if row.companions:
+                parts.append(
+                    self._say(N_("only with {people}", people=self.people(row.companions)))
+                )
         else:
             maybe = N_("if need be: {dates}", dates=self.options(poll, row.maybe))
             parts = [self.options(poll, row.choices), self._say(maybe) if row.maybe else ""]
@@ -207,14 +207,13 @@ class Wording:
     def verdict(self, poll: api.PollSummary, verdict: rules.Verdict) -> str:
         """Return a verdict in a few words."""
         named = self.options(poll, verdict.choices)
-        return self._say(
-            {
-                rules.CHOSEN: N_("Chosen: {option}", option=named),
-                rules.TIE: N_("A tie: {options}", options=named),
-                rules.MET: N_("Met at {step}", step=named),
-                **_VERDICTS,
-            }[verdict.name]
-        )
+        phrases = {
+            rules.CHOSEN: N_("Chosen: {option}", option=named),
+            rules.TIE: N_("A tie: {options}", options=named),
+            rules.MET: N_("Met at {step}", step=named),
+            **_VERDICTS,
+        }
+        return self._say(phrases[verdict.name])
 
     def status(self, poll: api.PollSummary, now_ms: float) -> str:
         """Return the state of a poll in one line."""
@@ -231,12 +230,9 @@ class Wording:
         if poll.deadline_ms is None:
             return self._say(N_("Open, without a deadline"))
         when = self._words.moment(poll.deadline_ms / 1000)
-        is_over = poll.deadline_ms < now_ms
-        return self._say(
-            N_("The deadline was {time}", time=when)
-            if is_over
-            else N_("Open until {time}", time=when)
-        )
+        if poll.deadline_ms < now_ms:
+            return self._say(N_("The deadline was {time}", time=when))
+        return self._say(N_("Open until {time}", time=when))
 
     def task(self, task: board.Task, now_ms: float) -> str:
         """Return who has a task, or how many want it done."""
@@ -299,23 +295,22 @@ class Wording:
         people, name = self.people(row.people), self.circle(row.text)
         rule, _, quorum = row.text.partition(" ")
         needs = self.rule([rule], int(quorum)) if row.event == "rule" else ""
-        return self._say(
-            {
-                "founded": N_("{people} founded the circle.", people=people),
-                "admitted": N_("Admitted: {people}", people=people),
-                "left": N_("Left: {people}", people=people),
-                "removed": N_("Removed: {people}", people=people),
-                "declined": N_("Not admitted: {people}", people=people),
-                "steward": N_("{people} became the steward.", people=people),
-                "name": N_("The circle is called “{name}”.", name=row.text),
-                "rule": N_("A proposal passes if: {rule}", rule=needs),
-                "seated": N_("Delegate of {name}: {people}", name=name, people=people),
-                "unseated": N_("No longer a delegate: {people}", people=people),
-                "parent": N_("The circle is part of {name}.", name=name),
-                "no-parent": N_("The circle is no longer part of another."),
-                "closed": N_("A question was closed that is not here."),
-            }[row.event]
-        )
+        sentences = {
+            "founded": N_("{people} founded the circle.", people=people),
+            "admitted": N_("Admitted: {people}", people=people),
+            "left": N_("Left: {people}", people=people),
+            "removed": N_("Removed: {people}", people=people),
+            "declined": N_("Not admitted: {people}", people=people),
+            "steward": N_("{people} became the steward.", people=people),
+            "name": N_("The circle is called “{name}”.", name=row.text),
+            "rule": N_("A proposal passes if: {rule}", rule=needs),
+            "seated": N_("Delegate of {name}: {people}", name=name, people=people),
+            "unseated": N_("No longer a delegate: {people}", people=people),
+            "parent": N_("The circle is part of {name}.", name=name),
+            "no-parent": N_("The circle is no longer part of another."),
+            "closed": N_("A question was closed that is not here."),
+        }
+        return self._say(sentences[row.event])
 
 
 def _notes(who: str, n: int) -> dict[str, Phrase]:

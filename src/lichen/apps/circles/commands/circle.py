@@ -24,7 +24,7 @@ from lichen.apps.circles.commands.dialogue import (
     wording_for,
 )
 from lichen.apps.circles.wording import ROLES, Wording
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, Json
 from lichen.sdk.cli import (
     WORDS,
     Exit,
@@ -97,12 +97,7 @@ async def show_command(session: Session, circle: str) -> None:
     })  # fmt: skip
     lines += [WORDS.translate(ROLES[one.role]), *map(say.note, one.notes)]
     seats = [f"{_label(say, e.name, e.circle)}: {say.people(e.delegates)}" for e in one.seats]
-    asking = [
-        say.people([each.feed])
-        + (f" · {_label(say, each.seat_name, each.seat)}" * bool(each.seat))
-        + f" · {_('request')}" * each.is_request
-        for each in one.applicants
-    ]
+    asking = [_applicant(say, each) for each in one.applicants]
     moves = [
         f"{_label(say, e.old.name, e.old.id)} → {_label(say, e.new.name, e.new.id)}: {say.move(e)}"
         for e in one.moves
@@ -133,10 +128,14 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
         from lichen.apps.circles.minutes import encode_csv  # noqa: PLC0415 (not for --help)
 
         text = "".join(encode_csv(rows, WORDS, say, now_ms()))
-        out.line_of_json({"csv": text}) if out.is_json else out.document(text)
+        if out.is_json:
+            out.line_of_json({"csv": text})
+        else:
+            out.document(text)
         return
     for row in rows:
-        when, key = out.style(local_time(row.at_ms), "dim"), row.poll.id if row.poll else ""
+        when = out.style(local_time(row.at_ms), "dim")
+        key = row.poll.id if row.poll else ""
         out.value(row, f"{when}  {safe_line(say.minutes(row, now_ms()))}  {short_id(key)}".rstrip())
 
 
@@ -166,7 +165,14 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
 @rule_option
 @quorum_option
 async def new_command(
-    session: Session, group: str | None, people: Sequence[str], **details: Any
+    session: Session,
+    name: str,
+    private: bool,
+    group: str | None,
+    continues: str | None,
+    people: Sequence[str],
+    rule: str | None,
+    quorum: int | None,
 ) -> None:
     """Found a circle and print its id. You are its steward.
 
@@ -174,12 +180,22 @@ async def new_command(
     read the members, questions and answers of a public circle.
     """
     async with session.client() as client:
-        place, feeds = await resolve_group(client, group), await resolve_people(client, people)
-        if details["continues"] is not None:  # an empty name must not give a public circle
-            details["continues"] = (await api.GetCircle(details["continues"]).call(client)).id
+        place = await resolve_group(client, group)
+        feeds = await resolve_people(client, people)
+        if continues is not None:  # an empty name must not give a public circle
+            continues = (await api.GetCircle(continues).call(client)).id
         if place and feeds:
             _warn_of_history(session.out, is_sure=False)
-        await _publish(session, client, api.Create(group=place, people=feeds, **details))
+        request = api.Create(
+            name=name,
+            private=private,
+            group=place,
+            people=feeds,
+            continues=continues,
+            rule=rule,
+            quorum=quorum,
+        )
+        await _publish(session, client, request)
 
 
 @command("change", examples=('lichen circle change mill --name "Mill Road"',), exits=PUBLISHES)
@@ -187,10 +203,12 @@ async def new_command(
 @click.option("--name", metavar="TEXT", help=_("The new name."))
 @rule_option
 @quorum_option
-async def change_command(session: Session, **details: Any) -> None:
+async def change_command(
+    session: Session, circle: str, name: str | None, rule: str | None, quorum: int | None
+) -> None:
     """Change the name or the rules of a circle, as its steward."""
     async with session.client() as client:
-        await _publish(session, client, api.Change(**details))
+        await _publish(session, client, api.Change(circle, name, rule, quorum))
 
 
 @command(
@@ -272,7 +290,8 @@ async def unseat_command(session: Session, circle: str, people: Sequence[str]) -
 async def hand_over_command(session: Session, circle: str, who: str) -> None:
     """Make another member the steward. Only they can hand the circle back."""
     async with session.client() as client:
-        await _publish(session, client, api.HandOver(circle, *await resolve_people(client, [who])))
+        (heir,) = await resolve_people(client, [who])
+        await _publish(session, client, api.HandOver(circle, heir))
 
 
 @command(
@@ -291,7 +310,13 @@ async def hand_over_command(session: Session, circle: str, who: str) -> None:
 @click.option("--local", is_flag=True, help=_("Meet on the local network."))
 @click.option("--address", default="", metavar="HOST:PORT", help=_("Meet at your public address."))
 async def invite_command(
-    session: Session, circle: str, people: Sequence[str], share_history: bool, **place: Any
+    session: Session,
+    circle: str,
+    people: Sequence[str],
+    share_history: bool,
+    room: str,
+    local: bool,
+    address: str,
 ) -> None:
     """Send people the key of a private circle; without WHO, make a link to any circle.
 
@@ -300,14 +325,21 @@ async def invite_command(
     """
     out = session.out
     async with session.client() as client:
-        one, feeds = await api.GetCircle(circle).call(client), await resolve_people(client, people)
+        one = await api.GetCircle(circle).call(client)
+        feeds = await resolve_people(client, people)
         if one.group and (feeds or share_history or out.can_ask()):
             _warn_of_history(out, is_sure=share_history)
             share_history = True
         if feeds:
             report(out, await api.Invite(one.id, feeds).call(client), _INVITED)
             return
-        asked = {"circle": one.id, "shareHistory": share_history, **place}
+        asked: Json = {
+            "circle": one.id,
+            "shareHistory": share_history,
+            "room": room,
+            "local": local,
+            "address": address,
+        }
         made: Any = await client.call("invite.friend", asked)
     out.value(made, made["short_link"] or made["link"])
     words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
@@ -352,6 +384,15 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         suggest(out, one.id, "poll list --circle ID")
 
 
+def _applicant(say: Wording, applicant: api.Applicant) -> str:
+    parts = [say.people([applicant.feed])]
+    if applicant.seat:
+        parts.append(_label(say, applicant.seat_name, applicant.seat))
+    if applicant.is_request:
+        parts.append(_("request"))
+    return " · ".join(parts)
+
+
 def _label(say: Wording, name: str, key: str | None) -> str:
     return f"{safe_line(say.circle(name))} ({short_id(key or '')})"
 
@@ -371,7 +412,16 @@ circle_command = command_group(
         "Circles: people who decide and act together, in public or in private. CIRCLE is a name "
         "or an id, or the beginning of either."
     ),
-    *(list_command, show_command, minutes_command, new_command, change_command),
-    *(join_command, leave_command, admit_command, remove_command, unseat_command),
-    *(hand_over_command, invite_command),
+    list_command,
+    show_command,
+    minutes_command,
+    new_command,
+    change_command,
+    join_command,
+    leave_command,
+    admit_command,
+    remove_command,
+    unseat_command,
+    hand_over_command,
+    invite_command,
 )

@@ -9,14 +9,17 @@ def circle_line(content: Content, _author: str, names: NameLookup) -> str:
     """Describe the founding of a circle, or an entry of its minutes."""
     if "after" not in content:
         return f"{_('founds a circle')}\n{_text(content, 'name')}".strip()
+    removed = _("Left: {people}") if content.get("left") else _("Removed: {people}")
     people = {
         _("Admitted: {people}"): feeds_in(content.get("add")),
-        _("Left: {people}") if content.get("left") else _("Removed: {people}"): feeds_in(
-            content.get("remove")
-        ),
+        removed: feeds_in(content.get("remove")),
         _("{people} became the steward."): feeds_in([content.get("steward")]),
     }
-    changes = [k.format(people=", ".join(map(names.name, v))) for k, v in people.items() if v]
+    changes = [
+        sentence.format(people=", ".join(map(names.name, feeds)))
+        for sentence, feeds in people.items()
+        if feeds
+    ]
     return "\n".join([_about(_("changes the circle {id}"), content, "circle"), *changes])
 
 

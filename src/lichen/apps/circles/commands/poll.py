@@ -1,7 +1,7 @@
 """The ``lichen poll`` commands."""
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -25,6 +25,7 @@ from lichen.apps.circles.commands.dialogue import (
 from lichen.apps.circles.content import CHOICE, DATE, KINDS, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.input import is_numbered
 from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, KIND_NAMES, Wording
+from lichen.feed.circles import MAJORITY
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.cli import (
     MESSAGE,
@@ -113,11 +114,10 @@ async def show_command(session: Session, key: str) -> None:
         say = await wording_for(client, poll)
         await warn_if_incomplete(out, client)
     lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, _place(poll)]
-    lines += facts({
-        _("Asked by"): say.people([poll.asker]),
-        _("A proposal passes if"): say.rule(poll.rules, poll.quorum) * (poll.kind == PROPOSAL),
-    })  # fmt: skip
-    lines += ["", _quoted(poll.body), ""] if poll.body.strip() else []
+    rule = say.rule(poll.rules, poll.quorum) if poll.kind == PROPOSAL else ""
+    lines += facts({_("Asked by"): say.people([poll.asker]), _("A proposal passes if"): rule})
+    if poll.body.strip():
+        lines += ["", _quoted(poll.body), ""]
     lines += [safe_line(each) for each in _state(say, poll) if each]
     lines += section(out, _("Options"), _options(say, poll))
     lines += section(out, _("Answers"), _answers(say, poll))
@@ -173,36 +173,65 @@ async def show_command(session: Session, key: str) -> None:
 )
 @_yes
 @encoding_option
-async def new_command(session: Session, encoding: str | None, yes: bool, **given: Any) -> None:
+async def new_command(
+    session: Session,
+    kind: str,
+    title: str,
+    circle: str | None,
+    group: str | None,
+    to: Sequence[str],
+    body: str,
+    option: Sequence[str],
+    date: Sequence[str],
+    slot: Sequence[str],
+    steps: Sequence[str],
+    unit: str,
+    until: str,
+    zone: str | None,
+    rule: str | None,
+    quorum: int | None,
+    count_people: bool,
+    yes: bool,
+    encoding: str | None,
+) -> None:
     """Ask a question and print its id. By default it is open for a week.
 
     It has the readers of its circle, group or conversation. Without --circle, --group or --to, it
     is public. Answers are signed, and not secret. Repeat --option, --date or --slot for each.
     """
-    kind = given["kind"]
     fitting = {
-        "--unit": not given["unit"] or kind == PLEDGE,
-        "--pass": not given["rule"] or kind == PROPOSAL,
-        "--quorum": not given["quorum"] or kind == PROPOSAL,
-        "--until": not given["until"] or kind != TASK,
+        "--unit": not unit or kind == PLEDGE,
+        "--pass": not rule or kind == PROPOSAL,
+        "--quorum": not quorum or kind == PROPOSAL,
+        "--until": not until or kind != TASK,
     }
     if unfit := [flag for flag, fits in fitting.items() if not fits]:
         raise usage_error(_("This kind of question takes no {option}.").format(option=unfit[0]))
-    options = [each for name in ("option", "date", "slot", "steps") for each in given.pop(name)]
+    options = [*option, *date, *slot, *steps]
     flag = {CHOICE: "--option", DATE: "--date", SIGN_UP: "--slot", PLEDGE: "--steps"}.get(kind)
     if flag and not options:
         raise usage_error(_("This kind of question needs {option}.").format(option=flag))
-    request = api.Ask(options=options, **{k: v for k, v in given.items() if v is not None})
-    request.body = read_stdin(encoding) if request.body == "-" else request.body
-    # A running peer may have been started with another TZ.
-    request.zone = request.zone or local_zone(is_needed=True).name
+    request = api.Ask(
+        kind=kind,
+        title=title,
+        body=read_stdin(encoding) if body == "-" else body,
+        options=options,
+        until=until,
+        # A running peer may have been started with another TZ.
+        zone=zone or local_zone(is_needed=True).name,
+        unit=unit,
+        rule=rule or MAJORITY,
+        quorum=quorum or 0,
+        count_people=count_people,
+    )
     async with session.client() as client:
-        request.to = await resolve_people(client, request.to)
-        request.group = await resolve_group(client, request.group)
+        request.to = await resolve_people(client, to)
+        request.group = await resolve_group(client, group)
         is_private = bool(request.to or request.group)
-        if request.circle is not None:
-            circle = await api.GetCircle(request.circle).call(client)
-            request.circle, is_private = circle.id, is_private or bool(circle.group)
+        if circle is not None:
+            place = await api.GetCircle(circle).call(client)
+            request.circle = place.id
+            is_private = is_private or bool(place.group)
         if not is_private:
             _warn_of_public(session.out, asks=not yes)
         await _ask(session, client, request)
@@ -232,31 +261,52 @@ async def new_command(session: Session, encoding: str | None, yes: bool, **given
 @click.option("--done", is_flag=True, help=_("Mark your part of a pledge, or a task, as done."))
 @click.option("--contest", is_flag=True, help=_("Contest the totals reported for your seat."))
 @_yes
-async def answer_command(session: Session, key: str, none: bool, yes: bool, **given: Any) -> None:
+async def answer_command(
+    session: Session,
+    key: str,
+    choices: Sequence[str],
+    maybe: Sequence[str],
+    none: bool,
+    amount: str,
+    companions: Sequence[str],
+    guest: str,
+    reason: str,
+    withdraw: bool,
+    done: bool,
+    contest: bool,
+    yes: bool,
+) -> None:
     """Answer a question. This replaces your earlier answer.
 
     OPTION is a number from lichen poll show, a text or its beginning, or a date. For a pledge it is
     the lowest step at which you will act. Whoever can read the question can read your answer: if
     the question is public, everybody.
     """
-    out, request = session.out, api.AnswerPoll(key, **given)
-    ways = [request.choices or request.maybe, none, request.withdraw, request.done, request.contest]
-    if sum(map(bool, ways)) != 1:
+    out = session.out
+    ways = [bool(choices or maybe), none, withdraw, done, contest]
+    if ways.count(True) != 1:
         words = _("Give either options, or one of --none, --withdraw, --done and --contest.")
         raise usage_error(words, _("The options: lichen poll show ID"))
     async with session.client() as client:
         poll = await _get(client, key)
-        request.id, request.companions = poll.id, await resolve_people(client, request.companions)
-        request.choices, request.maybe = (
-            _chosen(poll, request.choices),
-            _chosen(poll, request.maybe),
+        request = api.AnswerPoll(
+            id=poll.id,
+            choices=_chosen(poll, choices),
+            maybe=_chosen(poll, maybe),
+            amount=amount,
+            companions=await resolve_people(client, companions),
+            guest=guest,
+            reason=reason,
+            withdraw=withdraw,
+            done=done,
+            contest=contest,
         )
-        if request.done and poll.kind == TASK:
+        if done and poll.kind == TASK:
             request.choices, request.done = ["done"], False
-        if not (poll.is_private or poll.cannot_answer or request.withdraw):
-            if request.guest and poll.kind == SIGN_UP:
+        if not (poll.is_private or poll.cannot_answer or withdraw):
+            if guest and poll.kind == SIGN_UP:
                 out.alert(_("The name of your guest will be public, and cannot be taken back."))
-            _warn_of_public(out, asks=bool(request.guest or request.reason) and not yes)
+            _warn_of_public(out, asks=bool(guest or reason) and not yes)
         await _publish(session, client, request)
 
 
@@ -343,7 +393,7 @@ async def _get(client: "Client", typed: str) -> api.PollDetails:
 
 
 def _chosen(poll: api.PollDetails, typed: Sequence[int | str]) -> list[int | str]:
-    """Replace what is the label of an option in the terminal's language by its index."""
+    """Replace translated labels of options by their indexes. The peer parses everything else."""
     say = Wording(WORDS, short_id)
     labels = [safe_line(say.option(poll, index)).casefold() for index in range(len(poll.options))]
     words = [safe_line(str(each)).casefold() for each in typed]
@@ -359,7 +409,7 @@ def _warn_of_public(out: Output, *, asks: bool) -> None:
 
 
 async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRequest) -> None:
-    """Ask a poll, and print how it was read."""
+    """Open a poll, and print its readers, deadline and options as the peer has parsed them."""
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
@@ -404,12 +454,12 @@ def _state(say: Wording, poll: api.PollDetails) -> list[str]:
 def _options(say: Wording, poll: api.PollDetails) -> Iterator[str]:
     has_numbers = is_numbered(poll.kind, [each.label for each in poll.options])
     for index, option in enumerate(poll.options):
-        line = (
-            f"{index + 1}. " * has_numbers + f"{say.option(poll, index)}: {say.total(poll, index)}"
-        )
-        now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
-        has_changed = poll.kind == PLEDGE and option.latest != option.total
-        yield _joined(line, _("now {total}").format(total=now) * has_changed)
+        number = f"{index + 1}. " if has_numbers else ""
+        parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}"]
+        if poll.kind == PLEDGE and option.latest != option.total:
+            now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
+            parts.append(_("now {total}").format(total=now))
+        yield _joined(*parts)
 
 
 def _answer(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
@@ -443,7 +493,8 @@ def _next_commands(poll: api.PollDetails) -> list[str]:
     if poll.duty == "act":
         return ["poll answer ID --done"]
     if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
-        return [f"poll answer ID {_ANSWER_WORDS[poll.kind]}" + " --amount NUMBER" * bool(poll.unit)]
+        amount = " --amount NUMBER" if poll.unit else ""
+        return [f"poll answer ID {_ANSWER_WORDS[poll.kind]}{amount}"]
     if poll.cannot_answer == "not-a-member":
         return [f"circle join {(poll.circle or '')[:9]}"]
     return ["poll again ID"] if poll.state == rules.INVALID else []
@@ -452,6 +503,12 @@ def _next_commands(poll: api.PollDetails) -> list[str]:
 poll_command = command_group(
     "poll",
     _("Questions: proposals, choices, dates, pledges, sign-ups and tasks."),
-    *(list_command, show_command, new_command, answer_command),
-    *(close_command, outcome_command, again_command, pass_down_command),
+    list_command,
+    show_command,
+    new_command,
+    answer_command,
+    close_command,
+    outcome_command,
+    again_command,
+    pass_down_command,
 )

@@ -17,7 +17,7 @@ PLACES = ("circle", "group", "conversation")
 
 
 async def ask(visit: Visit) -> Answer:
-    """Show the kinds or the form of one, or publish the form. An error shows it again."""
+    """Show the choice of kinds or the form, or publish the poll. An error shows the form again."""
     peer, error = visit.peer, None
     typed = dict(visit.form) or await _initial(visit)
     circle = await peer.circles.find(typed["circle"]) if typed.get("circle") else None
@@ -62,7 +62,7 @@ def _request(form: Mapping[str, str]) -> api.Ask:
 
 
 async def _initial(visit: Visit) -> dict[str, str]:
-    """Return the fields that a link asks for: a circle, a kind, or a poll to copy."""
+    """Return the initial fields from the query, which names a circle, a kind, or a poll to copy."""
     circle, again = (message_in(visit.query.get(name, "")) for name in ("circle", "again"))
     typed = {"kind": visit.query.get("kind", ""), "circle": circle or ""}
     if again is None:

@@ -27,11 +27,14 @@ FACES_MAX = 12
 
 async def show(visit: Visit) -> Answer:
     """Show a circle with its polls, its board, and the sections of other apps."""
-    peer, version, circle = visit.peer, await begin(visit), await circle_at(visit)
+    peer = visit.peer
+    version = await begin(visit)
+    circle = await circle_at(visit)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
     mark_read(peer, circle.minutes[0].statement)
     parts = await circle_parts(visit, circle)
+    places = ["circle", "private circle"] if circle.group else ["circle"]
     data = {
         "version": version,
         "circle": circle,
@@ -40,7 +43,7 @@ async def show(visit: Visit) -> Answer:
         "nesting": await asyncio.to_thread(nest, peer, [circle]),
         "parts": parts,
         "is_invited": "invited" in visit.query,
-        "composers": peer.composers("circle", *(["private circle"] if circle.group else [])),
+        "composers": peer.composers(*places),
     }
     people = [*_named(details), *circle.members[:FACES_MAX], *faces_in(parts)]
     people += people_in(poll for each in lists.values() for poll in each)
@@ -49,7 +52,9 @@ async def show(visit: Visit) -> Answer:
 
 async def show_minutes(visit: Visit) -> Answer:
     """Show the requests to join, the members, and a page of changes and decisions."""
-    peer, version, circle = visit.peer, await begin(visit), await circle_at(visit)
+    peer = visit.peer
+    version = await begin(visit)
+    circle = await circle_at(visit)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     rows = await asyncio.to_thread(minutes.rows_of, peer, circle, visit.now * 1000)
     end = min(query_number(visit, "before") or len(rows), len(rows))
@@ -61,7 +66,9 @@ async def show_minutes(visit: Visit) -> Answer:
 
 async def download_minutes(visit: Visit) -> Answer:
     """Send the minutes as CSV. A file is passed on, so it has no private names."""
-    peer, now_ms, circle = visit.peer, visit.now * 1000, await circle_at(visit)
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    circle = await circle_at(visit)
     await folded(peer)
     rows = await asyncio.to_thread(minutes.rows_of, peer, circle, now_ms)
     wording = wording_of(visit, await peer.faces(_authors(rows)), is_public=True)

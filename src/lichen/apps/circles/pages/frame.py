@@ -13,7 +13,7 @@ from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
 
 async def begin(visit: Visit) -> str:
-    """Wait for the newest messages, and return the version of what is then read."""
+    """Wait for the newest messages, and return the current version of circles and polls."""
     await folded(visit.peer)
     return digest_of(version_of(visit.peer))
 
@@ -30,7 +30,7 @@ async def circle_at(visit: Visit) -> Circle:
 
 
 def subject_of(peer: Peer, key: MsgId, member: str) -> MsgId:
-    """Return the id in a member of a message, or else the message's own."""
+    """Return the circle or poll that a message links in ``member``; without a link, ``key``."""
     stored = peer.log.get(key)
     content = content_of(stored) if stored else None
     if isinstance(content, str) and (opened := peer.private.get(key)):
@@ -47,7 +47,7 @@ async def shown(
     people: Iterable[FeedId] = (),
     status: int = 200,
 ) -> Shown:
-    """Return a page that can name these people; its template gets ``say``, a ``Wording``."""
+    """Return a page whose template also gets these people's ``faces``, and a Wording as ``say``."""
     details = data.get("details")
     applicants = details.applicants if isinstance(details, api.CircleDetails) else ()
     faces = await visit.peer.faces(people, unpictured={e.feed for e in applicants if e.is_request})
@@ -57,11 +57,13 @@ async def shown(
 
 
 def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = False) -> Wording:
-    """Return the sentences with these names; with ``is_public``, without private names."""
+    """Return a wording that uses these names; with ``is_public``, without private names."""
 
     def name(feed: FeedId) -> str:
         face = faces.get(feed)
-        known = None if face is None else face.public_name if is_public else face.name
+        known = None
+        if face is not None:
+            known = face.public_name if is_public else face.name
         return known or f"{feed[:9]}…"
 
     return Wording(visit.words, name)
@@ -81,13 +83,16 @@ def percent_in(form: Mapping[str, str]) -> int:
 
 
 def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
-    """Yield whom a list of polls names."""
+    """Yield the feeds that these polls mention."""
     for poll in polls:
-        yield from (poll.asker, *(poll.task.by if poll.task else ()))
+        yield poll.asker
+        if poll.task:
+            yield from poll.task.by
 
 
 def faces_in(parts: Iterable[Shown]) -> Iterator[FeedId]:
-    """Yield whom the sections of other apps name."""
+    """Yield the feeds that the sections of other apps mention."""
     for part in parts:
         faces = part.data.get("faces")
-        yield from faces if isinstance(faces, Mapping) else ()
+        if isinstance(faces, Mapping):
+            yield from faces

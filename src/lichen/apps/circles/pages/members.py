@@ -11,7 +11,7 @@ from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_at, message_in
 from lichen.words import N_
 
 PEOPLE_MAX = 500
-"""The people that a form offers."""
+"""The most people that a form offers."""
 
 
 async def create(visit: Visit) -> Answer:
@@ -43,7 +43,9 @@ async def create(visit: Visit) -> Answer:
 
 async def act(visit: Visit) -> Answer:
     """Perform the action of a form about a circle."""
-    peer, form, key = visit.peer, visit.form, (await circle_at(visit)).id
+    peer = visit.peer
+    form = visit.form
+    key = (await circle_at(visit)).id
     people: list[str] = [*chosen_in(form)]
     page = "/minutes"
     match form.get("act"):
@@ -76,7 +78,8 @@ async def act(visit: Visit) -> Answer:
 
 async def show_settings(visit: Visit) -> Answer:
     """Show the name and rules, and the forms to take a seat, to continue and to leave."""
-    peer, circle = visit.peer, await circle_at(visit)
+    peer = visit.peer
+    circle = await circle_at(visit)
     joined = await asyncio.to_thread(peer.circles.joined)
     children = [
         results.circle_summary(each, peer.id)
@@ -93,7 +96,8 @@ async def show_settings(visit: Visit) -> Answer:
 
 async def show_invite(visit: Visit) -> Answer:
     """Show how to invite people: with a link, or by sending the key of a private circle."""
-    peer, circle = visit.peer, await circle_at(visit)
+    peer = visit.peer
+    circle = await circle_at(visit)
 
     def read() -> list[FeedId]:
         if circle.group is None:
@@ -109,7 +113,8 @@ async def show_invite(visit: Visit) -> Answer:
 
 async def show_member(visit: Visit) -> Answer:
     """Explain what handing over to a member and removing one mean, with a button for each."""
-    circle, feed = await circle_at(visit), feed_at(visit)
+    circle = await circle_at(visit)
+    feed = feed_at(visit)
     if feed not in circle.members:
         return Moved(f"{circle_path(circle.id)}/minutes")
     data = {

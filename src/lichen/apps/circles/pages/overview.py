@@ -13,12 +13,14 @@ from lichen.sdk.web import Answer, Visit, circle_parts, query_number
 
 PAGE_ROWS = 50
 OTHERS_MAX = 20
-"""The circles that are suggested."""
+"""The most circles that are suggested."""
 
 
 async def show(visit: Visit) -> Answer:
     """Show what waits, the owner's promises and circles, and circles to join."""
-    peer, now_ms, version = visit.peer, visit.now * 1000, await begin(visit)
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    version = await begin(visit)
 
     def read() -> tuple[list[api.PollSummary], list[api.PollSummary], list[Circle], list[Circle]]:
         tallies, hidden = _visible(peer), network_of(peer, peer.id).hidden
@@ -30,7 +32,8 @@ async def show(visit: Visit) -> Answer:
         return waiting, promises, peer.circles.joined(), others[:OTHERS_MAX]
 
     waiting, promises, joined, others = await asyncio.to_thread(read)
-    parts, awaited = await circle_parts(visit, None), await asyncio.to_thread(peer.circles.awaited)
+    parts = await circle_parts(visit, None)
+    awaited = await asyncio.to_thread(peer.circles.awaited)
     pending = peer.circles.pending()
     data = {
         "version": version,
@@ -54,7 +57,9 @@ async def show(visit: Visit) -> Answer:
 
 async def show_polls(visit: Visit) -> Answer:
     """Show a page of the polls of one circle, or of all that concern the owner."""
-    peer, now_ms, version = visit.peer, visit.now * 1000, await begin(visit)
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    version = await begin(visit)
     circle = await circle_at(visit) if "circle" in visit.path else None
     which = visit.query["list"] if visit.query.get("list") in queries.LISTS else "open"
     start = query_number(visit, "from") or 0
@@ -91,7 +96,7 @@ def _count_waiting(peer: Peer, now_ms: float) -> int:
 
 
 def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.PollSummary]:
-    """Return polls for a list."""
+    """Return the summaries of these polls."""
     return [results.poll_summary(peer, each, now_ms) for each in tallies]
 
 

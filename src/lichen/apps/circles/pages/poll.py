@@ -1,7 +1,7 @@
 """The page of a poll: the owner's answer, the count, and what the closer and asker can do."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from lichen.apps.circles import api, polls, queries, results, rules
 from lichen.apps.circles.content import DATE, PLEDGE, TASK
@@ -17,7 +17,7 @@ from lichen.sdk.web import Answer, Moved, Visit, chosen_in, message_at, number_i
 from lichen.words import N_, moment_at
 
 ROWS_MAX = 400
-"""The answers that are listed: twice the largest circle. Outside circles there can be more."""
+"""The most answers that are listed: twice the largest circle. Other polls can have more."""
 COMPANIONS_SHOWN_MAX = 30
 """With more people to choose from, a link opens that list."""
 
@@ -30,7 +30,9 @@ async def tally_at(visit: Visit) -> Tally:
 
 async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a poll; after a form that was refused, with its error and what was typed."""
-    peer, version, tally = visit.peer, await begin(visit), await tally_at(visit)
+    peer = visit.peer
+    version = await begin(visit)
+    tally = await tally_at(visit)
     details = await asyncio.to_thread(results.poll_details, peer, tally, visit.now * 1000)
     poll, rows = tally.poll, details.answers[-ROWS_MAX:]
     mark_read(peer, poll.statement)
@@ -61,19 +63,17 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "typed": visit.form,
         "fault": error,
     }
-    people = [details.asker, *details.unanswered, *filter(None, [details.closer])]
-    people += [feed for each in rows for feed in (each.author, *each.companions)]
-    people += [feed for note in details.notes for feed in note.people]
-    people += [
-        *(cause.named if cause else ()),
-        *([details.outcome.author] if details.outcome else ()),
-    ]
+    people = _mentioned(details, rows)
+    if cause:
+        people += cause.named
     return await shown(visit, "poll", data, people, 400 if error else 200)
 
 
 async def act(visit: Visit) -> Answer:
     """Perform the action of a form about a poll."""
-    peer, form, tally = visit.peer, visit.form, await tally_at(visit)
+    peer = visit.peer
+    form = visit.form
+    tally = await tally_at(visit)
     key, action = tally.poll.key, form.get("act", "answer")
     try:
         if action == "close":
@@ -97,7 +97,9 @@ async def act(visit: Visit) -> Answer:
 
 async def show_close(visit: Visit) -> Answer:
     """Show what a close would decide, and why the closer might wait."""
-    peer, now_ms, tally = visit.peer, visit.now * 1000, await tally_at(visit)
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    tally = await tally_at(visit)
     if tally.state != rules.OPEN:
         return Moved(poll_path(tally.poll.key))
     polls.check_closer(tally, peer.id, now_ms)
@@ -111,13 +113,26 @@ async def show_close(visit: Visit) -> Answer:
     return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
 
 
+def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[FeedId]:
+    """Return the feeds that a poll and these answers mention."""
+    people = [details.asker, *details.unanswered]
+    if details.closer:
+        people.append(details.closer)
+    people += [feed for each in rows for feed in (each.author, *each.companions)]
+    people += [feed for note in details.notes for feed in note.people]
+    if details.outcome:
+        people.append(details.outcome.author)
+    return people
+
+
 def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll:
     """Return the request for a form. A sign-up's buttons add or drop one slot."""
     key, action, guest = tally.poll.key, form.get("act"), form.get("guest", "")
     request = api.AnswerPoll(key, reason=form.get("reason", ""), guest=guest)
     last = queries.own_answer(tally, peer.id, " ".join(guest.split()))
     if action in ("withdraw", "done", "contest"):
-        request.withdraw, request.done = action == "withdraw", action == "done"
+        request.withdraw = action == "withdraw"
+        request.done = action == "done"
         request.contest = action == "contest"
     elif tally.poll.kind == DATE:
         said = [form.get(f"date-{index}") for index in range(len(tally.poll.options))]
@@ -130,7 +145,8 @@ def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll
         request.choices = [*(held | {*_numbers(form, "add")}) - {*_numbers(form, "drop")}]
         request.withdraw = not request.choices
     else:
-        request.choices, request.amount = _numbers(form, "choice"), form.get("amount", "")
+        request.choices = _numbers(form, "choice")
+        request.amount = form.get("amount", "")
         request.companions = [*chosen_in(form)]
     return request
 
@@ -140,7 +156,7 @@ def _numbers(form: Mapping[str, str], name: str) -> list[int | str]:
 
 
 def _companions(peer: Peer, tally: Tally) -> list[FeedId]:
-    """Return whom the owner can make a condition."""
+    """Return the people whom the owner can name as companions in a pledge."""
     answered = [each.author for each in tally.latest.answers[-COMPANIONS_SHOWN_MAX:]]
     people = tally.circle.members if tally.circle else queries.electors(tally) or answered
     poll = tally.poll
@@ -174,11 +190,14 @@ def _discussion(peer: Peer, tally: Tally) -> str:
 
 
 def _chosen_date(tally: Tally) -> dict[str, str] | None:
-    """Return the fields for a form about the chosen date, if it would have the same readers."""
+    """Return the chosen date as fields for another app's form, such as that of a gathering.
+
+    A private poll outside circles gives None, since such a form cannot keep its readers.
+    """
     poll, verdict = tally.poll, tally.verdict
-    choices = (tally.outcome.choices if tally.outcome else ()) or (
-        verdict.choices if verdict else ()
-    )
+    choices = verdict.choices if verdict else ()
+    if tally.outcome and tally.outcome.choices:
+        choices = tally.outcome.choices or (verdict.choices if verdict else ())
     if poll.kind != DATE or len(choices) != 1 or (poll.statement.readers and not tally.circle):
         return None
     zone = zone_of(poll.zone)
